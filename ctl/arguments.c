@@ -17,9 +17,10 @@
      help,                                                                                         \
      option_read_text,                                                                             \
      OPTION_FIELD(struct arguments, member),                                                       \
-     .letter = OPTION_##NAME == OPTION_HELP    ? 'h'                                               \
-               : OPTION_##NAME == OPTION_WRITE ? 'w'                                               \
-                                               : 0},
+     .letter = OPTION_##NAME == OPTION_HELP        ? 'h'                                           \
+               : OPTION_##NAME == OPTION_NAMESPACE ? 'n'                                           \
+               : OPTION_##NAME == OPTION_WRITE     ? 'w'                                           \
+                                                   : 0},
 const struct option_row arguments_options[] = {ARGUMENTS_OPTIONS(ROW){0}};
 
 /* Only printable text can be sent to severd and shown on a terminal. */

@@ -15,6 +15,13 @@
 #define ARGUMENTS_OPTIONS(ROW)                                                                     \
     ROW(JSON, json, "--json", NULL, "print severd's response as JSON")                             \
     ROW(URL, url, "--url", "URL", "severd's http://host:port or unix:path [SEVER_URL]")            \
+    ROW(KUBE, kube, "--kube", NULL, "control pods of a Kubernetes cluster, not a severd") \
+    ROW(NAMESPACE, namespace, "--namespace", "NAME", "use this namespace (also -n)") \
+    ROW(CONTEXT, context, "--context", "NAME", "use this context of the kubeconfig") \
+    ROW(KUBECONFIG, kubeconfig, "--kubeconfig", "FILE", "use this kubeconfig file") \
+    ROW(RULESET, ruleset, "--ruleset", "NAME", "use this Ruleset resource (default: severctl)") \
+    ROW(HOST_TIMEOUT, host_timeout, "--host-timeout", "DURATION", \
+        "wait this long for the hosts (default: 5s)") \
     ROW(HELP, help, "--help", NULL, "print this help")                                             \
     ROW(VERSION, version, "--version", NULL, "print the version")                                  \
     ROW(NAME, name, "--name", "NAME", "set the name (default: cut-1, latency-1, ...)")             \
@@ -84,7 +91,9 @@ enum { ARGUMENTS_OPTIONS(ARGUMENTS_INDEX) ARGUMENTS_OPTION_COUNT };
 _Static_assert(ARGUMENTS_OPTION_COUNT <= 64, "each option needs a bit of a uint64_t");
 enum option_bit {
     ARGUMENTS_OPTIONS(ARGUMENTS_ENUMERATOR) OPTION_COMMON =
-        OPTION_JSON | OPTION_URL | OPTION_HELP | OPTION_VERSION,
+        OPTION_JSON | OPTION_URL | OPTION_KUBE | OPTION_HELP | OPTION_VERSION,
+    OPTION_WITH_KUBE = OPTION_NAMESPACE | OPTION_CONTEXT | OPTION_KUBECONFIG | OPTION_RULESET |
+                       OPTION_HOST_TIMEOUT,
 };
 
 enum { ARGUMENTS_WORDS_MAX = 1024, ARGUMENTS_ADDRESSES_MAX = 16, ARGUMENTS_JOINED_MAX = 1024 };
@@ -106,7 +115,7 @@ extern const struct option_row arguments_options[];
 
 /* argv: without the program's name, count words. -EINVAL for an unknown option, a value that is
  * missing or one too many, an option given twice, a word (before "--") that is no printable text.
- * "-1s" is a word: an option starts with "--", but for -h and -w. */
+ * "-1s" is a word: an option starts with "--", but for -h, -n and -w. */
 int arguments_parse(char **argv, size_t count, struct arguments *arguments, struct error *error);
 
 /* Joins each number with the unit that follows it as a word of its own ("100" "ms"), and the parts

@@ -3,6 +3,7 @@
 #include "ctl/command.h"
 #include "ctl/connect.h"
 #include "ctl/input/fault_words.h"
+#include "ctl/kubernetes.h"
 #include "ctl/synonyms.h"
 
 #include "proxy/base/plain.h"
@@ -97,6 +98,8 @@ void command_format_overview(struct text *text)
         text_append(text, "  %-11s %s\n", command->name, command->summary);
     text_append(text, "\nOptions for every command:\n");
     append_options(text, OPTION_COMMON);
+    text_append(text, "\nOptions with --kube:\n");
+    append_options(text, OPTION_WITH_KUBE);
     text_append(text, "\n"
                       "Exit codes: 0 success, 1 request refused, 2 invalid command line or file,\n"
                       "3 severd is unreachable, 4 success but standard output can't be written,\n"
@@ -145,8 +148,12 @@ static int run_command(struct session *session, const struct command *command,
                        const struct arguments *arguments)
 {
     size_t given = arguments->word_count - 1;
-    if (arguments_check_options(arguments, command->options | OPTION_COMMON, command->name,
-                                &session->error))
+    if (arguments->given & OPTION_WITH_KUBE && !(arguments->given & OPTION_KUBE))
+        return session_usage(
+            session,
+            "-n, --namespace, --context, --kubeconfig, --ruleset and --host-timeout need --kube");
+    if (arguments_check_options(arguments, command->options | OPTION_COMMON | OPTION_WITH_KUBE,
+                                command->name, &session->error))
         return SESSION_USAGE;
     if (given < command->minimum || given > command->maximum ||
         (arguments->rest && command->run != run_exec && command->run != run_lab))
@@ -157,12 +164,16 @@ static int run_command(struct session *session, const struct command *command,
         return session_usage(session, "the command line is not UTF-8 text");
     if (arguments->given & OPTION_WAIT && !arguments->span)
         return session_usage(session, "--wait needs --for, as in --for 3s --wait");
-    int code = connect_session(session, arguments->url);
-    if (code)
-        return code;
-    code = command->run(session, arguments);
+    struct kubernetes kubernetes = {.socket_fd = -1};
+    int code = arguments->given & OPTION_KUBE ? kubernetes_connect(&kubernetes, session, arguments)
+                                              : connect_session(session, arguments->url);
+    if (!code && kubernetes.gateway)
+        code = kubernetes_run(&kubernetes, session, command, arguments);
+    else if (!code)
+        code = command->run(session, arguments);
     if (!code && arguments->given & OPTION_WAIT)
         code = session_wait_for_expiry(session);
+    kubernetes_close(&kubernetes);
     wire_client_destroy(session->client);
     return code;
 }

@@ -148,12 +148,13 @@ static const struct command others[] = {
      "Podman container, a Compose service or project, a PID, or a network namespace. Everything "
      "else belongs to one of the nodes host, peers (on the same network) and world. If severd "
      "exits or hangs, connectivity is restored within a second. Without arguments, the command "
-     "lists the adopted nodes.",
+     "lists the adopted nodes. With --kube, WHAT is statefulset/NAME, deployment/NAME, "
+     "daemonset/NAME, pod/NAME or a label selector such as app=db, and each pod becomes a node.",
      "severctl adopt web db cache", 0, 0, RULESET_NODES_MAX, run_adopt},
     {"release", "[NODE...]", "detach adopted containers from severd",
      "The packets of these nodes stop passing through severd, and their partitions and faults are "
      "removed. Without arguments, all adopted nodes are released. You can also name a container, "
-     "or a Compose service or project.",
+     "or a Compose service or project. With --kube, name what you adopted, such as statefulset/db.",
      "severctl release db", 0, 0, ARGUMENTS_WORDS_MAX, run_release},
     {"capture", "[NODE | LINK] [FILTER...]",
      "capture a lab's packets and show what happened to each",

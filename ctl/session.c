@@ -14,6 +14,8 @@
 
 #define WAIT_PAUSE_NS (100 * NS_PER_MS)
 
+enum { CONFLICT_ATTEMPTS = 50 };
+
 static int exit_code_of(int code)
 {
     switch (code) {
@@ -31,7 +33,10 @@ static int exit_code_of(int code)
 int session_request(struct session *session, const char *method, const char *path, json_t *body,
                     json_t **response)
 {
-    int code = wire_client_request(session->client, method, path, body, response, &session->error);
+    int code, attempts = session->kubernetes ? CONFLICT_ATTEMPTS : 1;
+    do /* A gateway refuses a request if another client has changed the resource meanwhile. */
+        code = wire_client_request(session->client, method, path, body, response, &session->error);
+    while (code == -ESTALE && --attempts > 0);
     session->changed |= code == 0 && strcmp(method, "GET") != 0;
     return exit_code_of(code);
 }

@@ -26,6 +26,7 @@ struct session {
     struct wire_client *client;
     bool json;
     bool colour;
+    bool kubernetes; /* The client leads to a gateway to a Kubernetes cluster. */
     bool changed;    /* a request that changes something has succeeded */
     bool painted;    /* `out` is a picture of watch's, which is plain and has codes of its own */
     struct text out; /* printed by main when the command has returned 0 */

@@ -39,6 +39,17 @@ static void add_row(struct table *table, json_t *node)
     add_devices(table, json_object_get(node, "devices"));
 }
 
+static void add_pod_row(struct table *table, json_t *node)
+{
+    const char *state = json_text_at(node, "state");
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(node, "name"));
+    table_add(table, strcmp(state, "adopted") == 0 ? TABLE_GREEN : TABLE_RED, "%s", state);
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(node, "process"));
+    table_add(table, TABLE_PLAIN, "%s", json_text_at(node, "host"));
+    table_add(table, TABLE_PLAIN, "%s",
+              json_text(json_array_get(json_object_get(node, "addresses"), 0)));
+}
+
 static void format_bypasses(struct text *text, json_t *nodes)
 {
     for (size_t i = 0; i < json_array_size(nodes); i++) {
@@ -64,13 +75,17 @@ static void format_adopted(struct text *text, json_t *response, bool colour)
     json_t *nodes = json_object_get(response, "nodes"), *notes = json_object_get(response, "notes");
     for (size_t i = 0; json_is_string(json_array_get(notes, i)); i++)
         text_append(text, "%s\n", json_string_value(json_array_get(notes, i)));
+    bool pods = json_object_get(response, "hosts") != NULL;
     if (json_array_size(nodes) == 0) {
-        text_append(text, "nothing is adopted: run severctl adopt CONTAINER...\n");
+        text_append(text, "nothing is adopted: run severctl %s\n",
+                    pods ? "--kube adopt statefulset/NAME" : "adopt CONTAINER...");
         return;
     }
-    table_begin(&table, (const char *const[]){"NODE", "STATE", "TARGET", ">LOST", "DEVICES", NULL});
+    table_begin(&table,
+                pods ? (const char *const[]){"NODE", "STATE", "PROCESS", "HOST", "ADDRESS", NULL}
+                     : (const char *const[]){"NODE", "STATE", "TARGET", ">LOST", "DEVICES", NULL});
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        add_row(&table, json_array_get(nodes, i));
+        (pods ? add_pod_row : add_row)(&table, json_array_get(nodes, i));
     table_end(&table, colour, text);
     text_append(
         text, "intercepted by %s; all other addresses belong to the nodes host, peers and world\n",

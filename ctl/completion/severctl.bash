@@ -10,12 +10,14 @@ _severctl_section() { # HEADING [COMMAND]
     severctl help ${2:+"$2"} 2>/dev/null | sed -n "/^$1.*:\$/,/^\$/s/^  //p"
 }
 
-# Prints the names in one of severd's lists. It uses the --url of the command line.
+# Prints the names in one of severd's lists. It uses the command line's --url, or its --kube options.
 _severctl_names() { # COMMAND KEY
     local i url=()
     for ((i = 1; i < cword; i++)); do
-        [ "${words[i]}" = --url ] && url=(--url "${words[i + 1]}")
-        [[ ${words[i]} == --url=* ]] && url=("${words[i]}")
+        case ${words[i]} in
+        --url | -n | --namespace | --context | --kubeconfig | --ruleset) url+=("${words[@]:i:2}") ;;
+        --kube | --url=* | --namespace=* | --context=* | --kubeconfig=* | --ruleset=*) url+=("${words[i]}") ;;
+        esac
     done
     severctl "$1" --json "${url[@]}" 2>/dev/null | sed -n "s/^ *\"$2\": \"\([^\"\\\\]*\)\",\{0,1\}\$/\1/p"
 }
@@ -72,7 +74,7 @@ _severctl() {
     COMPREPLY=()
     for ((i = 1; i < cword; i++)); do
         case ${words[i]} in
-        --url) ((i++)) ;;
+        --url | -n | --namespace | --context | --kubeconfig | --ruleset | --host-timeout) ((i++)) ;;
         -*) ;;
         *) command=${words[i]}; break ;;
         esac
@@ -81,10 +83,16 @@ _severctl() {
     --direction) _severctl_offer < <(printf '%s\n' both upstream downstream) ;;
     --distribution) _severctl_offer < <(printf '%s\n' uniform normal pareto paretonormal) ;;
     --from | --to) _severctl_offer < <(_severctl_names nodes name) ;;
+    --kubeconfig) compopt -o default 2>/dev/null ;;
+    --context) _severctl_offer < <(kubectl config get-contexts --output=name 2>/dev/null) ;;
+    -n | --namespace | --ruleset | --host-timeout) ;;
     --route) _severctl_offer < <(_severctl_names routes name) ;;
     *)
         if [[ $word == -* ]]; then
-            _severctl_offer < <(_severctl_section Options "$command" | cut -d' ' -f1)
+            _severctl_offer < <({
+                _severctl_section Options "$command"
+                [[ $command && " ${words[*]} " == *' --kube '* ]] && _severctl_section 'Options with'
+            } | cut -d' ' -f1)
         elif [ "$command" = apply ] || [ "$command" = save ] || [ "$before" = --table ]; then
             compopt -o default 2>/dev/null # files, quoted as bash does it
         else

@@ -42,7 +42,7 @@ static void append_cut_summary(struct text *text, json_t *status)
         format_count(text, format_number(status, "cut_links"), "link");
         text_append(text, " cut\n");
     }
-    if (cut) {
+    if (cut && !json_object_get(status, "kubernetes")) {
         text_append(text, "cut method   ");
         if (json_object_get(cut, "lab"))
             text_append(text, "the lab: %s; ", json_text_at(cut, "lab"));
@@ -95,8 +95,37 @@ static void append_lateness(struct text *text, json_t *lateness)
     text_append(text, " (of %" PRId64 ")\n", format_number(lateness, "count"));
 }
 
+static void format_kubernetes(struct text *text, json_t *status, json_t *kubernetes)
+{
+    json_t *hosts = json_object_get(kubernetes, "hosts");
+    text_append(text, "Ruleset %s in namespace %s\nruleset      %" PRId64 ": ",
+                json_text_at(kubernetes, "name"), json_text_at(kubernetes, "namespace"),
+                format_number(status, "ruleset_version"));
+    format_count(text, format_number(kubernetes, "pods"), "pod");
+    text_append(text, " on ");
+    format_count(text, (int64_t)json_array_size(hosts), "host");
+    text_append(text, ", ");
+    format_count(text, format_number(status, "faults"), "fault");
+    text_append(text, "\n");
+    append_cut_summary(text, status);
+    append_ending(text, json_object_get(status, "ending"));
+    json_t *warnings = json_object_get(kubernetes, "warnings");
+    for (size_t i = 0; i < json_array_size(warnings); i++)
+        text_append(text, "warning      %s\n", json_text(json_array_get(warnings, i)));
+    for (size_t i = 0; i < json_array_size(hosts); i++) {
+        json_t *host = json_array_get(hosts, i);
+        const char *problem = json_text_at(host, "problem");
+        text_append(text, "host         %s: %s\n", json_text_at(host, "name"),
+                    problem[0] ? problem : "up to date");
+    }
+}
+
 void format_status(struct text *text, json_t *status, const char *url)
 {
+    if (json_object_get(status, "kubernetes")) {
+        format_kubernetes(text, status, json_object_get(status, "kubernetes"));
+        return;
+    }
     json_t *connections = json_object_get(status, "connections");
     json_t *sessions = json_object_get(status, "sessions");
     text_append(text, "%s %s at %s, pid %" PRId64 ", ", json_text_at(status, "program"),

@@ -152,8 +152,8 @@ static int start_server(struct api *api, int listener, struct error *error)
 static int watch_others(struct api *api, struct error *error)
 {
     void *context = api->backend.context;
-    int code = watch(api, api->backend.lab.poll_fd(context));
-    if (code == 0)
+    int code = api->backend.lab.poll_fd ? watch(api, api->backend.lab.poll_fd(context)) : 0;
+    if (code == 0 && api->backend.captures.wake_fd)
         code = watch(api, api->backend.captures.wake_fd(context));
     if (code == 0)
         code = watch(api, api->backend.adoption.poll_fd(context));
@@ -266,10 +266,12 @@ void api_run(struct api *api, uint64_t now_ns)
 {
     api->now_ns = now_ns;
     api_adopted_run(api);
-    api_lab_changes_run(api);
+    if (api->backend.lab.waits)
+        api_lab_changes_run(api);
     api_end_overdue(api);
     api_listeners_run(&api->listeners, api->backend.current(api->backend.context)->version, now_ns);
-    api_captures_run(api);
+    if (api->backend.captures.take_wake)
+        api_captures_run(api);
     api_doctor_run(api);
     api->listeners.resumed = api->resumed = false;
     accept_on_all(api);

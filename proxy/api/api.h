@@ -58,6 +58,7 @@ struct api_status {
     const char *clock_library, *clock_directory;
     uint64_t lateness_count, lateness_p50_ns, lateness_p99_ns, lateness_p999_ns;
     uint64_t lateness_sum_ns, lateness_buckets[API_LATENESS_BUCKETS];
+    json_t *kubernetes; /* A gateway describes its cluster here. The reference is borrowed. */
 };
 
 /* One thing that this machine allows or not. Texts are static but for `found`. */
@@ -193,6 +194,10 @@ struct api_backend {
      * Takes some tenths of a second, leaves nothing behind. On a thread of its own, one at a time:
      * it reads nothing that a change changes. */
     size_t (*doctor)(void *context, struct api_check checks[]);
+    /* If this is set, it sees each /v1 request first, with the pattern of its path, and may refuse
+     * it. A backend that refuses labs, captures, routes, clocks or checks omits their functions. */
+    int (*screen)(void *context, const char *method, const char *pattern, json_t *body,
+                  struct error *error);
     struct api_lab lab; /* with the same context, as the next */
     struct api_adoption adoption;
     struct api_captures captures;

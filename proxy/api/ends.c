@@ -61,7 +61,8 @@ void api_ends_run(struct api *api)
         api_ends_open(api);
     if (api->ends.next_ns > api->now_ns)
         return;
-    if (take_back(api))
+    /* A gateway drops expired rules without a new version. */
+    if (find_next(api->backend.current(api->backend.context)) > api->now_ns || take_back(api))
         api_ends_open(api);
     else
         api->ends.next_ns = api->now_ns + NS_PER_S;

@@ -290,6 +290,10 @@ static int decide(struct api_request *request)
             return error->code;
     }
     int code = changes(request->path) ? check_if_match(call, error) : 0;
+    const struct api_backend *backend = &call->api->backend;
+    if (code == 0 && backend->screen)
+        code = backend->screen(backend->context, request->path->method, request->path->pattern,
+                               call->body, error);
     return code < 0 ? code : request->path->handler(call, error);
 }
 

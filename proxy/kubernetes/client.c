@@ -21,6 +21,11 @@
 
 enum { RESPONSE_MAX = 64 << 20, TOKEN_MAX = 16384, DEPTH_MAX = 64, DESCRIPTORS_MAX = 64 };
 
+const char *kube_account_directory(void)
+{
+    return getenv("SEVER_KUBERNETES_ACCOUNT") ?: "/var/run/secrets/kubernetes.io/serviceaccount";
+}
+
 int kube_client_create(const char *socket, struct kube_client **client, struct error *error)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
@@ -36,9 +41,7 @@ int kube_client_create(const char *socket, struct kube_client **client, struct e
         text_append(&made->socket, "%s", socket);
         text_append(&made->base, "http://localhost");
     } else {
-        text_append(&made->account, "%s",
-                    getenv("SEVER_KUBERNETES_ACCOUNT")
-                        ?: "/var/run/secrets/kubernetes.io/serviceaccount");
+        text_append(&made->account, "%s", kube_account_directory());
         text_append(&made->base, strchr(host, ':') ? "https://[%s]:%s" : "https://%s:%s", host,
                     port);
     }

@@ -21,6 +21,7 @@ struct kube_watch;
  * read again for each request. SEVER_KUBERNETES_SOCKET is the default for `socket`, and
  * SEVER_KUBERNETES_ACCOUNT replaces the account's directory. Returns -ENOENT outside a pod. */
 int kube_client_create(const char *socket, struct kube_client **client, struct error *error);
+const char *kube_account_directory(void);
 /* The caller frees the client's calls and watches first. NULL is allowed. */
 void kube_client_destroy(struct kube_client *client);
 

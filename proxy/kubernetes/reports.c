@@ -60,6 +60,8 @@ int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struc
         json_t *report = report_of(resource, host);
         if (!is_current(resource, report, generation))
             text_append(&silent, "%s%s", count++ ? ", " : "", host);
+        else if (json_is_true(kube_at(report, "expired")))
+            code = error_set(error, -EIO, "host %s reports that the Ruleset has expired", host);
         else if (kube_text(report, "problem")[0])
             code =
                 error_set(error, -EIO, "host %s reports: %s", host, kube_text(report, "problem"));

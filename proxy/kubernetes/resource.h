@@ -11,11 +11,13 @@
 #include <jansson.h>
 
 #include "proxy/base/error.h"
+#include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
 #define KUBE_API_VERSION "sever.internal/v1alpha1"
 #define KUBE_ALL_RULESETS "/apis/" KUBE_API_VERSION "/rulesets"
 #define KUBE_RULESETS_IN "/apis/" KUBE_API_VERSION "/namespaces/%s/rulesets"
+#define KUBE_NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyz0123456789.-"
 #define KUBE_EXPIRES "sever.internal/expires"
 #define KUBE_REFRESH "sever.internal/refresh"
 
@@ -31,6 +33,13 @@ json_t *kube_named(json_t *array, const char *name);
  * a pod that has finished. "host" is "" until the pod is scheduled. "problem" is "" or says why the
  * pod must not be adopted, and such a pod is not a node. "pod" is the whole Pod object. */
 json_t *kube_pod_summary(json_t *pod, bool client);
+
+/* A target is statefulset/NAME, deployment/NAME, daemonset/NAME, pod/NAME or a label selector. The
+ * first function appends the API path of its workload, if it has one. The second converts the
+ * target and that workload to a new entry of spec.pods. */
+int kube_target_path(const char *target, const char *namespace, struct text *path,
+                     struct error *error);
+int kube_target_entry(const char *target, json_t *workload, json_t **entry, struct error *error);
 
 /* Checks spec.pods, which is all that is needed to find the pods. Returns 0 or -EINVAL. */
 int kube_check_selectors(json_t *resource, struct error *error);

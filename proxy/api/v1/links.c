@@ -20,6 +20,7 @@ struct node_index {
         size_t index;
     } sorted[RULESET_NODES_MAX];
     size_t count;
+    bool outside[RULESET_NODES_MAX]; /* A wildcard does not stand for these nodes. */
 };
 
 static int compare_names(const void *a, const void *b)
@@ -34,6 +35,7 @@ static void index_nodes(struct node_index *index, const struct ruleset *ruleset)
     for (size_t i = 0; i < index->count; i++) {
         index->sorted[i].name = ruleset->nodes[i].name;
         index->sorted[i].index = i;
+        index->outside[i] = false;
     }
     qsort(index->sorted, index->count, sizeof(index->sorted[0]), compare_names);
 }
@@ -78,7 +80,8 @@ static void add_name(const struct link_names *on, const char *from, const char *
     for (size_t f = from_first; f < from_end; f++)
         for (size_t t = to_first; t < to_end; t++) {
             json_t **names = &on->names[f * on->index->count + t];
-            if (f == t)
+            if (f == t || (*from == '*' && on->index->outside[f]) ||
+                (*to == '*' && on->index->outside[t]))
                 continue;
             if (!*names)
                 *names = json_array();
@@ -191,7 +194,11 @@ int api_list_links(struct api_call *call, struct error *error)
     if (limited && !ruleset_find_node(ruleset, node))
         return ruleset_no_such_node(ruleset, node, -ENOENT, "node", error);
     struct node_index index;
+    struct api_status status = {0};
     index_nodes(&index, ruleset);
+    call->api->backend.status(call->api->backend.context, &status);
+    for (size_t i = 0; status.kubernetes && i < 3; i++)
+        index.outside[find_node(&index, (const char *[]){"host", "peers", "world"}[i])] = true;
     struct link_names partitions = list_partitions(ruleset, &index);
     struct link_names faults = list_faults(ruleset, &index);
     json_t *links = json_array();
@@ -275,6 +282,8 @@ int api_get_status(struct api_call *call, struct error *error)
     if (status.cut_lab)
         json_object_set_new(call->answer, "lab",
                             json_pack("{s:o}", "nodes", count(status.lab_nodes)));
+    if (status.kubernetes)
+        json_object_set(call->answer, "kubernetes", status.kubernetes);
     json_object_set_new(call->answer, "buffer_bytes", count(status.buffer_bytes));
     json_object_set_new(call->answer, "mechanisms", encode_mechanisms(&status));
     json_object_set_new(call->answer, "timer_lateness_ns",

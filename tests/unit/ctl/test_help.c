@@ -134,7 +134,7 @@ static void test_man_page_has_each_command_and_common_option(void **state)
         expect_word(page, wanted, "severctl.1");
     }
     for (size_t i = 0; i < ARGUMENTS_OPTION_COUNT; i++) {
-        if (!(ARGUMENTS_BIT(i) & OPTION_COMMON))
+        if (!(ARGUMENTS_BIT(i) & (OPTION_COMMON | OPTION_WITH_KUBE)))
             continue;
         snprintf(wanted, sizeof(wanted), ".It Fl %s", arguments_options[i].name + 1);
         expect_word(page, wanted, "severctl.1");

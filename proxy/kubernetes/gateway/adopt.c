@@ -1,0 +1,180 @@
+/* Adds targets to a Ruleset and removes them. The first creates it, and the last deletes it. */
+#include <errno.h>
+#include <string.h>
+
+#include "proxy/base/json_text.h"
+#include "proxy/kubernetes/gateway/internal.h"
+
+static int resolve(struct gateway *gateway, const char *target, json_t **entry, struct error *error)
+{
+    struct text path = {0};
+    json_t *workload = NULL;
+    int code = kube_target_path(target, gateway->options.namespace, &path, error);
+    if (path.length)
+        code = kube_request(gateway->client, "GET", text_get(&path), NULL, &workload, error);
+    if (code == -ENOENT)
+        error_set(error, code, "there is no %s in namespace %s: choose another namespace with -n",
+                  target, gateway->options.namespace);
+    code = code ?: kube_target_entry(target, workload, entry, error);
+    json_decref(workload);
+    text_free(&path);
+    return code;
+}
+
+static int list_pods(struct gateway *gateway, json_t *entries, json_t **pods, struct error *error)
+{
+    struct kube_selection selection = {0};
+    json_t *resource = json_pack("{s:{s:s}, s:{s:O}}", "metadata", "namespace",
+                                 gateway->options.namespace, "spec", "pods", entries);
+    struct error why;
+    int code;
+    while ((code = kube_selection_pods(&selection, gateway->client, resource, pods, &why)) ==
+           -EINPROGRESS)
+        gateway_wait(gateway, -1, UINT64_MAX);
+    kube_selection_free(&selection);
+    json_decref(resource);
+    return code ? error_set(error, code, "%s", why.message) : 0;
+}
+
+/* Entries are the same if they select alike, however their targets were spelled. */
+static size_t find_entry(json_t *entries, json_t *wanted)
+{
+    size_t i = 0;
+    for (json_t *entry; (entry = json_array_get(entries, i)); i++)
+        if (strcmp(kube_text(entry, "selector"), kube_text(wanted, "selector")) == 0 &&
+            strcmp(kube_text(entry, "name"), kube_text(wanted, "name")) == 0)
+            break;
+    return i;
+}
+
+static int add_target(struct gateway *gateway, const char *target, json_t *entries,
+                      struct error *error)
+{
+    json_t *entry = NULL, *pods = NULL, *alone = json_array();
+    int code = resolve(gateway, target, &entry, error);
+    json_array_append_new(alone, entry);
+    code = code ?: list_pods(gateway, alone, &pods, error);
+    if (!code && json_array_size(pods) == 0)
+        code = error_set(error, -ENOENT, "%s selects no pod in namespace %s", target,
+                         gateway->options.namespace);
+    for (size_t i = 0; !code && i < json_array_size(pods); i++) {
+        json_t *pod = json_array_get(pods, i);
+        if (kube_text(pod, "problem")[0])
+            code = error_set(error, -EINVAL, "cannot adopt pod %s: %s", kube_text(pod, "name"),
+                             kube_text(pod, "problem"));
+    }
+    if (!code && find_entry(entries, entry) == json_array_size(entries))
+        json_array_append(entries, entry);
+    json_decref(alone);
+    json_decref(pods);
+    return code;
+}
+
+static int delete_resource(struct gateway *gateway, struct error *error)
+{
+    return kube_request(gateway->client, "DELETE", text_get(&gateway->path), NULL, NULL, error);
+}
+
+/* An adoption that fails is undone, unless another client has built on it meanwhile. */
+int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error)
+{
+    json_t *before = json_incref(kube_at(gateway->resource, "spec")), *stored = NULL;
+    json_t *spec = json_deep_copy(before) ?: json_pack("{s:[]}", "pods"), *undone = NULL;
+    int code = 0;
+    for (size_t i = 0; !code && i < json_array_size(targets); i++)
+        code = add_target(gateway, json_text(json_array_get(targets, i)), kube_at(spec, "pods"),
+                          error);
+    code = code ?: gateway_store(gateway, spec, &stored, error);
+    code = code ?: gateway_await(gateway, stored, NULL, error);
+    if (code && json_equal(kube_at(stored, "metadata.generation"),
+                           kube_at(gateway->resource, "metadata.generation"))) {
+        if (before)
+            gateway_store(gateway, before, &undone, NULL);
+        else
+            delete_resource(gateway, NULL);
+    }
+    json_decref(undone);
+    json_decref(stored);
+    json_decref(spec);
+    json_decref(before);
+    return code;
+}
+
+/* Removes the rules that name a pod which is selected now but is not among `kept`. */
+static void remove_rules(const struct gateway *gateway, json_t *kept, struct ruleset *next)
+{
+    for (size_t p = 0; p < json_array_size(gateway->pods); p++) {
+        const char *name = kube_text(json_array_get(gateway->pods, p), "name");
+        if (kube_named(kept, name))
+            continue;
+        for (size_t i = next->partition_count; i-- > 0;) {
+            ruleset_partition_remove_node(&next->partitions[i], name);
+            if (next->partitions[i].link_count == 0)
+                ruleset_remove_partition(next, next->partitions[i].name);
+        }
+        for (size_t i = next->fault_count; i-- > 0;)
+            if (!strcmp(next->faults[i].link.from, name) || !strcmp(next->faults[i].link.to, name))
+                ruleset_remove_fault(next, next->faults[i].name);
+    }
+}
+
+/* Makes the spec that remains without the target, or leaves *spec NULL if nothing remains. */
+static int remove_target(struct gateway *gateway, const char *target, json_t **spec,
+                         struct error *error)
+{
+    json_t *entries = json_copy(kube_at(gateway->resource, "spec.pods")), *entry = NULL;
+    json_t *kept = NULL;
+    size_t at = 0, count = json_array_size(entries);
+    while (at < count && strcmp(kube_text(json_array_get(entries, at), "target"), target) != 0)
+        at++;
+    if (at == count && resolve(gateway, target, &entry, NULL) == 0)
+        at = find_entry(entries, entry);
+    int code = 0;
+    if (json_array_remove(entries, at))
+        code = error_set(
+            error, -ENOENT,
+            "'%s' was not adopted as a target: name one such as %s, or none to release all", target,
+            kube_text(json_array_get(entries, 0), "target"));
+    if (!code && count > 1 && (code = list_pods(gateway, entries, &kept, error)) == 0) {
+        struct ruleset next;
+        ruleset_copy(&next, &gateway->spec.ruleset);
+        remove_rules(gateway, kept, &next);
+        *spec = gateway_encode(gateway, &next, "severctl");
+        json_object_set(*spec, "pods", entries);
+        ruleset_free(&next);
+    }
+    json_decref(kept);
+    json_decref(entry);
+    json_decref(entries);
+    return code;
+}
+
+/* A deleted resource has no status, so the hosts first confirm a spec without any rules. */
+int gateway_release(struct gateway *gateway, const char *target, struct error *error)
+{
+    json_t *spec = NULL, *stored = NULL;
+    struct error silence = {0};
+    if (!gateway->resource)
+        return error_set(error, -ENOENT, "nothing is adopted in namespace %s",
+                         gateway->options.namespace);
+    int code = target[0] ? remove_target(gateway, target, &spec, error) : 0;
+    if (code)
+        return code;
+    bool all = !spec;
+    json_t *hosts = json_array();
+    for (size_t i = 0; i < json_array_size(gateway->pods); i++)
+        json_array_append_new(
+            hosts, json_pack("{s:s}", "host", kube_text(json_array_get(gateway->pods, i), "host")));
+    spec = spec ?: json_pack("{s:O*}", "pods", kube_at(gateway->resource, "spec.pods"));
+    code = gateway_store(gateway, spec, &stored, error);
+    if (!code)
+        gateway_await(gateway, stored, hosts, &silence);
+    if (!code && all)
+        code = delete_resource(gateway, error);
+    if (!code && silence.code == -ETIMEDOUT)
+        code = error_set(error, -EIO, "the release is stored, but %s", silence.message);
+    json_decref(stored);
+    json_decref(spec);
+    json_decref(hosts);
+    return code;
+}

@@ -1,0 +1,48 @@
+/* Serves Sever's control API for one Ruleset of a Kubernetes cluster, on a thread of its own.
+ *
+ * A change is written to the resource, and succeeds when every host concerned has reported it.
+ * Counters are the sums of the hosts' reports. POST /v1/adopted creates the resource, and DELETE
+ * /v1/adopted deletes it. Routes, labs, clocks and captures are refused. */
+#ifndef SEVER_KUBERNETES_GATEWAY_GATEWAY_H
+#define SEVER_KUBERNETES_GATEWAY_GATEWAY_H
+
+#include <stdint.h>
+
+#include <jansson.h>
+
+#include "proxy/base/error.h"
+
+struct gateway_options {
+    const char *socket; /* This is passed to kube_client_create. */
+    const char *namespace;
+    const char *name;     /* This is the Ruleset's name. It need not exist yet. */
+    uint64_t lease_ns;    /* Unless this is 0, the gateway holds a lease of this length. */
+    uint64_t patience_ns; /* The hosts have this long to report. The default is 5 s. */
+};
+
+struct gateway;
+
+/* Returns once the resource and its pods have been read. The strings must outlive the gateway. */
+int gateway_start(const struct gateway_options *options, struct gateway **gateway,
+                  struct error *error);
+/* Returns the URL for wire_client_create. It is valid only in this process. */
+const char *gateway_url(const struct gateway *gateway);
+/* Leaves the resource as it is. NULL is allowed. */
+void gateway_stop(struct gateway *gateway);
+
+/* A Unix socket has no name once it has been removed, but its descriptor still leads to it. This
+ * opens one, and writes a path by which this process can connect. Returns the descriptor or -1. */
+enum { GATEWAY_PATH_MAX = 108 };
+int gateway_hold_socket(const char *socket, char path[GATEWAY_PATH_MAX]);
+/* Creates a private temporary directory, and writes the path for a socket in it. */
+int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY_PATH_MAX],
+                           struct error *error);
+
+/* Any thread may call the next two functions. Both wait for the hosts, and name those that fail. */
+
+/* Replaces one key of the spec, such as "paused" or "killed". It takes the value's reference. */
+int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
+/* Asks every host for a new report, which proves that it is alive and updates the counters. */
+int gateway_refresh(struct gateway *gateway, struct error *error);
+
+#endif

@@ -1,0 +1,60 @@
+/* Declares what the gateway's files share. This header is internal to proxy/kubernetes/gateway. */
+#ifndef SEVER_KUBERNETES_GATEWAY_INTERNAL_H
+#define SEVER_KUBERNETES_GATEWAY_INTERNAL_H
+
+#include <pthread.h>
+#include <semaphore.h>
+
+#include "proxy/api/api.h"
+#include "proxy/kubernetes/client.h"
+#include "proxy/kubernetes/gateway/gateway.h"
+#include "proxy/kubernetes/resource.h"
+
+struct gateway {
+    struct gateway_options options;
+    struct text collection, path, url; /* `path` is the resource's. */
+    struct kube_client *client;
+    struct kube_watch *watch;
+    struct kube_selection selection;
+    struct kube_call *renewal;
+    uint64_t renew_ns;
+
+    /* gateway_update derives these from the watches. `resource` is NULL if there is none. */
+    json_t *resource, *pods, *reports, *status;
+    struct kube_spec spec;
+    struct error problem; /* This says why the spec or its pods could not be read. */
+    uint64_t changes_seen;
+
+    struct api *api;
+    json_t *isolated;     /* This is the "isolate" of the request in progress, or NULL. */
+    json_t *announced;    /* These warnings have been sent as events. */
+    struct error outcome; /* This is the result of the last adoption or release. */
+    bool overdue;         /* The outcome must be delivered, or the ruleset derived again. */
+
+    /* Another thread holds `callers`, sets `job`, writes to `wake_fd` and waits for `done`. */
+    pthread_t thread;
+    pthread_mutex_t callers;
+    sem_t done;
+    struct gateway_job *_Atomic job;
+    int wake_fd, socket_fd;
+};
+
+/* Renews the lease if that is due, and waits as kube_client_wait does. `fd` may be -1. */
+void gateway_wait(struct gateway *gateway, int fd, uint64_t deadline_ns);
+/* Returns false, and changes nothing, while the pods of a new selection are being listed. */
+bool gateway_update(struct gateway *gateway);
+/* Makes this the ruleset that the API sees, and leaves the argument empty. */
+void gateway_show(struct gateway *gateway, struct ruleset *ruleset);
+/* Waits until the watches have caught up with `stored`, which the API server has returned, and the
+ * hosts of `pods` have reported. With NULL, those are the hosts of the selected pods. */
+int gateway_await(struct gateway *gateway, json_t *stored, json_t *pods, struct error *error);
+/* Replaces the spec, or creates the resource. Returns -ESTALE if somebody else was faster. */
+int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct error *error);
+/* Returns a new spec that has these rules, and is otherwise like the current one. */
+json_t *gateway_encode(const struct gateway *gateway, const struct ruleset *next, const char *by);
+
+int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error);
+int gateway_release(struct gateway *gateway, const char *target, struct error *error);
+struct api_backend gateway_backend(struct gateway *gateway);
+
+#endif
