@@ -39,6 +39,7 @@ enum {
     RAFT_WINDOW_ENTRIES = 4096,      /* The unacknowledged entries of one follower. */
     RAFT_WINDOW_BYTES = 4 << 20,     /* No further entry is sent after this many such bytes. */
     RAFT_CHUNK_BYTES = 256 << 10,    /* The default size of the chunks of a snapshot. */
+    RAFT_BACKLOG_BYTES = 8 << 20,    /* So many bytes of chunks may wait for a follower's disk. */
     RAFT_LOG_ENTRIES_MAX = 1 << 24,
     RAFT_READS_MAX = 65536, /* The ReadIndex requests that wait on a leader. */
     RAFT_DRIFT_PPB_MAX = 900000000,
@@ -345,7 +346,8 @@ struct raft_actions {
     struct raft_change_answer *changes;
     size_t change_count, change_capacity;
 
-    /* 7. Write the chunks of the leader's snapshot to a temporary file. They need no sync. */
+    /* 7. Write the chunks of the leader's snapshot to a temporary file, and report the progress
+     * with raft_note_chunks_stored. They need no sync. */
     struct raft_chunk *chunks;
     size_t chunk_count, chunk_capacity;
 
@@ -475,5 +477,8 @@ bool raft_compact(struct raft *raft, const struct raft_snapshot *snapshot, uint6
 const struct raft_snapshot *raft_get_snapshot(const struct raft *raft);
 /* Returns whether a snapshot must stay readable, because it is current or is still being sent. */
 bool raft_needs_snapshot(const struct raft *raft, uint64_t index);
+/* Reports that the chunks before this offset no longer wait in memory. A follower acknowledges at
+ * most RAFT_BACKLOG_BYTES more than that, so a slow disk slows the leader down. */
+void raft_note_chunks_stored(struct raft *raft, uint64_t offset);
 
 #endif

@@ -49,7 +49,15 @@ static struct raft_member *find_member(struct raft_membership *membership, const
     return NULL;
 }
 
-/* A voter that has lost its disk and returned as another incarnation becomes a learner again. */
+/* Returns whether a node has recently responded to this leader as the incarnation that it knows. */
+static bool is_present(const struct raft *raft, uint8_t node, uint64_t now_ns)
+{
+    return node == raft->config.self ||
+           (raft->progress[node].upgraded && raft_is_responsive(raft, node, now_ns));
+}
+
+/* A voter that has lost its disk and returned as another incarnation becomes a learner again. A
+ * silent voter may be such a node, so the request is not done until it responds. */
 static enum raft_change_result add_member(struct raft *raft, const struct raft_change *change,
                                           bool allowed, uint64_t now_ns,
                                           struct raft_actions *actions)
@@ -61,7 +69,8 @@ static enum raft_change_result add_member(struct raft *raft, const struct raft_c
     if (old && old->voter && !raft->peers[old->node].replaced) {
         if (!same_address)
             return RAFT_CHANGE_OTHER_ADDRESS;
-        return raft_membership_is_committed(raft) ? RAFT_CHANGE_DONE : RAFT_CHANGE_PENDING;
+        bool done = raft_membership_is_committed(raft) && is_present(raft, old->node, now_ns);
+        return done ? RAFT_CHANGE_DONE : RAFT_CHANGE_PENDING;
     }
     if (same_address && !old->voter)
         return RAFT_CHANGE_PENDING;

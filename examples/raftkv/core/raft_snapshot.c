@@ -6,7 +6,8 @@
  * The leader begins with a probe, which is a message without a chunk. The follower responds with
  * the offset that it needs next, and the leader keeps a few chunks in flight from there. The
  * follower accepts only the chunk at that offset. It ignores duplicates and rejects a message that
- * leaves a gap, which makes the leader probe again. Probes also serve as heartbeats.
+ * leaves a gap, which makes the leader probe again. Probes also serve as heartbeats. A follower
+ * whose disk falls behind acknowledges less than it has received, which pauses the transfer.
  *
  * A follower that has installed the snapshot, or whose log already has its last entry, responds as
  * it would to AppendEntries: its log matches the leader's up to the snapshot's index. */
@@ -32,7 +33,8 @@ static void set_snapshot(struct raft *raft, const struct raft_snapshot *snapshot
 
 /* Returns the index up to which the log may be discarded for all that one follower cares. Without
  * this, a follower could find a newer snapshot necessary whenever it has installed one. Entries are
- * kept only while sending them is cheaper than sending the new snapshot. */
+ * kept only while sending them is cheaper than sending the new snapshot, and while they leave room
+ * in the log. */
 static uint64_t dispensable_index(const struct raft *raft, uint8_t node, uint64_t now_ns)
 {
     const struct raft_progress *progress = &raft->progress[node];
@@ -44,7 +46,8 @@ static uint64_t dispensable_index(const struct raft *raft, uint8_t node, uint64_
     uint64_t bytes = 0;
     for (uint64_t index = has + 1; index <= raft->snapshot.index; index++)
         bytes += raft_log_bytes(&raft->log, index) + ENTRY_OVERHEAD_BYTES;
-    return bytes <= raft->snapshot.size || bytes <= KEPT_BYTES_MIN ? has : UINT64_MAX;
+    bool is_cheaper = bytes <= raft->snapshot.size || bytes <= KEPT_BYTES_MIN;
+    return is_cheaper && bytes <= RAFT_LOG_BYTES_MAX / 8 ? has : UINT64_MAX;
 }
 
 bool raft_compact(struct raft *raft, const struct raft_snapshot *snapshot, uint64_t tail,
@@ -176,8 +179,8 @@ static uint64_t store_chunk(struct raft *raft, const struct raft_message *messag
     bool fits = chunk && chunk->length > 0 && chunk->length <= message->size - message->offset;
     bool newer = message->term > incoming->leader_term || message->index > incoming->index;
     if (fits && newer && message->offset == 0)
-        *incoming =
-            (struct raft_incoming_snapshot){message->term, message->index, message->size, 0};
+        *incoming = (struct raft_incoming_snapshot){
+            .leader_term = message->term, .index = message->index, .size = message->size};
     if (message->term != incoming->leader_term || message->index != incoming->index ||
         message->size != incoming->size)
         return 0;
@@ -205,6 +208,13 @@ void raft_receive_snapshot(struct raft *raft, const struct raft_message *message
     if (current && !needless)
         reply->offset = store_chunk(raft, message, actions);
     reply->success = needless || (current && reply->offset >= message->offset);
+    if (reply->success && reply->offset > raft->incoming.stored + RAFT_BACKLOG_BYTES)
+        reply->offset = raft->incoming.stored + RAFT_BACKLOG_BYTES;
+}
+
+void raft_note_chunks_stored(struct raft *raft, uint64_t offset)
+{
+    raft->incoming.stored = offset;
 }
 
 static bool is_valid(const struct raft_snapshot *snapshot)

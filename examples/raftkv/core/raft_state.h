@@ -56,7 +56,7 @@ struct raft_peer {
 
 /* This is the snapshot that a follower is receiving. Its index is 0 if there is none. */
 struct raft_incoming_snapshot {
-    uint64_t leader_term, index, size, received;
+    uint64_t leader_term, index, size, received, stored;
 };
 
 /* This is a read that the leader has not yet confirmed. */

@@ -211,8 +211,8 @@ static const char *explain_timeout(const struct node *node, const struct admin_c
     if (!admin->begun)
         return "NOTDONE the leader is busy with another change: repeat the command";
     if (admin->change.kind == RAFT_ADD && admin->result == RAFT_CHANGE_PENDING)
-        return "UNKNOWN the node is not a voter yet, but becomes one when it has caught up: check "
-               "that it runs with --join at that address, and repeat the command or remove it";
+        return "UNKNOWN the node has not responded or has not caught up yet: check that it runs "
+               "with --join at that address, and repeat the command or remove it";
     return "UNKNOWN the command timed out and may still take effect: repeat it";
 }
 

@@ -37,6 +37,12 @@ static int file_error(const struct snapshots *snapshots, int code, const char *w
                      strerror(-code));
 }
 
+static int damage_error(const struct snapshots *snapshots, struct error *error)
+{
+    return error_set(error, -EBADMSG, "%s/snapshot is damaged. " STORE_ADVICE,
+                     snapshots->files.path);
+}
+
 static void fail(struct node *node, const struct error *error)
 {
     node->snapshots.failure = error->code;
@@ -137,7 +143,7 @@ static void keep_open(struct snapshots *snapshots, uint64_t index, int file)
         if (snapshots->handles[i].index == index)
             snapshots->handles[i].index = 0;
     ARRAY_APPEND(snapshots->handles, snapshots->handle_count,
-                 (struct snapshot_handle){index, file});
+                 (struct snapshot_handle){.index = index, .file = file});
 }
 
 /* Ends the work on a snapshot. `index` is 0 unless its file has become the current snapshot. */
@@ -167,12 +173,19 @@ void snapshot_request(struct node *node)
     node->snapshots.wanted = node->applied_index;
 }
 
+/* A full log accepts no writes and so stops growing. The snapshot must begin well before that. */
+bool snapshot_is_log_long(uint64_t entries, uint64_t bytes, uint64_t minimum, uint64_t last_size)
+{
+    return (bytes >= minimum && bytes >= EXPANSION_FACTOR * last_size) ||
+           bytes >= RAFT_LOG_BYTES_MAX / 2 || entries >= RAFT_LOG_ENTRIES_MAX / 2;
+}
+
 static bool is_due(const struct node *node)
 {
     const struct snapshots *snapshots = &node->snapshots;
-    uint64_t log_bytes = store_log_bytes(snapshots->store);
-    bool is_long = log_bytes >= node->options->snapshot_bytes &&
-                   log_bytes >= EXPANSION_FACTOR * raft_get_snapshot(node->raft)->size;
+    bool is_long = snapshot_is_log_long(
+        node->applied_index - snapshots->index, store_log_bytes(snapshots->store),
+        node->options->snapshot_bytes, raft_get_snapshot(node->raft)->size);
     return (is_long || snapshots->wanted > snapshots->index) &&
            node->applied_index > snapshots->index && raft_is_upgraded(node->raft);
 }
@@ -236,20 +249,51 @@ static void end_taking(struct node *node)
 
 /* -------------------------------------------------------------------------------- sending --- */
 
+/* A follower rejects a damaged snapshot and requests it again, which would go on for ever. So the
+ * leader verifies one piece of the file for each chunk that it sends. It keeps an offset of its own
+ * for that, because the follower may give up before the checksum. Returns -EBADMSG for damage. */
+static int verify_more(const struct node *node, struct snapshot_handle *handle, uint64_t size)
+{
+    const struct store_files *files = &node->snapshots.files;
+    uint64_t left = size - SNAPSHOT_END_BYTES - handle->checked;
+    size_t length =
+        (size_t)(left < node->options->snapshot_chunk ? left : node->options->snapshot_chunk);
+    uint8_t *bytes = memory_allocate(length + SNAPSHOT_END_BYTES);
+    int code = files->operations->read(files, handle->file, bytes, length + SNAPSHOT_END_BYTES,
+                                       (size_t)handle->checked);
+    handle->checksum = code ? 0 : crc32c(handle->checksum, bytes, length);
+    handle->checked += length;
+    if (!code && length == left) {
+        code = snapshot_file_is_end(bytes + length, handle->checksum) ? 0 : -EBADMSG;
+        handle->checked = handle->checksum = 0;
+    }
+    free(bytes);
+    return code;
+}
+
 bool snapshot_fill_chunk(struct node *node, const struct raft_message *message)
 {
     const struct snapshots *snapshots = &node->snapshots;
+    const struct store_files *files = &snapshots->files;
     if (message->type != RAFT_MESSAGE_SNAPSHOT || message->entry_count == 0)
         return true;
     struct raft_payload *chunk = message->entries[0].payload;
+    struct error error = {0};
     int code = -ENOENT;
-    for (size_t i = 0; i < snapshots->handle_count; i++)
-        if (snapshots->handles[i].index == message->index)
-            code = snapshots->files.operations->read(&snapshots->files, snapshots->handles[i].file,
-                                                     chunk->bytes, chunk->length,
-                                                     (size_t)message->offset);
+    for (size_t i = 0; i < snapshots->handle_count; i++) {
+        struct snapshot_handle *handle = &snapshots->handles[i];
+        if (handle->index != message->index)
+            continue;
+        code = files->operations->read(files, handle->file, chunk->bytes, chunk->length,
+                                       (size_t)message->offset);
+        code = code ? code : verify_more(node, handle, message->size);
+    }
+    if (code == -EBADMSG)
+        damage_error(snapshots, &error);
+    else if (code)
+        file_error(snapshots, code, "read the snapshot", &error);
     if (code)
-        fail_to(node, code, "read the snapshot");
+        fail(node, &error);
     return code == 0;
 }
 
@@ -310,6 +354,7 @@ static void receive_slice(struct node *node)
     snapshots->complete =
         !snapshot_reader_add(&snapshots->reader, payload->bytes, payload->length) ||
         snapshots->reader.snapshot.size == chunk->size;
+    raft_note_chunks_stored(node->raft, snapshots->reader.snapshot.size);
     raft_payload_release(payload);
 }
 
@@ -443,9 +488,7 @@ int snapshot_load(void *context, const uint8_t *bytes, size_t size, struct store
         adopt(node, &reader);
     }
     snapshot_reader_clear(&reader);
-    return valid ? 0
-                 : error_set(error, -EBADMSG, "%s/snapshot is damaged. " STORE_ADVICE,
-                             node->snapshots.files.path);
+    return valid ? 0 : damage_error(&node->snapshots, error);
 }
 
 int snapshot_open(struct node *node, struct store *store, struct error *error)

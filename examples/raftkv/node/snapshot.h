@@ -19,6 +19,8 @@ enum snapshot_phase {
 struct snapshot_handle {
     uint64_t index; /* This is 0 for a snapshot that was abandoned. */
     int file;
+    uint64_t checked;  /* The file has been verified up to here while it was being sent. */
+    uint32_t checksum; /* It covers those bytes. */
 };
 
 struct snapshots {
@@ -61,6 +63,8 @@ int snapshot_open(struct node *node, struct store *store, struct error *error);
 /* Frees everything. The job must not be running. */
 void snapshot_close(struct node *node);
 
+/* Returns whether a log of this length calls for a snapshot. `minimum` is --snapshot-bytes. */
+bool snapshot_is_log_long(uint64_t entries, uint64_t bytes, uint64_t minimum, uint64_t last_size);
 /* Asks for a snapshot of all that has been applied. It exists when snapshots.index says so. */
 void snapshot_request(struct node *node);
 /* Does a bounded amount of work, after the actions of a turn have been performed. Returns true if

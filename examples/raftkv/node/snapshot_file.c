@@ -66,6 +66,12 @@ void snapshot_file_end(struct bytes *out, uint32_t checksum)
     bytes_append_number(out, checksum, 4);
 }
 
+bool snapshot_file_is_end(const uint8_t *bytes, uint32_t checksum)
+{
+    return bytes[0] == RECORD_END && bytes_read_number(bytes + 1, 4) == 4 &&
+           bytes_read_number(bytes + 5, 4) == checksum;
+}
+
 static bool read_head(struct snapshot_reader *reader, const uint8_t *body, size_t length)
 {
     if (length <= HEAD_BYTES || length > RAFT_PAYLOAD_MAX || memcmp(body, magic, MAGIC_BYTES) != 0)
@@ -108,7 +114,7 @@ static bool read_record(struct snapshot_reader *reader, const uint8_t *body, uin
     if (among_keys && type == RECORD_KEY)
         return read_key(reader, body, length);
     if (among_keys)
-        return type == RECORD_END && length == 4 && bytes_read_number(body, 4) == reader->checksum;
+        return snapshot_file_is_end(body - 5, reader->checksum);
     if (last == RECORD_END || type != last + 1)
         return false;
     if (type == RECORD_HEAD)

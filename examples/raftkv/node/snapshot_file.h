@@ -5,12 +5,16 @@
 #include "examples/raftkv/core/raft.h"
 #include "examples/raftkv/node/sessions.h"
 
+enum { SNAPSHOT_END_BYTES = 9 };
+
 /* Appends everything that comes before the keys, and tells `kv` to append those to `out` as
  * kv_save_more or a write reaches them. */
 void snapshot_file_begin(struct bytes *out, const struct raft_snapshot *snapshot, struct kv *kv,
                          const struct sessions *sessions, uint32_t bugs);
 /* Appends the end of the file. `checksum` is the CRC32C of all earlier bytes. */
 void snapshot_file_end(struct bytes *out, uint32_t checksum);
+/* Returns whether these SNAPSHOT_END_BYTES are the end of a file with that checksum. */
+bool snapshot_file_is_end(const uint8_t *bytes, uint32_t checksum);
 
 /* A reader builds a state machine from a file that arrives in pieces. It starts zeroed. */
 struct snapshot_reader {

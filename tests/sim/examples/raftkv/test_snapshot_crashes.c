@@ -23,8 +23,10 @@ static struct fixture {
     struct sim_disk disk;
     struct store_file_operations model, counted;
     unsigned operations_left; /* The node stops before the last of these. 0 means never. */
+    int truncated;            /* This file has been truncated but not synced, unless it is -1. */
     uint64_t now_ns;
     uint64_t acked_term, acked_index; /* The node has promised to remember these. */
+    uint64_t acked_offset;            /* It has acknowledged this much of a snapshot. */
     struct raft_message to_n3;        /* This is the last InstallSnapshot, without its chunk. */
     struct bytes received;            /* These chunks have reached n3. */
     char log[4096];
@@ -146,6 +148,26 @@ COUNTED(sync, (directory in, int file, bool data_only), (in, file, data_only))
 COUNTED(rename, (directory in, const char *from, const char *to), (in, from, to))
 COUNTED(remove, (directory in, const char *name), (in, name))
 
+/* A real disk can store a new batch but lose an earlier truncation, and old batches would then
+ * follow the new one. The model never does that, so these three functions check the order. */
+static int checked_truncate(directory in, int file, size_t size)
+{
+    fixture.truncated = file;
+    return counted_truncate(in, file, size);
+}
+
+static int checked_sync(directory in, int file, bool data_only)
+{
+    fixture.truncated = file == fixture.truncated ? -1 : fixture.truncated;
+    return counted_sync(in, file, data_only);
+}
+
+static int checked_write(directory in, int file, const void *bytes, size_t length, size_t offset)
+{
+    assert_int_not_equal(file, fixture.truncated);
+    return counted_write(in, file, bytes, length, offset);
+}
+
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
 {
@@ -158,6 +180,8 @@ static bool send_message(void *context, const struct raft_message *message)
     (void)context;
     if (message->type == RAFT_MESSAGE_APPEND_REPLY || message->type == RAFT_MESSAGE_SNAPSHOT_REPLY)
         fixture.acked_term = message->term;
+    if (message->type == RAFT_MESSAGE_SNAPSHOT_REPLY)
+        fixture.acked_offset = message->offset;
     if (message->type == RAFT_MESSAGE_APPEND_REPLY && message->success) {
         uint64_t index = message->index;
         while (term_in_log_of(message->term, index) != true_term(index))
@@ -241,13 +265,14 @@ static void start(void)
     struct store_files data = sim_disk_files(&fixture.disk, 7);
     fixture.model = fixture.counted = *data.operations;
     fixture.counted.open = counted_open;
-    fixture.counted.write = counted_write;
-    fixture.counted.truncate = counted_truncate;
-    fixture.counted.sync = counted_sync;
+    fixture.counted.write = checked_write;
+    fixture.counted.truncate = checked_truncate;
+    fixture.counted.sync = checked_sync;
     fixture.counted.rename = counted_rename;
     fixture.counted.remove = counted_remove;
     data.operations = &fixture.counted;
     fixture.disk.power = SIM_POWER_ON;
+    fixture.truncated = -1;
     fixture.log[0] = '\0';
     assert_int_equal(node_open(&fixture.node, &setup, fixture.now_ns, &error), 0);
     node_set_time(&fixture.node, fixture.now_ns);
@@ -530,12 +555,10 @@ static void reply(uint8_t from, enum raft_message_type type, uint64_t index, uin
             (struct raft_entry){0});
 }
 
-/* n1 leads, n2 acknowledges everything, and n3 takes one chunk for each newer snapshot. */
-static void a_slow_follower_gets_a_snapshot_that_has_been_replaced(void **state)
+/* Makes n1 the leader, which offers its snapshot at index 60 to n3. */
+static void offer_snapshot(void)
 {
     struct node *node = &fixture.node;
-    struct snapshot_reader reader = {0};
-    (void)state;
     make_disk(false);
     start();
     append(9, 1, 60, 60);
@@ -550,6 +573,94 @@ static void a_slow_follower_gets_a_snapshot_that_has_been_replaced(void **state)
                 .type = RAFT_MESSAGE_APPEND_REPLY, .term = 10, .index = 60, .conflict = 1},
             (struct raft_entry){0});
     assert_int_equal(fixture.to_n3.index, 60);
+}
+
+/* n3 rejects every transfer after its first chunks, so the checksum is never sent. */
+static void a_leader_stops_sending_a_damaged_snapshot(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 0; seed <= 40; seed++) {
+        struct disk_effect effect;
+        const struct disk_fault fault = {.kind = DISK_CORRUPT, .path = "snapshot", .seed = seed};
+        offer_snapshot();
+        if (seed > 0)
+            assert_int_equal(disk_inject(fixture.disk.model, &fault, &effect), 0);
+        for (size_t attempt = 0; attempt < fixture.to_n3.size / 16; attempt++) {
+            reply(2, RAFT_MESSAGE_SNAPSHOT_REPLY, 60, 0);
+            deliver(
+                2,
+                (struct raft_message){.type = RAFT_MESSAGE_SNAPSHOT_REPLY, .term = 10, .index = 60},
+                (struct raft_entry){0});
+        }
+        assert_int_equal(fixture.node.ended, seed > 0);
+        assert_int_equal(strstr(fixture.log, "data/snapshot is damaged") != NULL, seed > 0);
+        finish();
+    }
+}
+
+/* The test plays a leader that keeps eight chunks in flight, as the real one does. */
+static void a_slow_disk_slows_the_transfer_down(void **state)
+{
+    static const uint8_t value[RAFT_CHUNK_BYTES];
+    const struct raft_snapshot snapshot = {50, 4, 0, make_membership()};
+    struct kv *kv = kv_create();
+    struct bytes file = {0};
+    (void)state;
+    for (uint8_t key = 0; key < 64; key++)
+        kv_restore(kv, &(struct kv_item){.key = {&key, 1}, .value = {value, sizeof(value)}});
+    snapshot_file_begin(&file, &snapshot, kv, &(struct sessions){0}, 0);
+    assert_true(kv_save_more(kv, SIZE_MAX));
+    snapshot_file_end(&file, crc32c(0, bytes_get(&file), bytes_length(&file)));
+    make_disk(false);
+    start();
+    size_t sent = 0, size = bytes_length(&file);
+    for (unsigned round = 0; fixture.node.applied_index == 0; round++) {
+        size_t length = size - sent < RAFT_CHUNK_BYTES ? size - sent : RAFT_CHUNK_BYTES;
+        struct raft_entry chunk = {0};
+        struct raft_message message = {.type = RAFT_MESSAGE_SNAPSHOT,
+                                       .term = 4,
+                                       .index = 50,
+                                       .size = size,
+                                       .offset = sent,
+                                       .entries = &chunk};
+        if (length > 0 && sent < fixture.acked_offset + 8 * RAFT_CHUNK_BYTES) {
+            chunk.payload = raft_payload_create(bytes_get(&file) + sent, length);
+            message.entry_count = 1;
+            sent += length;
+        }
+        node_receive(&fixture.node, 1, &message);
+        raft_payload_release(chunk.payload);
+        turn(round < 100 ? 0 : 3); /* At first, the disk does nothing. */
+        if (round == 99)
+            assert_in_range(sent, RAFT_BACKLOG_BYTES, RAFT_BACKLOG_BYTES + 10 * RAFT_CHUNK_BYTES);
+        assert_compare(round, <, 1000);
+    }
+    assert_int_equal(kv_digest(fixture.node.kv), kv_digest(kv));
+    raft_payload_release(snapshot.membership);
+    kv_destroy(kv);
+    bytes_free(&file);
+    finish();
+}
+
+static void a_snapshot_is_due_before_the_log_is_full(void **state)
+{
+    const uint64_t mib = 1 << 20, huge = 4 * RAFT_LOG_BYTES_MAX;
+    (void)state;
+    assert_false(snapshot_is_log_long(1000, 3 * mib, 4 * mib, 100));
+    assert_false(snapshot_is_log_long(1000, 5 * mib, 4 * mib, 3 * mib));
+    assert_true(snapshot_is_log_long(1000, 6 * mib, 4 * mib, 3 * mib));
+    assert_true(snapshot_is_log_long(1000, RAFT_LOG_BYTES_MAX / 2, 4 * mib, huge));
+    assert_true(snapshot_is_log_long(1000, RAFT_LOG_BYTES_MAX / 2, huge, 100));
+    assert_true(snapshot_is_log_long(RAFT_LOG_ENTRIES_MAX / 2, 500 * mib, 4 * mib, huge));
+}
+
+/* n1 leads, n2 acknowledges everything, and n3 takes one chunk for each newer snapshot. */
+static void a_slow_follower_gets_a_snapshot_that_has_been_replaced(void **state)
+{
+    struct node *node = &fixture.node;
+    struct snapshot_reader reader = {0};
+    (void)state;
+    offer_snapshot();
     for (size_t at = 0; at < fixture.to_n3.size; at += 16) {
         reply(2, RAFT_MESSAGE_SNAPSHOT_REPLY, 60, at);
         struct raft_entry entry = make_entry(raft_last_index(node->raft) + 1, 10);
@@ -584,6 +695,9 @@ int main(void)
         cmocka_unit_test(a_damaged_transfer_is_not_installed),
         cmocka_unit_test(a_damaged_snapshot_file_is_refused),
         cmocka_unit_test(an_abandoned_transfer_does_not_prevent_snapshots),
+        cmocka_unit_test(a_leader_stops_sending_a_damaged_snapshot),
+        cmocka_unit_test(a_slow_disk_slows_the_transfer_down),
+        cmocka_unit_test(a_snapshot_is_due_before_the_log_is_full),
         cmocka_unit_test(a_slow_follower_gets_a_snapshot_that_has_been_replaced),
     };
     return cmocka_run_group_tests_name("raftkv snapshots and crashes", tests, make_history,

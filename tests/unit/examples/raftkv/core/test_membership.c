@@ -268,6 +268,26 @@ static void a_node_that_lost_its_disk_counts_only_when_it_is_added_again(void **
     dissolve(cluster, true);
 }
 
+/* Otherwise an administrator would take a node for a voter although it never becomes one. */
+static void adding_a_silent_voter_waits_for_its_response(void **state)
+{
+    (void)state;
+    struct cluster *cluster = found(3, NULL);
+    assert_int_equal(request(cluster, A, RAFT_ADD, "a"), RAFT_CHANGE_DONE);
+    assert_int_equal(request(cluster, A, RAFT_ADD, "c"), RAFT_CHANGE_DONE);
+    block(cluster, C, ALL);
+    wipe(cluster, C);
+    run_for(cluster, TIMEOUT);
+    assert_int_equal(request(cluster, A, RAFT_ADD, "c"), RAFT_CHANGE_PENDING);
+    restart(cluster, A); /* A new leader has not heard from the node at all. */
+    assert_true(campaign(cluster, B));
+    assert_int_equal(request(cluster, B, RAFT_ADD, "c"), RAFT_CHANGE_PENDING);
+    heal(cluster);
+    change(cluster, B, RAFT_ADD, "c");
+    assert_int_equal(status_at(cluster, C).standing, RAFT_VOTER);
+    dissolve(cluster, true);
+}
+
 static void a_removed_node_learns_of_it_and_deposes_nobody(void **state)
 {
     (void)state;
@@ -390,6 +410,7 @@ int main(void)
         cmocka_unit_test(an_overwritten_change_is_rolled_back),
         cmocka_unit_test(a_reply_from_before_a_removal_promotes_nobody),
         cmocka_unit_test(a_node_that_lost_its_disk_counts_only_when_it_is_added_again),
+        cmocka_unit_test(adding_a_silent_voter_waits_for_its_response),
         cmocka_unit_test(a_removed_node_learns_of_it_and_deposes_nobody),
         cmocka_unit_test(a_delayed_request_cannot_undo_a_later_change),
         cmocka_unit_test(impossible_changes_are_refused),
