@@ -183,14 +183,23 @@ static json_t *encode_link(const struct api_call *call, const char *from, const 
                      count(state.connections), "refused", count(state.refused));
 }
 
+static bool is_used(const struct api_call *call, const char *from, const char *to)
+{
+    struct api_link_state state = {0};
+    call->api->backend.link_state(call->api->backend.context, from, to, &state);
+    return memcmp(&state, &(struct api_link_state){0}, sizeof(state)) != 0;
+}
+
 int api_list_links(struct api_call *call, struct error *error)
 {
     const struct ruleset *ruleset = api_current(call);
-    char node[API_SEGMENT_MAX];
-    bool limited;
+    char node[API_SEGMENT_MAX], only[API_SEGMENT_MAX];
+    bool limited, only_used;
     int code = api_get_query(call, "node", node, &limited, error);
-    if (code < 0)
+    if (code < 0 || (code = api_get_query(call, "only", only, &only_used, error)) < 0)
         return code;
+    if (only_used && strcmp(only, "used") != 0)
+        return error_set_at(error, -EINVAL, "only", "expected only=used");
     if (limited && !ruleset_find_node(ruleset, node))
         return ruleset_no_such_node(ruleset, node, -ENOENT, "node", error);
     struct node_index index;
@@ -205,7 +214,8 @@ int api_list_links(struct api_call *call, struct error *error)
     for (size_t f = 0; f < ruleset->node_count; f++)
         for (size_t t = 0; t < ruleset->node_count; t++) {
             const char *from = ruleset->nodes[f].name, *to = ruleset->nodes[t].name;
-            if (f == t || (limited && strcmp(from, node) != 0 && strcmp(to, node) != 0))
+            if (f == t || (limited && strcmp(from, node) != 0 && strcmp(to, node) != 0) ||
+                (only_used && !is_used(call, from, to)))
                 continue;
             json_array_append_new(links, encode_link(call, from, to, names_at(&partitions, f, t),
                                                      names_at(&faults, f, t)));

@@ -165,6 +165,7 @@ static void links(void **state)
     assert_has("unknown query key 'nod'");
     assert_int_equal(ask("GET", "/v1/links?node=n1&node=n2", NULL), -EINVAL);
     assert_int_equal(ask("GET", "/v1/links?node=%4", NULL), -EINVAL);
+    assert_int_equal(ask("GET", "/v1/links?only=idle", NULL), -EINVAL);
     assert_int_equal(ask("GET", "/v1/status", NULL), 0);
     assert_has("\"cut_links\":2");
 }
