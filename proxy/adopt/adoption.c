@@ -84,9 +84,9 @@ static bool look_after(struct adopted *node)
     bool gone = node->gone, ended = node->ended;
     report_state(node);
     if (gone && node->member)
-        adoption_report(node->adoption,
-                        "%s no longer exists, so its partitions and faults were removed",
-                        node->target.node);
+        adoption_report(
+            node->adoption, "%s no longer exists%s", node->target.node,
+            node->adoption->options.clustered ? "" : ", so its partitions and faults were removed");
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)
         adoption_dismiss(node->adoption, node, &ignored);

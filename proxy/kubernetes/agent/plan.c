@@ -53,7 +53,7 @@ static void admit(struct plan *plan, struct plan_pod *pod, uint64_t now_ns)
         pod->failures = 0;
         pod->problem[0] = '\0';
     }
-    if (pod->newcomer && pod->view.program && !(pod->terminating && pod->adopted)) {
+    if (pod->newcomer && pod->view.program) {
         if (pod->affected && !pod->excused)
             plan_note(plan, 1, "pod %s started before its rules were active", pod->name);
         pod->newcomer = false;
@@ -174,7 +174,8 @@ static json_t *request_counters(struct plan *plan, uint64_t now_ns)
         return NULL;
     plan->sample_ns = now_ns + NS_PER_S;
     return json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "method", "GET", "path", "/v1/adopted",
-                     "method", "GET", "path", "/v1/links", "method", "GET", "path", "/v1/faults");
+                     "method", "GET", "path", "/v1/links?only=used", "method", "GET", "path",
+                     "/v1/faults");
 }
 
 json_t *plan_request(struct plan *plan, enum plan_channel channel, uint64_t now_ns)
@@ -270,7 +271,7 @@ void plan_free(struct plan *plan)
                        plan->known,    plan->proposed,  plan->valid,    plan->ruleset,
                        plan->sent,     plan->applied,   plan->stamp,    plan->sampling,
                        plan->sample,   plan->totals,    plan->counters, plan->notes,
-                       plan->reported};
+                       plan->reported, plan->absent};
     for (size_t i = 0; i < sizeof(owned) / sizeof(owned[0]); i++)
         json_decref(owned[i]);
     for (size_t i = 0; i < plan->pod_count; i++)

@@ -46,7 +46,7 @@ struct plan {
     struct plan_pod *pods; /* These are the selected pods of this host. */
     size_t pod_count;
 
-    json_t *resource, *selectors, *peers, *refused, *known;
+    json_t *resource, *selectors, *peers, *refused, *known, *absent;
     json_t *proposed, *valid; /* Each is {"resource", "pods"}. The child accepted `valid`. */
     json_t *ruleset, *sent, *applied; /* These are the same object when the child is up to date. */
     json_t *stamp, *sampling;         /* Each is {"generation", "refresh"}. */

@@ -182,6 +182,22 @@ static void assign_addresses(struct plan *plan, json_t *pods, struct ruleset *ru
     json_decref(used);
 }
 
+/* A rule may wait for its pod, but the name may also be misspelled. */
+static void find_absent(struct plan *plan, json_t *pods, const struct kube_spec *spec)
+{
+    size_t nodes = spec->ruleset.node_count, paused = json_array_size(spec->paused);
+    plan_replace(&plan->absent, NULL);
+    for (size_t i = 0; !plan->absent && i < nodes + paused + json_array_size(spec->killed); i++) {
+        const char *name = i < nodes
+                               ? spec->ruleset.nodes[i].name
+                               : json_text(json_array_get(spec->paused, i - nodes)
+                                               ?: json_array_get(spec->killed, i - nodes - paused));
+        if ((i >= nodes || spec->ruleset.nodes[i].kind == RULESET_NODE_MEMBER) &&
+            !kube_named(pods, name))
+            plan->absent = json_sprintf("no selected pod is named %s", name);
+    }
+}
+
 static void encode_ruleset(struct plan *plan, struct ruleset *ruleset)
 {
     for (size_t i = 0; i < plan->pod_count; i++) { /* The child insists on the nodes that it has. */
@@ -220,6 +236,7 @@ void plan_read(struct plan *plan, const struct plan_input *input)
     select_pods(plan, spec.expired ? NULL : pods, input->owners, &spec.ruleset,
                 excused || plan->expired);
     assign_addresses(plan, pods, &spec.ruleset);
+    find_absent(plan, pods, &spec);
     encode_ruleset(plan, &spec.ruleset);
     ruleset_free(&spec.ruleset);
     bool local = false, scheduled = false;
@@ -230,7 +247,7 @@ void plan_read(struct plan *plan, const struct plan_input *input)
     }
     plan->concerned = local || plan->pod_count || (plan->invalid[0] && !scheduled);
     plan->listed = input->pods || plan->invalid[0];
-    plan->inherited &= !pods;
+    plan->inherited &= !input->pods;
     plan->expired = spec.expired;
     plan->changes_at_ns = spec.changes_at_ns;
     plan_replace(&plan->selectors, json_incref(selectors));
