@@ -325,8 +325,8 @@ def run_steps():
     a, b = Pod('a', h1), Pod('b', h2)
     wait_for(lambda: sum('watch=true' in request for request in store.requests) >= 2)
     for step in (a_ruleset_affects_only_its_own_namespace, a_younger_ruleset_does_not_get_the_pods,
-                 pause_ends_when_severd_is_killed, a_dead_child_is_replaced, a_killed_pod_stays_down,
-                 a_replaced_pod_waits_for_the_other_host,
+                 pause_ends_when_severd_is_killed, a_dead_child_is_replaced,
+                 a_killed_pod_stays_down, a_replaced_pod_waits_for_the_other_host,
                  a_ruleset_that_is_created_again_starts_afresh,
                  a_lease_ends_while_the_api_server_is_down):
         print(step.__name__, flush=True)
