@@ -22,7 +22,7 @@
 enum { RULESETS_PER_NAMESPACE = 16, WATCHDOG_S = 30 };
 
 struct session {
-    json_t *resource;
+    json_t *resource, *input;
     bool deleted;
     struct kube_selection selection;
     struct plan plan;
@@ -88,37 +88,51 @@ static void match_sessions(struct agent *agent, json_t *resources)
     json_decref(unmatched);
 }
 
-/* A Ruleset takes no pods until the older ones of its namespace have listed theirs. */
-static void read_session(struct agent *agent, size_t index, json_t *owners)
+/* Adds the pods of the namespace's older Rulesets. Returns -EINPROGRESS until they are known. */
+static int find_owners(const struct agent *agent, size_t index, json_t *owners, struct error *error)
+{
+    const struct session *session = agent->sessions[index];
+    int code = 0;
+    for (size_t i = 0, older = 0; i < index; i++) {
+        const struct session *other = agent->sessions[i];
+        if (other->deleted || compare_at(other, session, "metadata.namespace") != 0)
+            continue;
+        if (++older == RULESETS_PER_NAMESPACE)
+            return error_set(error, -E2BIG, "a namespace can have at most %d Rulesets: delete one",
+                             RULESETS_PER_NAMESPACE);
+        code = other->plan.listed || session->plan.listed ? code : -EINPROGRESS;
+        for (size_t k = 0; k < other->plan.pod_count; k++)
+            if (other->plan.pods[k].selected)
+                json_object_set(owners, other->plan.pods[k].uid,
+                                kube_at(other->resource, "metadata.name"));
+    }
+    return code;
+}
+
+/* Unchanged input is not read again, so that a large Ruleset does not delay changes to others. */
+static void read_session(struct agent *agent, size_t index)
 {
     struct session *session = agent->sessions[index];
+    struct kube_watch **watches = session->selection.watches;
     struct error error = {0};
     char invalid[PLAN_TEXT_MAX] = "";
-    size_t older = 0;
-    bool waiting = false;
-    json_t *pods = NULL;
-    for (size_t i = 0; i < index; i++) {
-        const struct session *other = agent->sessions[i];
-        bool rival = !other->deleted && compare_at(other, session, "metadata.namespace") == 0;
-        older += rival;
-        waiting |= rival && !other->plan.listed && !session->plan.listed;
-    }
-    int code =
-        older >= RULESETS_PER_NAMESPACE
-            ? error_set(&error, -E2BIG, "a namespace can have at most %d Rulesets: delete one",
-                        RULESETS_PER_NAMESPACE)
-            : kube_selection_pods(&session->selection, agent->client, session->resource, &pods,
-                                  &error);
+    json_t *pods = NULL, *owners = json_object();
+    int code = find_owners(agent, index, owners, &error)
+                   ?: kube_selection_pods(&session->selection, agent->client, session->resource,
+                                          &pods, &error);
     if (code && code != -EINPROGRESS)
         error_text(&error, invalid, sizeof(invalid));
     const struct error *outdated = kube_watch_problem(agent->rulesets);
-    for (size_t i = 0; !outdated && pods && i < KUBE_SELECTORS_MAX && session->selection.watches[i];
-         i++)
-        outdated = kube_watch_problem(session->selection.watches[i]);
-    plan_read(&session->plan, &(struct plan_input){session->resource, waiting ? NULL : pods,
-                                                   invalid, outdated ? outdated->message : "",
-                                                   owners, kube_now_ns(agent->client)});
-    json_decref(pods);
+    for (size_t i = 0; !outdated && pods && i < KUBE_SELECTORS_MAX && watches[i]; i++)
+        outdated = kube_watch_problem(watches[i]);
+    const struct plan_input input = {
+        session->resource,         pods, invalid, outdated ? outdated->message : "", owners,
+        kube_now_ns(agent->client)};
+    json_t *summary = json_pack("[O, o?, o, i, i]", input.resource, pods, owners, code,
+                                outdated ? outdated->code : 0);
+    if (!json_equal(summary, session->input) || session->plan.changes_at_ns <= input.now_ns)
+        plan_read(&session->plan, &input);
+    plan_replace(&session->input, summary);
 }
 
 static void read_sessions(struct agent *agent)
@@ -132,11 +146,9 @@ static void read_sessions(struct agent *agent)
     agent->outdated = problem;
     agent->changes = kube_client_changes(agent->client);
     match_sessions(agent, kube_watch_objects(agent->rulesets));
-    json_t *owners = json_object();
     for (size_t i = 0; i < agent->count; i++)
         if (!agent->sessions[i]->deleted)
-            read_session(agent, i, owners);
-    json_decref(owners);
+            read_session(agent, i);
 }
 
 /* The UID keeps a late report out of a new Ruleset of the same name. */
@@ -161,6 +173,11 @@ static void write_report(struct agent *agent, struct session *session, uint64_t 
     plan_replace(&session->report, plan_report(&session->plan));
     if (!session->report)
         return;
+    const char *warning = kube_text(session->report, "warning");
+    if (warning[0] && strcmp(warning, kube_text(session->plan.reported, "warning")) != 0 &&
+        !session->retry_ns)
+        log_warn("Ruleset %s/%s: %s", kube_text(session->resource, "metadata.namespace"),
+                 kube_text(session->resource, "metadata.name"), warning);
     json_t *patch = json_pack("{s:{s:s}, s:{s:{s:O}}}", "metadata", "uid",
                               kube_text(session->resource, "metadata.uid"), "status", "hosts",
                               agent->host, session->report);
@@ -192,6 +209,7 @@ static bool run_session(struct agent *agent, struct session *session, uint64_t n
     kube_selection_free(&session->selection);
     plan_free(plan);
     json_decref(session->resource);
+    json_decref(session->input);
     json_decref(session->report);
     free(session);
     return false;

@@ -55,7 +55,8 @@ static void admit(struct plan *plan, struct plan_pod *pod, uint64_t now_ns)
     }
     if (pod->newcomer && pod->view.program) {
         if (pod->affected && !pod->excused)
-            plan_note(plan, 1, "pod %s started before its rules were active", pod->name);
+            plan_note(plan, 1,
+                      plan_sentence("pod %s started before its rules were active", pod->name));
         pod->newcomer = false;
     }
     pod->excused = false;
@@ -80,13 +81,15 @@ static void choose_hold(struct plan *plan, struct plan_pod *pod, uint64_t now_ns
         pod->newcomer && pod->affected && (!pod->network || now_ns < pod->since_ns + HOLD_NS);
     pod->down = killed && (pod->down || pod->view.hold == HOLD_KILL);
     if (pod->down && pod->view.program && !pod->escaped)
-        plan_note(plan, 1, "the killed pod %s started again before it could be paused", pod->name);
+        plan_note(
+            plan, 1,
+            plan_sentence("the killed pod %s started again before it could be paused", pod->name));
     pod->escaped = pod->down && pod->view.program;
     pod->hold = killed && (!pod->down || pod->terminating)                            ? HOLD_KILL
                 : killed || waiting || plan_lists(kube_at(spec, "paused"), pod->name) ? HOLD_PAUSE
                                                                                       : HOLD_NONE;
-    pod->urgent =
-        killed || pod->terminating || (!pod->settled && now_ns < pod->since_ns + VIGILANCE_NS);
+    pod->urgent = pod->hold != HOLD_NONE || pod->terminating ||
+                  (!pod->settled && now_ns < pod->since_ns + VIGILANCE_NS);
 }
 
 /* Returns whether the current generation has taken effect, as far as it can. */
@@ -199,7 +202,7 @@ static void fail_child(struct plan *plan, const char *why, uint64_t now_ns)
     snprintf(plan->failure, PLAN_TEXT_MAX, "the severd that serves the Ruleset failed: %.512s",
              why);
     if (plan->applied)
-        plan_note(plan, plan->has_rules, "%s", plan->failure);
+        plan_note(plan, plan->has_rules, plan_sentence("%s", plan->failure));
     plan->child = PLAN_CHILD_STOPPING;
     plan->restart_ns = now_ns + NS_PER_S;
 }

@@ -63,7 +63,7 @@ struct plan_input {
     json_t *pods;         /* This is NULL if the pods are not known. */
     const char *invalid;  /* This says why they cannot be known. It is "" while they are listed. */
     const char *outdated; /* This says why the input may be out of date, or is "". */
-    json_t *owners;       /* This maps pods' UIDs to older Rulesets. The plan adds its own pods. */
+    json_t *owners;       /* This maps pods' UIDs to the older Rulesets that have them. */
     int64_t now_ns;       /* This is the time on the API server's clock. */
 };
 void plan_read(struct plan *plan, const struct plan_input *input);
@@ -86,12 +86,13 @@ json_t *plan_report(const struct plan *plan);
 
 /* Releases the old value, and takes over the reference to the new one. */
 void plan_replace(json_t **member, json_t *value);
+/* Returns a new JSON string, in which control characters and invalid UTF-8 are spelled out. */
+json_t *plan_sentence(const char *format, ...) __attribute__((format(printf, 1, 2)));
 bool plan_lists(json_t *array, const char *text);
 /* Returns a new array of the addresses that the child has found on the pod's devices. */
 json_t *plan_addresses(const struct plan_pod *pod);
 /* Adds a note to the report, together with a number of lapses, which may be 0. */
-void plan_note(struct plan *plan, int64_t lapses, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
+void plan_note(struct plan *plan, int64_t lapses, json_t *sentence);
 /* Continues the counters of the report that an earlier process has written. */
 void plan_continue_report(struct plan *plan, json_t *report);
 /* Adds what the child has counted since its previous responses. NULL means that it has exited. */

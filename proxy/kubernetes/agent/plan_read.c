@@ -31,7 +31,9 @@ static bool resume(struct plan *plan, json_t *resource)
     bool was_active = json_array_size(kube_at(report, "pods")) || kube_text(report, "problem")[0];
     plan_continue_report(plan, report);
     if (was_active && had_rules)
-        plan_note(plan, 1, "severd was restarted, and the rules were not active while it was down");
+        plan_note(
+            plan, 1,
+            plan_sentence("severd was restarted, and the rules were not active while it was down"));
     return was_active;
 }
 
@@ -92,7 +94,8 @@ static void select_pod(struct plan *plan, json_t *summary, bool affected, bool e
         /* A pod that already has an address may have run an init container, which is gone. */
         pod.newcomer = excused || !json_array_size(kube_at(summary, "addresses"));
         if (!pod.newcomer && affected)
-            plan_note(plan, 1, "pod %s started before its rules were active", pod.name);
+            plan_note(plan, 1,
+                      plan_sentence("pod %s started before its rules were active", pod.name));
         ARRAY_APPEND(plan->pods, plan->pod_count, pod);
     }
     plan->pods[i].running = json_is_true(kube_at(summary, "running"));
@@ -121,7 +124,7 @@ static void select_pods(struct plan *plan, json_t *pods, json_t *owners,
                                   json_pack("{s:s, s:s, s:s, s:o}", "name", name, "uid", uid,
                                             "state", "failed", "problem", why));
         } else {
-            json_object_set(own, uid, kube_at(plan->resource, "metadata.name"));
+            json_object_set_new(own, uid, json_true());
             select_pod(plan, pod, is_affected(ruleset, name), excused);
         }
     }
@@ -131,12 +134,13 @@ static void select_pods(struct plan *plan, json_t *pods, json_t *owners,
             continue;
         pod->selected = false;
         if (!excused && pod->view.program && is_affected(ruleset, pod->name))
-            plan_note(plan, 1,
-                      "pod %s was still running when it left the Ruleset, as happens when "
-                      "its deletion is forced or its labels change",
-                      pod->name);
+            plan_note(
+                plan, 1,
+                plan_sentence("pod %s was still running when it left the Ruleset, as happens when "
+                              "its deletion is forced or its labels change",
+                              pod->name));
     }
-    json_object_update(owners, own);
+
     json_decref(own);
 }
 
@@ -194,7 +198,7 @@ static void find_absent(struct plan *plan, json_t *pods, const struct kube_spec 
                                                ?: json_array_get(spec->killed, i - nodes - paused));
         if ((i >= nodes || spec->ruleset.nodes[i].kind == RULESET_NODE_MEMBER) &&
             !kube_named(pods, name))
-            plan->absent = json_sprintf("no selected pod is named %s", name);
+            plan->absent = plan_sentence("no selected pod is named %.63s", name);
     }
 }
 
@@ -211,7 +215,8 @@ static void encode_ruleset(struct plan *plan, struct ruleset *ruleset)
     for (size_t i = 0; i < ruleset->fault_count; i++)
         ruleset->faults[i].span = (struct ruleset_span){0};
     ruleset->version = 0;
-    json_t *json = ruleset->node_count > RULESET_NODES_MAX ? NULL : wire_encode_ruleset(ruleset);
+    bool usable = plan->pod_count && ruleset->node_count <= RULESET_NODES_MAX;
+    json_t *json = usable ? wire_encode_ruleset(ruleset) : NULL;
     if (!json_equal(json, plan->ruleset))
         plan_replace(&plan->ruleset, json_incref(json));
     json_decref(json);
@@ -229,9 +234,9 @@ void plan_read(struct plan *plan, const struct plan_input *input)
     plan->has_rules = spec.ruleset.partition_count || spec.ruleset.fault_count ||
                       json_array_size(spec.paused) || json_array_size(spec.killed);
     if (plan->expired && !spec.expired && plan->has_rules && plan->concerned)
-        plan_note(plan, 1, "the Ruleset had expired before it was renewed");
+        plan_note(plan, 1, plan_sentence("the Ruleset had expired before it was renewed"));
     if (plan->outdated[0] && !input->outdated[0] && plan->pod_count)
-        plan_note(plan, 0, "changes may have arrived late: %s", plan->outdated);
+        plan_note(plan, 0, plan_sentence("changes may have arrived late: %s", plan->outdated));
     snprintf(plan->outdated, PLAN_TEXT_MAX, "%s", input->outdated);
     select_pods(plan, spec.expired ? NULL : pods, input->owners, &spec.ruleset,
                 excused || plan->expired);

@@ -8,27 +8,26 @@
 
 enum { NOTES_MAX = 8, LINKS_KEPT = 1024 };
 
-/* A truncated message can end inside a UTF-8 sequence, which jansson would refuse. */
-static json_t *sentence(const char *text)
-{
-    char *plain = plain_copy(text, PLAIN_LINE);
-    json_t *json = json_string(plain);
-    free(plain);
-    return json;
-}
-
-void plan_note(struct plan *plan, int64_t lapses, const char *format, ...)
+json_t *plan_sentence(const char *format, ...)
 {
     struct text text = {0};
     va_list arguments;
     va_start(arguments, format);
     text_append_va(&text, format, arguments);
     va_end(arguments);
-    json_array_append_new(plan->notes, sentence(text_get(&text)));
+    char *plain = plain_copy(text_get(&text), PLAIN_LINE);
+    json_t *json = json_string(plain);
+    free(plain);
+    text_free(&text);
+    return json;
+}
+
+void plan_note(struct plan *plan, int64_t lapses, json_t *sentence)
+{
+    json_array_append_new(plan->notes, sentence);
     while (json_array_size(plan->notes) > NOTES_MAX)
         json_array_remove(plan->notes, 0);
     plan->lapses += lapses;
-    text_free(&text);
 }
 
 /* Returns the items by name. Only the member `only` of each is kept, unless that is NULL. */
@@ -138,7 +137,7 @@ void plan_count(struct plan *plan, json_t *responses)
             plan_replace(&plan->pods[i].description, json_incref(node));
     }
     if (lapses > 0)
-        plan_note(plan, lapses, "packets may have bypassed the rules: %s", why);
+        plan_note(plan, lapses, plan_sentence("packets may have bypassed the rules: %s", why));
     add_sample(plan, responses ? index_counters(kube_at(json_array_get(responses, 1), "links"),
                                                 kube_at(json_array_get(responses, 2), "faults"))
                                : NULL);
@@ -160,7 +159,8 @@ static json_t *describe_pod(const struct plan_pod *pod)
         pod->view.error && pod->hold != HOLD_NONE
             ? json_sprintf("severd cannot %s its processes: %s",
                            pod->hold == HOLD_KILL ? "kill" : "pause", strerror(pod->view.error))
-            : sentence(pod->problem[0] ? pod->problem : kube_text(pod->description, "problem"));
+            : plan_sentence("%s", pod->problem[0] ? pod->problem
+                                                  : kube_text(pod->description, "problem"));
     bool covered = pod->settled || (pod->terminating && pod->view.valid && !pod->network);
     const char *process = !pod->view.program             ? pod->down ? "killed" : "stopped"
                           : pod->view.hold == HOLD_PAUSE ? "paused"
@@ -206,10 +206,10 @@ json_t *plan_report(const struct plan *plan)
     for (size_t i = 0; i < plan->pod_count; i++)
         if (plan->pods[i].selected)
             json_array_append_new(pods, describe_pod(&plan->pods[i]));
-    json_t *report =
-        json_pack("{s:o, s:b, s:o, s:o, s:I, s:o}", "problem", sentence(problem), "expired",
-                  plan->expired, "pods", pods, "known", json_incref(known) ?: json_array(),
-                  "lapses", (json_int_t)plan->lapses, "notes", json_copy(plan->notes));
+    json_t *report = json_pack("{s:o, s:b, s:o, s:o, s:I, s:o}", "problem",
+                               plan_sentence("%s", problem), "expired", plan->expired, "pods", pods,
+                               "known", json_incref(known) ?: json_array(), "lapses",
+                               (json_int_t)plan->lapses, "notes", json_copy(plan->notes));
     json_object_update(report, plan->stamp);
     json_object_update(report, plan->counters);
     json_object_set_new(report, "warning",

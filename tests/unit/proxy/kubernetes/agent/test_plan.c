@@ -149,11 +149,10 @@ static void play_child(enum plan_channel channel)
 
 static void take_turn(void)
 {
-    json_t *taken = json_copy(owners);
     if (!plan.ended)
         plan_read(&plan,
-                  &(struct plan_input){resource, pods, "", outdated, taken, (int64_t)now_ns});
-    json_decref(taken);
+                  &(struct plan_input){resource, pods, "", outdated, owners, (int64_t)now_ns});
+
     for (size_t i = 0; i < plan.pod_count; i++) {
         processes.program &= plan.pods[i].hold != HOLD_KILL;
         plan.pods[i].view = processes;
