@@ -70,7 +70,9 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
     far.connects = peer.connects;
     if (tap->spec->bypass)
         far.bypass = bypass_find(plane->cables, tap->spec, &peer);
-    if (!packet_cables_is_beyond(plane->cables, real.node)) {
+    /* The client of a NodePort is masqueraded as host, but must not escape a cut of world. */
+    bool visitor = plane->cables->clustered && peer.self.hidden && !peer.self.opened;
+    if (visitor || !packet_cables_is_beyond(plane->cables, real.node)) {
         far.owner = real;
         far.publisher = real.node;
         far.assumed = peer.assumed && real.node != seen.node;
@@ -118,7 +120,8 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
     struct far_end far = find_far_end(tap, frame, plane->taken_ns);
     uint16_t near = tap->spec->node, other = far.owner.node;
     uint16_t from = out ? near : far.publisher, to = out ? far.publisher : near;
-    if ((*opens = may_try_service(plane, near, &far)))
+    *opens = may_try_service(plane, near, &far);
+    if (*opens)
         return false;
     /* The receiver applies the faults. A cut also applies at the sender, because the receiver may
      * be unable to tell who sent the packet. */

@@ -433,6 +433,19 @@ static void a_cut_of_world_spares_the_services_of_nodes(void **state)
     expect_no_bypass();
 }
 
+static bool is_visitor_cut(void)
+{
+    severd = hosts[1];
+    return is_dropped(WORLD, C, open_pair_on(HOST, C, "10.9.0.6", SOCK_DGRAM, NODE_PORT));
+}
+
+static void a_cut_of_world_covers_the_clients_of_a_node_port(void **state)
+{
+    (void)state;
+    cut_all("world->c");
+    expect(is_visitor_cut());
+}
+
 /* No severd has adopted d, so the first host must hold both directions alone. */
 static void a_node_keeps_its_cuts_when_its_address_changes(void **state)
 {
@@ -532,6 +545,7 @@ static int run(const char *chosen, bool is_routed)
         TEST(a_refusal_crosses_a_link_that_rejects),
         TEST(other_traffic_is_affected_only_if_it_is_named),
         TEST(a_cut_of_world_spares_the_services_of_nodes),
+        TEST(a_cut_of_world_covers_the_clients_of_a_node_port),
         TEST(a_node_keeps_its_cuts_when_its_address_changes),
         TEST(one_datagram_around_a_cut_is_reported),
         TEST(a_forwarded_port_is_reported),
