@@ -30,9 +30,9 @@ struct options {
     unsigned workers;
     uint64_t memory_bytes; /* for bytes in flight, each worker; 0: the default */
     bool stall_only;       /* no socket filters: a cut on a TCP route is a stall */
-    const char *adopt_by;  /* NULL: what works here */
     bool cluster_member;
-    const char *node; /* This is the argument of --kubernetes, or NULL. */
+    const char *adopt_by; /* NULL: what works here */
+    const char *node;     /* This is the argument of --kubernetes, or NULL. */
     uint64_t seed;
     bool seed_given;
     bool die_with_parent;
