@@ -520,6 +520,9 @@ void raft_monitor_start(struct raft_monitor *monitor)
     monitor->committed = raft->commit_index;
     if (!sim_raft_disk_attempted(monitor->disk, &monitor->before))
         check_disk(monitor, "recovery", "restarts without");
+    /* The only voter is elected within one turn. If that turn was lost, nobody has heard of it. */
+    if (monitor->disk->attempted.term > monitor->before.term)
+        raft_tree_forget_term(monitor->tree, monitor->disk->attempted.term, monitor->self);
     follow_membership(monitor, &monitor->before);
     monitor->first_membership = monitor->membership;
     check_stored_log(monitor, 1);

@@ -22,6 +22,18 @@ struct tree_branch *raft_tree_find_branch(const struct raft_tree *tree, uint64_t
     return NULL;
 }
 
+void raft_tree_forget_term(struct raft_tree *tree, uint64_t term, size_t leader)
+{
+    struct tree_branch *branch = raft_tree_find_branch(tree, term);
+    if (!branch || branch->leader != leader)
+        return;
+    free(branch->checksums);
+    *branch = tree->branches[--tree->branch_count];
+    for (size_t i = 1; i < tree->membership_count; i++)
+        if (tree->memberships[i].term == term)
+            tree->memberships[i].index = UINT64_MAX; /* No log reaches this far. */
+}
+
 uint64_t raft_tree_term_at(const struct raft_tree *tree, uint64_t term, uint64_t index)
 {
     const struct tree_branch *branch = raft_tree_find_branch(tree, term);
@@ -45,7 +57,7 @@ static bool can_be_in_force(const struct raft_tree *tree, size_t position)
 {
     const struct tree_membership *membership = &tree->memberships[position];
     uint64_t index = tree->commit_count, term = index ? tree->commits[index - 1].term : 0;
-    if (membership->index <= index)
+    if (membership->index <= index || membership->index == UINT64_MAX)
         return position == raft_tree_find_membership(tree, term, index);
     return raft_tree_term_at(tree, membership->term, index) == term;
 }

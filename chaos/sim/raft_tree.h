@@ -45,6 +45,8 @@ void raft_tree_free(struct raft_tree *tree);
 
 /* Returns NULL if the term has had no leader. */
 struct tree_branch *raft_tree_find_branch(const struct raft_tree *tree, uint64_t term);
+/* Removes a term's branch, if this node was its leader, as if it had never been elected. */
+void raft_tree_forget_term(struct raft_tree *tree, uint64_t term, size_t leader);
 /* Returns the term at an index in the log of the leader of `term`. */
 uint64_t raft_tree_term_at(const struct raft_tree *tree, uint64_t term, uint64_t index);
 /* Returns the position of the latest membership in the log that ends with this entry. */

@@ -87,6 +87,22 @@ static void another_incarnation_is_another_voter(void **state)
     raft_tree_free(tree);
 }
 
+static void a_forgotten_term_leaves_no_branch_and_no_membership(void **state)
+{
+    (void)state;
+    struct raft_tree *tree = create(0x01);
+    elect(tree, 2, 1, 1);
+    add_membership(tree, 3, 2, 0x02);
+    raft_tree_forget_term(tree, 2, 1);
+    assert_non_null(raft_tree_find_rival(tree, 0));
+    raft_tree_forget_term(tree, 2, 0);
+    assert_null(raft_tree_find_branch(tree, 2));
+    elect(tree, 2, 1, 1);
+    assert_int_equal(raft_tree_find_membership(tree, 2, 3), 0);
+    assert_null(raft_tree_find_rival(tree, 0));
+    raft_tree_free(tree);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -94,6 +110,7 @@ int main(void)
         cmocka_unit_test(two_changes_whose_majorities_always_overlap_are_safe),
         cmocka_unit_test(a_commit_in_a_later_term_ends_a_competing_change),
         cmocka_unit_test(another_incarnation_is_another_voter),
+        cmocka_unit_test(a_forgotten_term_leaves_no_branch_and_no_membership),
     };
     return cmocka_run_group_tests_name("chaos/sim/raft_tree", tests, NULL, NULL);
 }
