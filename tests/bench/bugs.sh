@@ -79,7 +79,7 @@ build_mutant() {
 mutants() {
     local name file arguments old new found=0 count=0
     # Leases assume good clocks, so mutants that need arguments run without clock faults.
-    sed '/^nemesis:/a\  faults: [partition, kill, pause, delay, loss]' "$experiment" >"$work/leases.yaml"
+    sed '/^nemesis:/a\  faults: [partition, kill, pause, delay, loss, membership, snapshot, transfer]' "$experiment" >"$work/leases.yaml"
     printf '\n| mutant | found by | seeds | CPU s |\n|---|---|---|---|\n'
     while read -r name file arguments && read -r old && read -r new; do
         [[ $name =~ ${BENCH_NAMES:-.} ]] || continue
