@@ -231,6 +231,9 @@ def a_ruleset_affects_only_its_own_namespace(a, b):
     apply(partitions=CUT, routes=[{'name': 'r', 'listen': '127.0.0.1:1'}])
     assert report(h1)['problem'].startswith('spec.routes: unknown key')
     expect_cut(a, b)
+    apply(pods=[{'selector': 'app=('}])
+    assert report(h1)['problem'].startswith('spec.pods: ')
+    expect_cut(a, b)
     apply()
     expect_connected(a, b)
 

@@ -120,6 +120,8 @@ static void read_session(struct agent *agent, size_t index)
     int code = find_owners(agent, index, owners, &error)
                    ?: kube_selection_pods(&session->selection, agent->client, session->resource,
                                           &pods, &error);
+    if (code == -EINVAL && !error.place[0]) /* The API server has refused a selector. */
+        error_prefix_place(&error, "spec.pods");
     if (code && code != -EINPROGRESS)
         error_text(&error, invalid, sizeof(invalid));
     const struct error *outdated = kube_watch_problem(agent->rulesets);
