@@ -98,6 +98,22 @@ static const char *find_gap(const struct answers *answers, const struct fault *f
     return NULL;
 }
 
+/* Clients stay with their nodes, so they may all be left with nodes that have been removed. Data
+ * that was lost on the way to the new members would then go unnoticed. */
+static bool was_last_change_observed(const struct coverage *coverage)
+{
+    const struct check_timeline *timeline = coverage->checker.timeline;
+    for (size_t i = timeline->count; i-- > 1;) {
+        const struct check_period *period = &timeline->periods[i];
+        for (size_t node = 0; node < timeline->node_count; node++)
+            if (period->membership[node] != period[-1].membership[node] &&
+                period->membership[node] != CHECK_MAYBE_MEMBER)
+                return count_answers(coverage, &(struct fault){.begin_ns = period->begin_ns})
+                           .observing > 0;
+    }
+    return true;
+}
+
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
@@ -114,6 +130,11 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                    : coverage_met(coverage, "%zu operations were answered before the fault",
                                   before);
     }
+    if (!checker->expectation->random_faults && !was_last_change_observed(coverage))
+        return coverage_missing(coverage,
+                                "nothing that could show the effect of the last membership change "
+                                "was answered after it; give the new members clients, and let the "
+                                "run go on for longer");
     size_t at = 0;
     /* Random faults may follow each other without a gap, so they are taken as a whole. */
     bool outage =

@@ -519,6 +519,22 @@ static void a_clear_after_a_heal_waits_for_traffic(void **state)
     }
 }
 
+#define REPLACED(clients)                                                                          \
+    "name: replaced\nduration: 3s\ncluster:\n  nodes: 2\n"                                         \
+    "  command: raftkv --id {name} --bind {address} --peers {peers} --data {dir}\n"                \
+    "  ports: {client: 6379, peer: 16379}\n  peers: '{name}={address}:{port.peer}'\n"              \
+    "  leader: 'role:leader'\n  membership:\n    spares: 1\n    join: --join\n"                    \
+    "    add: RAFT ADD {name} {address}:{port.peer}\n    remove: RAFT REMOVE {name}\n"             \
+    "workload: {kind: register, keys: 1, rate: 100, clients: " clients "}\n"                       \
+    "timeline: [{at: 1s, add: n2}, {at: 2s, remove: n1}]\nexpect: [linearizable]\n"
+
+static void the_last_members_must_be_read(void **state)
+{
+    (void)state;
+    assert_run(REPLACED("1"), CHECK_UNKNOWN, "give the new members clients");
+    assert_run(REPLACED("2"), CHECK_PASS, "answered before the fault");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -529,6 +545,7 @@ int main(void)
         cmocka_unit_test(a_write_must_be_acknowledged_before_it_can_be_lost),
         cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
         cmocka_unit_test(convergence_must_be_read_where_the_partition_was),
+        cmocka_unit_test(the_last_members_must_be_read),
         cmocka_unit_test(a_share_needs_a_sample),
         cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
         cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
