@@ -168,7 +168,8 @@ class Pod:
 
 
 def report(host, name='r'):
-    resource = store.objects.get(('rulesets', 'shop', name), {})
+    with store.changed:
+        resource = store.objects.get(('rulesets', 'shop', name), {})
     return resource.get('status', {}).get('hosts', {}).get(host.name, {})
 
 

@@ -228,8 +228,10 @@ static uint64_t take_turn(struct agent *agent, uint64_t now_ns)
         child_collect(&agent->sessions[i]->child, plan, now_ns);
         follow_pods(agent, plan);
         stale |= !plan->ended && plan->changes_at_ns <= kube_now_ns(agent->client);
-        if (agent->stop_ns)
+        if (agent->stop_ns && !plan->ended) {
             plan_end(plan);
+            agent->sessions[i]->retry_ns = 0; /* The last report must not wait for a retry. */
+        }
     }
     if (stale && !agent->stop_ns)
         read_sessions(agent);
