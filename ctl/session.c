@@ -96,7 +96,7 @@ bool session_get_version(struct session *session, int64_t *version)
         return false;
     *version = format_number(status, "ruleset_version");
     json_decref(status);
-    return true;
+    return *version != 0 || !session->kubernetes; /* A deleted Ruleset has no version. */
 }
 
 void session_end_line(struct session *session)

@@ -235,9 +235,13 @@ static void finish_call(struct kube_call *call, CURLcode outcome)
                   curl_easy_strerror(outcome));
     } else if (call->status / 100 != 2) {
         json_t *explanation = call->received.data ? kube_parse(call->received.data) : NULL;
-        const char *plain = text_get(&call->received); /* kubectl proxy explains in plain text. */
-        explanation = explanation ?: json_pack("{s:s%}", "message", plain, strcspn(plain, "\n"));
-        kube_refusal(call->status, explanation, &call->result);
+        const char *plain = text_get(&call->received);
+        if (!explanation && call->status >= 500) /* A proxy explains its failure in plain text. */
+            error_set(&call->result, -ECONNREFUSED,
+                      "the Kubernetes API server is unreachable: %.*s", (int)strcspn(plain, "\n"),
+                      plain);
+        else
+            kube_refusal(call->status, explanation, &call->result);
         json_decref(explanation);
         if (call->status == 429 || (call->status >= 500 && pause_s > 0))
             call->retry_ns = monotonic_now_ns() + (uint64_t)MIN(MAX(pause_s, 1), 300) * NS_PER_S;

@@ -88,7 +88,7 @@ int kube_check_selectors(json_t *resource, struct error *error)
 {
     static const char *const keys[] = {"selector", "name", "client", "target", NULL};
     json_t *entries = kube_at(resource, "spec.pods");
-    struct error ignored;
+    struct error ignored = {0};
     int code = 0;
     error = error ?: &ignored;
     if (json_array_size(entries) == 0 || json_array_size(entries) > KUBE_SELECTORS_MAX)
@@ -267,10 +267,10 @@ int kube_spec_read(json_t *resource, json_t *pods, int64_t now_ns, struct kube_s
     const char *lease = kube_annotation(resource, KUBE_EXPIRES);
     int64_t created_ns = 0, lease_ns = 0;
     uint64_t duration_ns = 0;
-    struct error ignored;
+    struct error ignored = {0};
     error = error ?: &ignored;
     *spec = (struct kube_spec){.changes_at_ns = INT64_MAX};
-    int code = read_spec(kube_at(resource, "spec"), pods, spec, &duration_ns, error);
+    int code = read_spec(kube_at(resource, "spec") ?: json_null(), pods, spec, &duration_ns, error);
     if (code)
         error_prefix_place(error, "spec");
     code = code

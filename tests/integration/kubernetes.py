@@ -103,7 +103,8 @@ def commands():
     ctl("delay db-0<->* 50ms --for 1h")
     assert spec()["partitions"][0] == split and spec()["partitions"][1]["isolate"] == "db-1"
     ctl("faults set latency-1 delay=70ms")
-    assert spec()["faults"][0]["delay_ns"] == 70e6 and 3500e9 < spec()["faults"][0]["for_ns"] < 36e11
+    fault = spec()["faults"][0]
+    assert fault["delay_ns"] == 70e6 and 3500e9 < fault["for_ns"] < 3600e9
     for host in hosts.values():
         host.update(links=[{"link": "db-0->db-1", "units": 2, "dropped": {"cut": 3}}],
                     faults=[{"name": "latency-1", "touched": 4}])

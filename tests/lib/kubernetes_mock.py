@@ -213,7 +213,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             store.failures.remove(failure)
             self.close_connection = not failure["status"]
             return lambda: failure["status"] and self.respond(
-                failure["status"], {"message": "the mock refuses"}, failure.get("headers", ()))
+                failure["status"], failure.get("body", {"message": "the mock refuses"}),
+                failure.get("headers", ()))
         token = store.settings["token"]
         if token and self.headers["Authorization"] != f"Bearer {token}":
             raise Refusal(401, "Unauthorized")

@@ -209,6 +209,7 @@ static int submit(struct gateway *gateway, json_t *patch, struct error *error)
 {
     struct gateway_job job = {.patch = memory_must(patch)};
     pthread_mutex_lock(&gateway->callers);
+    /* cppcheck-suppress autoVariables ; it is cleared before this function returns. */
     gateway->job = &job;
     eventfd_write(gateway->wake_fd, 1);
     while (sem_wait(&gateway->done) != 0)

@@ -53,6 +53,9 @@ static void a_refusal_has_a_code_and_the_servers_message(void **state)
     post("/mock/fail", "{\"match\": \"none\", \"status\": 403}");
     assert_int_equal(send_json("GET", PODS "/none", NULL), -EACCES);
     assert_non_null(strstr(error.message, "administrator"));
+    post("/mock/fail", "{\"match\": \"none\", \"status\": 500, \"body\": \"no route\"}");
+    assert_int_equal(send_json("GET", PODS "/none", NULL), -ECONNREFUSED);
+    assert_non_null(strstr(error.message, "no route"));
     post("/mock/fail", "{\"match\": \"none\", \"status\": 0, \"times\": 2}");
     assert_int_equal(send_json("GET", PODS "/none", NULL), -ECONNREFUSED);
 }
