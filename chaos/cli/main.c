@@ -7,6 +7,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/report/report.h"
+#include "chaos/run/kubernetes.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/version.h"
 #include "proxy/wire/token.h"
@@ -78,6 +79,8 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[1], ANSWER_COMMAND) == 0)
         return answer_main();
+    if (strcmp(argv[1], KUBERNETES_POD_COMMAND) == 0)
+        return kubernetes_pod_main();
     driver_take_login();
     if (strcmp(argv[1], "--version") == 0) {
         printf("sever %s\n", SEVER_VERSION);

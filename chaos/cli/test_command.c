@@ -26,6 +26,8 @@ static const struct option_row test_options[] = {
      .maximum = 24 * 3600 * NS_PER_S},
     {"--no-skips", NULL, "treat a skipped experiment as an error", option_read_flag,
      AT(forbids_skips)},
+    {"--kubernetes", NULL, "also run the experiments that inject faults into a Kubernetes cluster",
+     option_read_flag, AT(allows_kubernetes)},
     {"--out", "DIR", "write the reports to this new or empty directory", option_read_nonempty,
      AT(run.out)},
     {"--json", NULL, "print the results as one JSON object and nothing else", option_read_flag,

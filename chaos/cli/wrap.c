@@ -253,6 +253,10 @@ static int read_cluster(struct wrap *wrap, struct error *error)
     if (code == 0 && options->page_port)
         choose_status_port(wrap, content, length);
     free(content);
+    if (code == 0 && wrap->experiment.cluster.kubernetes.image)
+        return error_set_at(error, -EINVAL, options->file,
+                            "this experiment tests pods that are already running: to inject faults "
+                            "by hand, use 'severctl --kube'");
     if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
         return error_set_at(error, -EINVAL, options->file,
                             "this experiment adopts a cluster that is already running, so there is "

@@ -51,7 +51,7 @@ void cluster_append_log_tail(const struct real_cluster *cluster, const char *pat
 int cluster_check_severd(struct real_cluster *cluster, struct error *error)
 {
     char status[64];
-    if (process_poll(&cluster->severd))
+    if (cluster->network->connect || process_poll(&cluster->severd))
         return cluster_check_disks(cluster, error);
     struct text tail = {0};
     cluster_append_log_tail(cluster, cluster->severd_log, &tail);
@@ -154,6 +154,11 @@ void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t
     json_array_append_new(group, json_string(cluster_node_name(cluster, node)));
     if (cluster->network->append_clients)
         cluster->network->append_clients(cluster, node, group);
+}
+
+int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error)
+{
+    return cluster->network->check_hold ? cluster->network->check_hold(cluster, faulty, error) : 0;
 }
 
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error)

@@ -34,6 +34,14 @@ pid_t adopted_pid(const struct real_cluster *cluster, size_t node);
 /* -ECHILD, for a node that is down and runs. */
 int adopted_blame_restart(const struct real_cluster *cluster, size_t node, struct error *error);
 
+/* network_adopt.c. Adopts the experiment's targets, and makes them its nodes. */
+int adopted_take_nodes(struct real_cluster *cluster, struct error *error);
+/* Fails with -EREMOTE unless severd has reported the node as adopted. */
+int adopted_require(const struct real_cluster *cluster, size_t node, struct error *error);
+/* These implement `describe` and `give_back` of network.h. */
+void adopted_describe(const struct real_cluster *cluster, struct text *out);
+void adopted_give_back(struct real_cluster *cluster);
+
 /* site.c. Moves the node to the location that severd reported. The first call needs a
  * single-threaded process, because it may change the user namespace. */
 int site_take(struct real_cluster *cluster, size_t node, struct error *error);

@@ -14,8 +14,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "chaos/cluster/adopted.h"
-#include "chaos/cluster/cleanup_process.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/process/postgres_path.h"
@@ -169,7 +167,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->progress = setup->progress;
     cluster->on_adoption = setup->on_adoption;
     cluster->context = setup->context;
-    cluster->network = network_of(setup->experiment->cluster.network);
+    cluster->network =
+        setup->ruleset ? &network_kubernetes : network_of(setup->experiment->cluster.network);
     cluster->node_count = setup->experiment->cluster.node_count;
     cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
@@ -185,7 +184,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     if (code == 0)
         code = process_init(cluster->subnet.lock, error);
     if (code == 0)
-        code = start_severd(cluster, setup->control_port, error);
+        code = cluster->network->connect ? cluster->network->connect(cluster, setup, error)
+                                         : start_severd(cluster, setup->control_port, error);
     if (code == 0)
         code = cluster->network->build(cluster, error);
     if (code == 0) {
@@ -237,10 +237,8 @@ const char *cluster_fault_useless(enum experiment_network network,
 
 int cluster_leave(struct real_cluster *cluster, struct error *error)
 {
-    if (!cluster->adopted || cluster->adopted->cleanup_process < 0)
+    if (!cluster->network->leave)
         return 0;
     end_severd(cluster);
-    int code = cleanup_process_end(cluster->adopted->cleanup_process, error);
-    cluster->adopted->cleanup_process = -1;
-    return code;
+    return cluster->network->leave(cluster, error);
 }

@@ -44,6 +44,7 @@ struct cluster_setup {
     cluster_progress_fn progress; /* of making the lab and starting its nodes; NULL: nobody asks */
     cluster_adoption_fn on_adoption; /* of network: adopt */
     void *context;                   /* of both */
+    const char *namespace, *ruleset; /* On Kubernetes, these name the run's Ruleset resource. */
 };
 
 struct real_cluster;

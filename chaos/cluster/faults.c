@@ -157,6 +157,7 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
     if (code < 0)
         return code;
     text_append(&outcome->evidence, "%s", node->evidence);
+    outcome->earliest_ns = node->earliest_ns;
     if (step->action == EXPERIMENT_KILL)
         return require_silence(cluster, i, still_serves(cluster, i), "killed", error);
     if (step->action != EXPERIMENT_PAUSE)

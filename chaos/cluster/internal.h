@@ -26,7 +26,7 @@ struct cluster_also { /* a further process of a node */
 /* Where an adopted node is, until it is started again. Other threads may still be at earlier ones,
  * so all are kept, unchanged, to the end. */
 struct cluster_site {
-    int network;            /* its namespace, open */
+    int network;            /* its namespace, open; 0 for a pod, which clients do not enter */
     struct address address; /* with the workload's port */
     pid_t pid;              /* 0: of a bare namespace */
     int process;            /* pidfd of that */
@@ -91,6 +91,7 @@ struct cluster_node {
     _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* of the last signal */
+    uint64_t earliest_ns;                 /* See struct cluster_outcome. */
 };
 
 struct real_cluster {
@@ -113,6 +114,7 @@ struct real_cluster {
     cluster_adoption_fn on_adoption;
     void *context;           /* of both */
     struct adopted *adopted; /* NULL: the nodes are ours */
+    struct pods *pods;       /* This is set as well if the adopted nodes are pods. */
     pid_t *client_homes;     /* of a lab's client nodes */
     size_t client_node_count;
     struct process severd;

@@ -40,7 +40,7 @@ char *cluster_find_program(const struct real_cluster *cluster, const char *name,
 {
     const char *directory = cluster->experiment->program_directory;
     struct text path = {0};
-    if (directory && name[0] != '/' && strchr(name, '/'))
+    if (directory && !cluster->pods && name[0] != '/' && strchr(name, '/'))
         text_append(&path, "%s/", directory);
     text_append(&path, "%s", name);
     char *program = process_find_program(text_get(&path), error);

@@ -1,4 +1,4 @@
 $(eval $(call module,chaos/cluster,proxy/base proxy/clock proxy/fault/ruleset.h proxy/wire \
     proxy/fault/type.h chaos/cluster/process chaos/disk chaos/driver chaos/driver/external chaos/experiment \
-    chaos/nemesis,))
+    chaos/nemesis proxy/kubernetes proxy/kubernetes/gateway,))
 $(eval $(call tests,unit,chaos/cluster,chaos/cluster,))

@@ -2,7 +2,8 @@
  *
  * With `routes`, each node has its own loopback address, severd listens in front of it, and clients
  * are identified by address. With `lab`, nodes and clients are in the network namespaces of
- * severd's lab. With `adopt`, nodes keep their network, and their clients run inside them.
+ * severd's lab. With `adopt`, nodes keep their network, and their clients run inside them. On
+ * Kubernetes, they are adopted too, but a gateway takes the place of severd (pods.h).
  *
  * With `routes` and `lab`, clients are nodes too, on the side of the node that they talk to. Routes
  * give them no path to another node, and a lab's partitions list them with their node. */
@@ -20,6 +21,9 @@ struct network {
     const struct nodes *nodes;
     /* Before severd is started. */
     int (*take)(struct real_cluster *cluster, struct error *error);
+    /* Sets cluster->client without starting a severd. It may be NULL. */
+    int (*connect)(struct real_cluster *cluster, const struct cluster_setup *setup,
+                   struct error *error);
     /* Configures the nodes, the clients and their network, after severd has started and before the
      * nodes do. It fills in all their places, homes and addresses. */
     int (*build)(struct real_cluster *cluster, struct error *error);
@@ -33,8 +37,12 @@ struct network {
     /* Adds the names of the clients of this node to a group of a partition. NULL: they have
      * none. */
     void (*append_clients)(const struct real_cluster *cluster, size_t node, json_t *group);
-    /* Implements cluster_check_bypass, and may be NULL. */
+    /* These implement the cluster_ functions of the same names, and may be NULL. */
+    int (*check_hold)(struct real_cluster *cluster, bool faulty, struct error *error);
+    int (*leave)(struct real_cluster *cluster, struct error *error);
     int (*check_bypass)(struct real_cluster *cluster, struct error *error);
+    /* Brings the counters up to date. It is NULL if they always are. */
+    int (*refresh)(struct real_cluster *cluster, struct error *error);
     /* These implement cluster_fault_useless and cluster_fault_unavailable. The second may be
      * NULL. */
     const char *(*useless)(const struct ruleset_fault *fault);
@@ -42,7 +50,7 @@ struct network {
                                const struct ruleset_fault *fault);
 };
 
-extern const struct network network_routes, network_lab, network_adopt;
+extern const struct network network_routes, network_lab, network_adopt, network_kubernetes;
 
 const struct network *network_of(enum experiment_network kind);
 

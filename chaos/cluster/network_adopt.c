@@ -18,7 +18,7 @@
 #include "chaos/cluster/network.h"
 #include "proxy/base/text_file.h"
 
-static int require_adopted(const struct real_cluster *cluster, size_t node, struct error *error)
+int adopted_require(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *state = adopted_text(cluster, node, "state"),
                *problem = adopted_text(cluster, node, "problem");
@@ -39,7 +39,14 @@ static int take(struct real_cluster *cluster, struct error *error)
     return cluster->adopted->cleanup_process < 0 ? cluster->adopted->cleanup_process : 0;
 }
 
-static void give_back(struct real_cluster *cluster)
+static int leave(struct real_cluster *cluster, struct error *error)
+{
+    int process = cluster->adopted->cleanup_process;
+    cluster->adopted->cleanup_process = -1;
+    return process < 0 ? 0 : cleanup_process_end(process, error);
+}
+
+void adopted_give_back(struct real_cluster *cluster)
 {
     if (cluster->adopted && cluster->adopted->cleanup_process >= 0)
         cleanup_process_end(cluster->adopted->cleanup_process, NULL);
@@ -48,6 +55,11 @@ static void give_back(struct real_cluster *cluster)
     if (cluster->adopted)
         json_decref(cluster->adopted->status);
     free(cluster->adopted);
+}
+
+static const char *key_of(const struct real_cluster *cluster)
+{
+    return cluster->pods ? "cluster.kubernetes" : "cluster.adopt";
 }
 
 static int ask_to_adopt(struct real_cluster *cluster, struct error *error)
@@ -59,7 +71,7 @@ static int ask_to_adopt(struct real_cluster *cluster, struct error *error)
     int code = cluster_ask_patiently(cluster, "adopting", "POST", "/v1/adopted", body,
                                      &cluster->adopted->status, error);
     if (code < 0 && code != -ECANCELED)
-        text_file_name(error, "cluster.adopt");
+        text_file_name(error, key_of(cluster));
     json_decref(body);
     return code;
 }
@@ -71,7 +83,7 @@ static int name_nodes(struct real_cluster *cluster, struct error *error)
     struct experiment_adoption adoption = {.node_count = json_array_size(nodes)};
     uint64_t bits;
     if (adoption.node_count == 0 || adoption.node_count > EXPERIMENT_NODES_MAX)
-        return error_set_at(error, -EINVAL, "cluster.adopt",
+        return error_set_at(error, -EINVAL, key_of(cluster),
                             "this selects %zu nodes, but an experiment needs 1 to %d",
                             adoption.node_count, EXPERIMENT_NODES_MAX);
     if (getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
@@ -86,13 +98,17 @@ static int name_nodes(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-static int build(struct real_cluster *cluster, struct error *error)
+int adopted_take_nodes(struct real_cluster *cluster, struct error *error)
 {
     int code = ask_to_adopt(cluster, error);
-    if (code == 0)
-        code = name_nodes(cluster, error);
+    return code < 0 ? code : name_nodes(cluster, error);
+}
+
+static int build(struct real_cluster *cluster, struct error *error)
+{
+    int code = adopted_take_nodes(cluster, error);
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
-        code = require_adopted(cluster, i, error);
+        code = adopted_require(cluster, i, error);
         if (code == 0)
             code = site_take(cluster, i, error);
     }
@@ -101,7 +117,7 @@ static int build(struct real_cluster *cluster, struct error *error)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-static void describe(const struct real_cluster *cluster, struct text *out)
+void adopted_describe(const struct real_cluster *cluster, struct text *out)
 {
     text_append(out, "their own network (");
     for (size_t i = 0; i < cluster->node_count; i++)
@@ -144,14 +160,12 @@ static int check_node(const struct real_cluster *cluster, size_t node, bool faul
         return adopted_blame_restart(cluster, node, error);
     if (down || site_has_ended(site) || (!faulty && strcmp(state, "joining") == 0))
         return 0;
-    int code = require_adopted(cluster, node, error);
+    int code = adopted_require(cluster, node, error);
     return code < 0 ? code : check_devices(cluster, node, error);
 }
 
-int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error)
+static int check_hold(struct real_cluster *cluster, bool faulty, struct error *error)
 {
-    if (!cluster->adopted)
-        return 0;
     int code = adopted_refresh(cluster, error);
     json_int_t lapses = json_integer_value(json_object_get(cluster->adopted->status, "lapses"));
     if (code == 0 && faulty && lapses > cluster->adopted->lapses)
@@ -228,8 +242,10 @@ const struct network network_adopt = {
     .nodes = &nodes_adopted,
     .take = take,
     .build = build,
-    .give_back = give_back,
-    .describe = describe,
+    .give_back = adopted_give_back,
+    .leave = leave,
+    .check_hold = check_hold,
+    .describe = adopted_describe,
     .go_to_node = site_enter,
     .go_to_client = go_to_client,
     .check_bypass = check_bypass,

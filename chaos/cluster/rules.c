@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/network.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/fault/type.h"
@@ -294,5 +295,10 @@ int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule
                          struct text *evidence, struct error *error)
 {
     bool on_routes = cluster->experiment->cluster.network == EXPERIMENT_ROUTES;
-    return rules_measure(cluster->client, on_routes, rule, evidence, error);
+    int effect = rules_measure(cluster->client, on_routes, rule, evidence, error);
+    if (effect != 0 || !rule->is_ending || !cluster->network->refresh)
+        return effect;
+    text_clear(evidence);
+    int code = cluster->network->refresh(cluster, error);
+    return code < 0 ? code : rules_measure(cluster->client, on_routes, rule, evidence, error);
 }

@@ -49,6 +49,12 @@ static int open_network(const struct real_cluster *cluster, size_t node, struct 
     return code;
 }
 
+static void close_network(const struct cluster_site *site)
+{
+    if (site->network)
+        close(site->network);
+}
+
 static bool takes_connections(const struct real_cluster *cluster, const struct address *address)
 {
     struct resp_connection connection;
@@ -80,7 +86,10 @@ static struct address choose_address(const struct real_cluster *cluster, size_t 
     struct address chosen = {0}, address;
     json_t *device, *text;
     size_t i, k, best = 0;
-    json_array_foreach(json_object_get(adopted_reported(cluster, node), "devices"), i, device)
+    json_t *reported = adopted_reported(cluster, node); /* A pod lists its addresses itself. */
+    json_t *devices = cluster->pods ? json_pack("[O]", reported)
+                                    : json_incref(json_object_get(reported, "devices"));
+    json_array_foreach(devices, i, device)
     {
         json_array_foreach(json_object_get(device, "addresses"), k, text)
         {
@@ -96,19 +105,20 @@ static struct address choose_address(const struct real_cluster *cluster, size_t 
             }
         }
     }
+    json_decref(devices);
     return chosen;
 }
 
 int site_take(struct real_cluster *cluster, size_t node, struct error *error)
 {
-    struct cluster_site site = {.network = open_network(cluster, node, error),
+    struct cluster_site site = {.network = cluster->pods ? 0 : open_network(cluster, node, error),
                                 .pid = adopted_pid(cluster, node),
                                 .before = cluster->nodes[node].site};
     if (site.network < 0)
         return site.network;
     site.address = choose_address(cluster, node);
     if (!site.address.length) {
-        close(site.network);
+        close_network(&site);
         return error_set(error, -EADDRNOTAVAIL,
                          "%s has no address for clients: connect it to a network",
                          cluster_node_name(cluster, node));
@@ -126,7 +136,7 @@ int site_take(struct real_cluster *cluster, size_t node, struct error *error)
 int site_enter(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const struct cluster_site *site = cluster->nodes[node].site;
-    if (setns(site->network, CLONE_NEWNET) == 0)
+    if (!site->network || setns(site->network, CLONE_NEWNET) == 0)
         return 0;
     return error_set(error, -errno, "can't enter the network of %s: %s",
                      cluster_node_name(cluster, node), strerror(errno));
@@ -142,7 +152,7 @@ void site_free(struct cluster_site *site)
 {
     while (site) {
         struct cluster_site *before = site->before;
-        close(site->network);
+        close_network(site);
         kernel_close(&site->process);
         free(site);
         site = before;

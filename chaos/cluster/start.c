@@ -206,8 +206,8 @@ static int blame_node(struct real_cluster *cluster, size_t i, struct error *erro
     if (cluster->adopted)
         text_append(&why,
                     "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
-                    "of 'adopt')",
-                    cluster_node_address(cluster, i));
+                    "of '%s')",
+                    cluster_node_address(cluster, i), cluster->pods ? "pods" : "adopt");
     else
         text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
                     cluster->programs ? "; see also clients.log in the same directory" : "");

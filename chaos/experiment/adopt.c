@@ -3,17 +3,21 @@
  *   adopt: shop                    # a compose project or service, a container, a PID, a namespace
  *   adopt: [n1=shop/db, n2=4711]   # or a list; severd names the nodes where NODE= is left out
  *
- * The key implies `network: adopt`, which may also be written. */
+ *   kubernetes: statefulset/db     # pods; a map can also have a namespace, an image and more
+ *
+ * Either key implies `network: adopt`, which may also be written. */
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "proxy/base/monotonic.h"
 
-enum { TARGET_MAX = 1024 };
+enum { TARGET_MAX = 1024, POD_TARGETS_MAX = 8 };
 
 static bool is_key_of_adopted(const char *key)
 {
-    static const char *const keys[] = {"adopt",  "network", "system",        "ports", "peers",
-                                       "leader", "ready",   "minority_exit", "client"};
+    static const char *const keys[] = {"adopt",  "network",   "system", "ports",
+                                       "peers",  "leader",    "ready",  "minority_exit",
+                                       "client", "kubernetes"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)
             return true;
@@ -23,7 +27,16 @@ static bool is_key_of_adopted(const char *key)
 static int check_keys(const struct reader *reader, const struct document_node *cluster)
 {
     const struct document_node *network = document_get(cluster, "network");
-    if (!document_get(cluster, "adopt"))
+    const struct document_node *adopt = document_get(cluster, "adopt");
+    const struct document_node *exits = document_get(cluster, "minority_exit");
+    bool has_pods = document_get(cluster, "kubernetes") != NULL;
+    if (has_pods && adopt)
+        return reader_refuse(reader, adopt, "write either 'adopt' or 'kubernetes', but not both");
+    if (has_pods && exits)
+        return reader_refuse(reader, exits,
+                             "Kubernetes restarts a container that exits, so a node can't stay "
+                             "down by itself: remove 'minority_exit'");
+    if (!has_pods && !adopt)
         return reader_refuse(reader, network,
                              "the cluster needs the key 'adopt': name the running containers, as "
                              "in adopt: PROJECT or adopt: [CONTAINER, ...]");
@@ -40,21 +53,67 @@ static int check_keys(const struct reader *reader, const struct document_node *c
     return 0;
 }
 
-static int read_targets(const struct reader *reader, const struct document_node *node)
+/* Reads one string or a list of them. `what` describes an entry. */
+static int read_strings(const struct reader *reader, const struct document_node *node,
+                        const char *key, const char *what, size_t maximum,
+                        struct experiment_words *words)
 {
-    struct experiment_words *targets = &reader->experiment->cluster.targets;
     bool one = node->kind == DOCUMENT_SCALAR;
     size_t count = one ? 1 : node->count;
-    int result = one ? 0 : reader_check_list(reader, node, "adopt", 1, EXPERIMENT_NODES_MAX);
+    int result = one ? 0 : reader_check_list(reader, node, key, 1, maximum);
     if (!result)
-        targets->items = memory_allocate_zeroed(count, sizeof(targets->items[0]));
+        words->items = memory_allocate_zeroed(count, sizeof(words->items[0]));
     for (size_t i = 0; i < count && !result; i++) {
         const char *text;
-        result =
-            reader_line(reader, one ? node : node->items[i], "what to adopt", TARGET_MAX, &text);
+        result = reader_line(reader, one ? node : node->items[i], what, TARGET_MAX, &text);
         if (!result)
-            targets->items[targets->count++] = memory_copy_text(text);
+            words->items[words->count++] = memory_copy_text(text);
     }
+    return result;
+}
+
+bool experiment_path_is_beneath(const char *path)
+{
+    for (const char *at = path; (at = strstr(at, "..")); at++)
+        if ((at == path || at[-1] == '/') && (at[2] == '/' || at[2] == '\0'))
+            return false;
+    return path[0] != '/';
+}
+
+static int read_files(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment_words *files = &reader->experiment->cluster.kubernetes.files;
+    int result = read_strings(reader, node, "files", "a path", EXPERIMENT_FILES_MAX, files);
+    for (size_t i = 0; i < files->count && !result; i++)
+        if (!experiment_path_is_beneath(files->items[i]))
+            result = reader_refuse(reader, node,
+                                   "'%.60s' is not below the experiment's directory: write a "
+                                   "relative path without '..'",
+                                   files->items[i]);
+    return result;
+}
+
+static int read_kubernetes(const struct reader *reader, const struct document_node *node)
+{
+    static const char *const keys[] = {"pods", "image", "namespace", "context", "files"};
+    struct experiment_cluster *cluster = &reader->experiment->cluster;
+    struct experiment_kubernetes *settings = &cluster->kubernetes;
+    char **strings[] = {&settings->image, &settings->namespace, &settings->context};
+    bool is_map = node->kind == DOCUMENT_MAP;
+    int result = is_map ? reader_check_map(reader, node, "kubernetes", keys, 5, 1) : 0;
+    if (!result)
+        result = read_strings(reader, is_map ? document_get(node, "pods") : node, "pods",
+                              "a workload or selector", POD_TARGETS_MAX, &cluster->targets);
+    for (size_t i = 0; is_map && i < 3 && !result; i++) {
+        const struct document_node *value = document_get(node, keys[1 + i]);
+        const char *text;
+        if (value && !(result = reader_line(reader, value, keys[1 + i], TARGET_MAX, &text)))
+            *strings[i] = memory_copy_text(text);
+    }
+    if (!result && is_map && document_get(node, "files"))
+        result = read_files(reader, document_get(node, "files"));
+    settings->image = settings->image ?: memory_copy_text("sever:latest");
+    cluster->ready_within_ns = 60 * NS_PER_S; /* The kubelet may delay a container's start. */
     return result;
 }
 
@@ -66,7 +125,7 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
     memcpy(cluster->prefix, adoption->prefix, sizeof(cluster->prefix));
     for (size_t i = 0; i < adoption->node_count; i++) {
         const char *name = adoption->nodes[i];
-        if (reader_is_reserved(name))
+        if (reader_is_reserved(name) && !cluster->kubernetes.image)
             return reader_refuse(
                 reader, node,
                 "'%s' is a reserved word: give that node another name, as in adopt: [n1=%s, ...]",
@@ -81,11 +140,14 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
 
 int reader_read_adopt(const struct reader *reader, const struct document_node *cluster)
 {
-    const struct document_node *node = document_get(cluster, "adopt");
+    const struct document_node *pods = document_get(cluster, "kubernetes");
+    const struct document_node *node = pods ?: document_get(cluster, "adopt");
     int result = check_keys(reader, cluster);
     reader->experiment->cluster.network = EXPERIMENT_ADOPT;
     if (!result)
-        result = read_targets(reader, node);
+        result = pods ? read_kubernetes(reader, node)
+                      : read_strings(reader, node, "adopt", "what to adopt", EXPERIMENT_NODES_MAX,
+                                     &reader->experiment->cluster.targets);
     return !result && reader->adoption ? take_nodes(reader, node) : result;
 }
 

@@ -316,12 +316,12 @@ static int check_start(const struct reader *reader, const struct document_node *
 int reader_read_cluster(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {
-        "nodes",         "command",   "ports",      "peers",  "environment",
-        "leader",        "ready",     "system",     "files",  "init",
-        "also",          "overrides", "first",      "user",   "network",
-        "minority_exit", "private",   "privileged", "subnet", "start",
-        "once",          "client",    "adopt",      "dns",    "simulate_startup",
-        "disk",          "membership"};
+        "nodes",         "command",    "ports",      "peers",  "environment",
+        "leader",        "ready",      "system",     "files",  "init",
+        "also",          "overrides",  "first",      "user",   "network",
+        "minority_exit", "private",    "privileged", "subnet", "start",
+        "once",          "client",     "adopt",      "dns",    "simulate_startup",
+        "disk",          "membership", "kubernetes"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;
@@ -330,7 +330,8 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
     int result = reader_check_map(reader, node, "the cluster", keys, KEYS, 0);
     if (!result)
         result = read_network(reader, document_get(node, "network"));
-    bool adopts = !result && (reader_adopts(reader) || document_get(node, "adopt"));
+    bool adopts = !result && (reader_adopts(reader) || document_get(node, "adopt") ||
+                              document_get(node, "kubernetes"));
     if (!result && !adopts)
         result = reader_check_map(reader, node, "the cluster", keys, KEYS, REQUIRED);
     if (!result)

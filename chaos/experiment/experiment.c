@@ -305,6 +305,10 @@ void experiment_free(struct experiment *experiment)
         experiment_free_words(&cluster->membership.requests[i]);
     experiment_free_words(&cluster->once);
     experiment_free_words(&cluster->targets);
+    experiment_free_words(&cluster->kubernetes.files);
+    free(cluster->kubernetes.image);
+    free(cluster->kubernetes.namespace);
+    free(cluster->kubernetes.context);
     experiment_free_client(&cluster->client);
     free(cluster->launches);
     free(cluster->environment);

@@ -128,6 +128,13 @@ struct experiment_membership {
     struct experiment_words requests[EXPERIMENT_ADMIN_REQUESTS];
 };
 
+/* The targets of an adopted cluster are pods, and the run takes place in a pod of its own. */
+struct experiment_kubernetes {
+    char *image;                   /* This is NULL unless the cluster is on Kubernetes. */
+    char *namespace, *context;     /* NULL leaves the choice to kubectl. */
+    struct experiment_words files; /* These paths are below the experiment's directory. */
+};
+
 struct experiment_cluster {
     enum experiment_system system;
     bool speaks; /* Otherwise there is no `system`, and only ports show that a node is up. */
@@ -159,6 +166,7 @@ struct experiment_cluster {
     bool has_disks;
     struct disk_options disk;
     struct experiment_membership membership;
+    struct experiment_kubernetes kubernetes;
 };
 
 /* When what was refused, or not answered, is asked again. */
@@ -358,6 +366,9 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
 void experiment_free(struct experiment *experiment);
 void experiment_free_step(struct experiment_step *step); /* frees what the step owns */
 void experiment_free_words(struct experiment_words *words);
+
+/* Returns whether a path is relative and has no component "..". */
+bool experiment_path_is_beneath(const char *path);
 
 /* "routes", "lab" or "adopt". -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,

@@ -205,6 +205,9 @@ int reader_read_nemesis(const struct reader *reader, const struct document_node 
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
         if (kinds[kind].action != EXPERIMENT_DISK && !find_obstacle(reader, kind))
             nemesis->kinds |= 1U << kind;
+    /* The kubelet doubles its delay with each restart, so repeated kills take minutes. */
+    if (!nemesis->kinds_are_listed && experiment->cluster.kubernetes.image)
+        nemesis->kinds &= ~(1U << NEMESIS_KILL);
     if (!experiment->duration_ns)
         experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
     uint64_t least_ns = LEAST_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;

@@ -315,6 +315,8 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     nemesis->state.restarting[node] = action == EXPERIMENT_RESTART;
     nemesis->state.exit[node] = CHECK_EXIT_NONE;
     nemesis->state.changing = is_stopping_slowly(nemesis);
+    if (outcome->earliest_ns > nemesis->nodes[node].signalled_ns)
+        nemesis->nodes[node].signalled_ns = outcome->earliest_ns;
     /* The containers of one step share one period of change, which ends with the last of them. */
     if (!nemesis->state.changing || !nemesis->setup.cluster.signals_are_slow)
         nemesis_state_changed(nemesis, signals[action].stops ? effect_ns

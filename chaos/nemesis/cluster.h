@@ -43,6 +43,7 @@ struct cluster_rule {
     uint64_t unreachable; /* All clients lose their links to these nodes, one bit for each. */
     struct ruleset_fault *faults; /* There is one for each link that the step selected. */
     size_t fault_count;
+    bool is_ending; /* This is the last measurement, so counters that lag must be updated. */
     /* The implementation keeps its counters here, from the moment at which it adds the rule. The
      * nemesis frees `links`. The implementation may add its clients' links to the partition. */
     struct proof_link *links;
@@ -62,6 +63,7 @@ struct cluster_change {
 struct cluster_outcome {
     struct text evidence; /* For example, "process 7 is paused". A restart needs none. */
     uint64_t effect_ns;   /* When it took effect, if that was before the evidence was complete. */
+    uint64_t earliest_ns; /* The platform delayed a restart until at least this time. */
     /* The node is down, but it did not stop gracefully, or its power loss could not have
      * reached its data. */
     bool failed;

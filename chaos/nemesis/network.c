@@ -44,6 +44,7 @@ static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last
 {
     struct text evidence = {0};
     uint64_t asked_ns = nemesis_now(nemesis);
+    rule->rule.is_ending = last;
     int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
     nemesis_note_stall(nemesis, asked_ns);
     bool is_stopping = nemesis->setup.stop && *nemesis->setup.stop;

@@ -27,6 +27,8 @@ void account_open(struct account *account, const struct run_options *options)
 {
     account->options = *options;
     event_log_init(&account->event_log, options->json || options->quiet ? NULL : stdout);
+    if (options->pod)
+        account->event_log.colour = options->pod->colour;
 }
 
 static int check_options(const struct account *account, struct error *error)
@@ -43,6 +45,10 @@ static int check_options(const struct account *account, struct error *error)
         return error_set_at(error, -EINVAL, "--",
                             "the file adopts its nodes, which are already running: pass these "
                             "arguments where the nodes are started");
+    if (options->hold && account->experiment.cluster.kubernetes.image)
+        return error_set_at(
+            error, -EINVAL, "--hold",
+            "the pods keep running anyway: to repeat a fault by hand, use 'severctl --kube'");
     return 0;
 }
 
@@ -51,7 +57,7 @@ static void print_combination(const struct account *account)
 {
     const struct experiment *experiment = &account->experiment;
     struct text values = {0};
-    if (experiment->combination_count < 2 || account->options.json)
+    if (experiment->combination_count < 2 || account->options.json || account->options.pod)
         return;
     report_append_overrides(experiment, &values);
     command_print_line(stderr,
@@ -83,15 +89,26 @@ static int omit_invariants(struct account *account, struct error *error)
     return 0;
 }
 
-int account_read(struct account *account, struct error *error)
+static int read_text(struct account *account, struct error *error)
 {
     struct run_options *options = &account->options;
+    if (options->pod) {
+        account->text = memory_copy_text(options->pod->text);
+        account->length = strlen(account->text);
+        return 0;
+    }
     int code = experiment_file_find(options->file, &account->file, error);
     if (code < 0)
         return code;
     options->file = account->file;
-    code = command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text, &account->length,
+    return command_read_file(options->file, EXPERIMENT_TEXT_MAX, &account->text, &account->length,
                              error);
+}
+
+int account_read(struct account *account, struct error *error)
+{
+    const struct run_options *options = &account->options;
+    int code = read_text(account, error);
     if (code == 0)
         code = experiment_parse_with(account->text, account->length, options->file,
                                      &options->overrides, NULL, &account->experiment, error);
@@ -188,6 +205,10 @@ int account_make_directory(struct account *account, struct error *error)
     account->folder = directory_make(account->options.out, text_get(&slug), &account->directory,
                                      &account->absolute, error);
     text_free(&slug);
+    if (account->options.pod) {
+        free(account->directory);
+        account->directory = memory_copy_text(account->options.pod->directory);
+    }
     return account->folder < 0 ? account->folder : 0;
 }
 
@@ -228,7 +249,8 @@ static void warn_of_large_reads(const struct account *account)
 
 void account_begin(struct account *account)
 {
-    warn_of_large_reads(account);
+    if (!account->options.pod)
+        warn_of_large_reads(account);
     struct report *report = &account->report;
     report->experiment = &account->experiment;
     report->file = account->options.file;

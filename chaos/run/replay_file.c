@@ -16,7 +16,12 @@ int replay_file_write(const struct account *account, struct error *error)
     char *files = NULL, *programs = realpath(".", NULL);
     struct text text = {0};
     replay.seed = report->seed;
-    if (!replay.file_directory && programs) {
+    if (account->options.pod) {
+        free(programs);
+        replay.file_directory = files = memory_copy_text(account->options.pod->file_directory);
+        replay.program_directory = programs =
+            memory_copy_text(account->options.pod->program_directory);
+    } else if (!replay.file_directory && programs) {
         directory_of_file(account->options.file, &files, NULL);
         replay.file_directory = files ? files : programs;
         replay.program_directory = programs;

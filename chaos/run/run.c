@@ -15,6 +15,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "chaos/cluster/control.h"
 #include "chaos/cluster/disks.h"
@@ -26,6 +27,7 @@
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
 #include "chaos/run/hold.h"
+#include "chaos/run/kubernetes.h"
 #include "chaos/run/load.h"
 #include "chaos/run/search.h"
 #include "chaos/run/signals.h"
@@ -252,19 +254,21 @@ static int choose_kinds(struct run *run, struct error *error)
 static int bring_up(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->account.experiment;
+    const struct run_pod *pod = run->account.options.pod;
     uint64_t began_ns = monotonic_now_ns();
     struct cluster_setup setup = {
         .experiment = experiment,
         .directory = run->account.absolute,
         .directory_fd = run->account.folder,
-        .file_directory =
-            experiment->file_directory ? experiment->file_directory : run->file_directory,
+        .file_directory = run->file_directory,
         .seed = experiment->seed,
         .extra_arguments = run->account.options.extra,
         .extra_count = run->account.options.extra_count,
         .abort_fd = run->abort_fd,
         .progress = print_making,
         .on_adoption = on_adoption,
+        .namespace = pod ? pod->namespace : NULL,
+        .ruleset = pod ? pod->ruleset : NULL,
         .context = run,
     };
     if (experiment->cluster.network == EXPERIMENT_LAB)
@@ -454,6 +458,8 @@ static enum report_outcome close_and_hold(struct run *run)
 static enum report_outcome perform(struct run *run)
 {
     struct error error = {0};
+    if (run->account.experiment.cluster.kubernetes.image && !run->account.options.pod)
+        return kubernetes_run(&run->account, run->file_directory);
     int code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
@@ -476,6 +482,16 @@ static void release(struct run *run)
     signals_close();
 }
 
+/* The files of a run in a pod have been copied to its working directory. */
+static int find_file_directory(const struct account *account, char **directory, struct error *error)
+{
+    if (account->options.pod)
+        *directory = memory_must(get_current_dir_name());
+    else if (account->experiment.file_directory)
+        *directory = memory_copy_text(account->experiment.file_directory);
+    return *directory ? 0 : directory_of_file(account->options.file, directory, error);
+}
+
 enum report_outcome run_experiment(const struct run_options *options)
 {
     struct run run = {0};
@@ -495,7 +511,7 @@ enum report_outcome run_experiment(const struct run_options *options)
     if (code == 0)
         code = account_make_directory(account, &error);
     if (code == 0)
-        code = directory_of_file(account->options.file, &run.file_directory, &error);
+        code = find_file_directory(account, &run.file_directory, &error);
     enum report_outcome outcome = REPORT_CANNOT_RUN;
     if (code < 0) {
         account_refuse(account, &error);

@@ -5,6 +5,15 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/report/report.h"
 
+/* A run in a pod gets this from the process that has started the pod (kubernetes.h). */
+struct run_pod {
+    const char *text;                /* of the experiment */
+    const char *namespace, *ruleset; /* These name the Ruleset resource. */
+    /* Reports name these directories of the user's machine instead of those in the pod. */
+    const char *directory, *file_directory, *program_directory;
+    bool colour;
+};
+
 struct run_options { /* The strings are borrowed. */
     const char *file;
     const char *out; /* NULL selects the default */
@@ -25,6 +34,7 @@ struct run_options { /* The strings are borrowed. */
     bool json, quiet;
     char **extra; /* the arguments that are appended to each node's command */
     size_t extra_count;
+    const struct run_pod *pod; /* This is NULL outside a pod. */
 };
 
 static inline bool run_is_search(const struct run_options *options)

@@ -13,6 +13,7 @@ struct suite_options {      /* The strings are borrowed. */
     size_t path_count;
     uint64_t seeds;
     bool forbids_skips;
+    bool allows_kubernetes; /* Otherwise an experiment on Kubernetes is skipped. */
 };
 
 /* Runs the suite, writes its files, and prints its results. */

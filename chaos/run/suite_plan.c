@@ -73,6 +73,12 @@ static enum suite_result check(const struct plan *plan, struct account *account,
                      "'%.200s' is not in the list 'expect': copy the expectation exactly", failure);
         return SUITE_CANNOT_RUN;
     }
+    if (experiment->cluster.kubernetes.image && !options->simulated &&
+        !plan->options->allows_kubernetes) {
+        error_set(error, -EPERM,
+                  "it injects faults into a Kubernetes cluster: add --kubernetes to allow that");
+        return SUITE_SKIPPED;
+    }
     int code = options->simulated ? sim_check(&(struct sim_setup){.experiment = experiment}, error)
                                   : suite_check_requirements(experiment, options->file, error);
     if (code == 0)

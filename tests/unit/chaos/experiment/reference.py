@@ -155,6 +155,7 @@ class Reference(unittest.TestCase):
         for fragment, heading, schema in [
             ('?: 1', 'Top-level keys', SCHEMA),
             (cluster('?: 1'), 'Cluster', DEFINITIONS['cluster']),
+            ('cluster: {kubernetes: {?: 1}}', 'A cluster on Kubernetes', DEFINITIONS['kubernetes']),
             (client('?: 1'), 'Client', DEFINITIONS['clientRequests']),
             (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
             (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),

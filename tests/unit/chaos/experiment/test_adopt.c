@@ -92,12 +92,51 @@ static void what_can_not_be_is_refused_before_anything_is_adopted(void **state)
         assert_refused(good, &refusals[i]);
 }
 
+static void pods_are_adopted_nodes_with_further_settings(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "name: a\n"
+        "cluster:\n"
+        "  kubernetes: {pods: [statefulset/db, 'a in (b)'], context: c, files: x/..y}\n"
+        "  ports: {client: 6379}\n"
+        "nemesis: random\n";
+    static const struct refusal refusals[] = {
+        {"x/..y", "x/../../y",
+         "3:71: 'x/../../y' is not below the experiment's directory: write a relative path without "
+         "'..'"},
+        {"x/..y", "/y",
+         "3:71: '/y' is not below the experiment's directory: write a relative path without '..'"},
+        {"pods: [statefulset/db, 'a in (b)'], ", "", "3:15: kubernetes needs the key 'pods'"},
+        {"ports: {client: 6379}", "adopt: shop",
+         "4:10: write either 'adopt' or 'kubernetes', but not both"},
+        {"ports: {client: 6379}", "minority_exit: 3",
+         "4:18: Kubernetes restarts a container that exits, so a node can't stay down by itself: "
+         "remove 'minority_exit'"},
+        {"random", "{faults: [clock]}",
+         "5:20: 'clock' can't be injected: the processes of adopted nodes are already running"},
+    };
+    struct experiment experiment;
+    assert_int_equal(parse(text, &experiment, NULL), 0);
+    assert_int_equal(experiment.cluster.network, EXPERIMENT_ADOPT);
+    assert_string_equal(experiment.cluster.targets.items[1], "a in (b)");
+    assert_string_equal(experiment.cluster.kubernetes.image, "sever:latest");
+    assert_string_equal(experiment.cluster.kubernetes.context, "c");
+    assert_null(experiment.cluster.kubernetes.namespace);
+    assert_int_equal(experiment.nemesis.kinds, 1U << NEMESIS_PARTITION | 1U << NEMESIS_PAUSE |
+                                                   1U << NEMESIS_DELAY | 1U << NEMESIS_LOSS);
+    experiment_free(&experiment);
+    for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++)
+        assert_refused(text, &refusals[i]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_project_a_system_and_a_port_are_enough),
         cmocka_unit_test(the_file_is_held_against_the_nodes_that_there_are),
         cmocka_unit_test(what_can_not_be_is_refused_before_anything_is_adopted),
+        cmocka_unit_test(pods_are_adopted_nodes_with_further_settings),
     };
     return cmocka_run_group_tests_name("adopt", tests, NULL, NULL);
 }

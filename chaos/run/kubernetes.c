@@ -1,0 +1,384 @@
+/* This is the user's side of a run on Kubernetes. It runs one kubectl command at a time, each with
+ * its arguments as separate words.
+ *
+ * A cleanup process is started before anything is created. It waits for the end of a pipe, which
+ * comes however this process ends, and then deletes the Job. */
+#include "chaos/run/kubernetes.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/random.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/process/process.h"
+#include "chaos/driver/driver.h"
+#include "chaos/run/children.h"
+#include "chaos/run/command_support.h"
+#include "chaos/run/signals.h"
+#include "chaos/run/transfer.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+#include "proxy/base/version.h"
+#include "proxy/kubernetes/resource.h"
+
+#define REQUEST_PATIENCE_NS (60 * NS_PER_S)
+#define START_PATIENCE_NS (300 * NS_PER_S) /* The host may have to pull the image. */
+enum { WORDS_MAX = 16, POLL_MS = 200 };
+
+struct kubectl {
+    pid_t pid;
+    FILE *input;
+    int output, errors;
+};
+
+struct launch {
+    struct account *account;
+    const char *file_directory;
+    int files; /* This is that directory. */
+    char *program, name[32];
+    json_t *job, *pod;
+    bool is_refused; /* The Job certainly does not exist. */
+    struct kubectl kubectl;
+    FILE *stream; /* This reads kubectl's output until the deadline or an interruption. */
+    uint64_t deadline_ns, heartbeat_ns; /* There is no heartbeat while the second is 0. */
+    struct text verdict; /* The end of the output is held back until all files have arrived. */
+};
+
+/* ---- kubectl --------------------------------------------------------------------------------- */
+
+static _Noreturn void become_kubectl(const struct launch *launch, const char *const *words,
+                                     bool cleans_up)
+{
+    const struct experiment_kubernetes *settings = &launch->account->experiment.cluster.kubernetes;
+    const char *all[WORDS_MAX + 1] = {
+        "/bin/sh", "-c", "read -r line; exec \"$0\" \"$@\" >/dev/null", launch->program};
+    const char *const options[][2] = {{"--context", settings->context},
+                                      {"--namespace", settings->namespace}};
+    char *arguments[WORDS_MAX + 1] = {0};
+    size_t count = 4, first = cleans_up ? 0 : 3;
+    for (size_t i = 0; i < 2; i++) {
+        struct text option = {0};
+        text_append(&option, "%s=%s", options[i][0], options[i][1] ?: "");
+        all[count] = option.data;
+        count += options[i][1] != NULL;
+    }
+    while ((all[count] = *words++))
+        count++;
+    memcpy(arguments, all + first, (count - first) * sizeof(all[0]));
+    setsid(); /* Ctrl-C reaches only sever. */
+    prctl(PR_SET_PDEATHSIG, cleans_up ? 0 : SIGKILL);
+    execv(arguments[0], arguments);
+    _exit(127);
+}
+
+/* The errors of `attach` include those of the run, so they go straight to the user. */
+static int spawn(const struct launch *launch, const char *const *words, struct kubectl *kubectl,
+                 struct error *error)
+{
+    int input[2] = {-1, -1}, output[2] = {-1, -1}, errors = memfd_create("errors", MFD_CLOEXEC);
+    pid_t pid =
+        errors < 0 || pipe2(input, O_CLOEXEC) < 0 || pipe2(output, O_CLOEXEC) < 0 ? -1 : fork();
+    if (pid == 0) {
+        dup2(input[0], STDIN_FILENO);
+        dup2(output[1], STDOUT_FILENO);
+        dup2(strcmp(words[0], "attach") == 0 ? STDERR_FILENO : errors, STDERR_FILENO);
+        become_kubectl(launch, words, kubectl != &launch->kubectl);
+    }
+    int code = pid < 0 ? error_set(error, -errno, "can't start kubectl: %s", strerror(errno)) : 0;
+    *kubectl = (struct kubectl){pid, input[1] < 0 ? NULL : memory_must(fdopen(input[1], "w")),
+                                output[0], errors};
+    kernel_close(&input[0]);
+    kernel_close(&output[1]);
+    return code;
+}
+
+static void end_input(struct kubectl *kubectl)
+{
+    if (kubectl->input)
+        fclose(kubectl->input);
+    kubectl->input = NULL;
+}
+
+/* Sends the signal unless it is 0, and waits. Returns -EIO if kubectl has failed with a message. */
+static int finish(struct kubectl *kubectl, int signal, struct error *error)
+{
+    char message[ERROR_MESSAGE_MAX];
+    int status = 0;
+    if (kubectl->pid > 0 && kill(kubectl->pid, signal) == 0) {
+        end_input(kubectl);
+        waitpid(kubectl->pid, &status, 0);
+    }
+    ssize_t length = pread(kubectl->errors, message, sizeof(message), 0);
+    end_input(kubectl);
+    kernel_close(&kubectl->output);
+    kernel_close(&kubectl->errors);
+    if (length <= 0 || !WIFEXITED(status) || WEXITSTATUS(status) == 0)
+        return 0;
+    return error_set_at(error, -EIO, "kubectl", "%.*s",
+                        (int)(length - (message[length - 1] == '\n')), message);
+}
+
+/* The first signal during the run is passed on to the pod, and the second one ends the wait. */
+static ssize_t read_output(void *context, char *buffer, size_t size)
+{
+    struct launch *launch = context;
+    while (monotonic_now_ns() < launch->deadline_ns &&
+           signals_count() <= (launch->heartbeat_ns != 0)) {
+        if (launch->heartbeat_ns && monotonic_now_ns() >= launch->heartbeat_ns) {
+            fputc(signals_count() ? KUBERNETES_INTERRUPT : KUBERNETES_HEARTBEAT,
+                  launch->kubectl.input);
+            fflush(launch->kubectl.input);
+            launch->heartbeat_ns = monotonic_now_ns() + NS_PER_S / 2;
+        }
+        if (poll(&(struct pollfd){.fd = launch->kubectl.output, .events = POLLIN}, 1, POLL_MS) == 1)
+            return read(launch->kubectl.output, buffer, size);
+    }
+    return -1;
+}
+
+static int start(struct launch *launch, const char *const *words, struct error *error)
+{
+    launch->stream =
+        memory_must(fopencookie(launch, "r", (cookie_io_functions_t){.read = read_output}));
+    launch->deadline_ns = monotonic_now_ns() + REQUEST_PATIENCE_NS;
+    return spawn(launch, words, &launch->kubectl, error);
+}
+
+/* Ends the command. If `code` is an error, kubectl's own message replaces it. */
+static int stop(struct launch *launch, int code, struct error *error)
+{
+    int failure = finish(&launch->kubectl,
+                         feof(launch->stream) && !launch->heartbeat_ns ? 0 : SIGKILL, error);
+    fclose(launch->stream);
+    return code < 0 && signals_count() ? error_set(error, -ECANCELED, "interrupted") : failure ?: code;
+}
+
+/* ---- the pod --------------------------------------------------------------------------------- */
+
+/* Takes the manifest's reference. *created gets the first object that kubectl prints. */
+static int create(struct launch *launch, json_t *manifest, json_t **created, struct error *error)
+{
+    int code =
+        start(launch,
+              (const char *[]){"create", "--filename=-", "--output=json", "--validate=false", NULL},
+              error);
+    if (code == 0) {
+        json_dumpf(manifest, launch->kubectl.input, JSON_COMPACT);
+        end_input(&launch->kubectl);
+        *created = json_loadf(launch->stream, JSON_DISABLE_EOF_CHECK, NULL);
+        while (fgetc(launch->stream) != EOF)
+            continue;
+        if (!*created || !feof(launch->stream))
+            code = error_set(error, -ETIMEDOUT, "kubectl did not create the objects of the run");
+    }
+    json_decref(manifest);
+    return stop(launch, code, error);
+}
+
+/* Returns 0 if the pod runs, and -EAGAIN while it still may. Otherwise the error says why not. */
+static int check_pod(const struct launch *launch, struct error *error)
+{
+    const char *phase = kube_text(launch->pod, "status.phase");
+    json_t *state =
+        kube_at(kube_named(kube_at(launch->pod, "status.containerStatuses"), "sever"), "state");
+    json_t *why = kube_at(state, "waiting") ?: kube_at(state, "terminated");
+    const char *reason = kube_text(why, "reason");
+    if (kube_at(state, "running"))
+        return 0;
+    if (strcmp(phase, "Pending") == 0 && !strstr(reason, "Err") && !strstr(reason, "Image"))
+        return -EAGAIN;
+    return error_set_at(error, -ECHILD, "cluster.kubernetes.image",
+                        "the pod of the run needs Sever " SEVER_VERSION
+                        " in the image '%.100s', but it can't start: %s %s",
+                        launch->account->experiment.cluster.kubernetes.image,
+                        *reason ? reason : phase, kube_text(why, "message"));
+}
+
+static int await_pod(struct launch *launch, struct error *error)
+{
+    char selector[64];
+    snprintf(selector, sizeof(selector), "--selector=job-name=%s", launch->name);
+    int code =
+        start(launch, (const char *[]){"get", "pods", selector, "--watch", "--output=json", NULL},
+              error)
+            ?: -EAGAIN;
+    uint64_t deadline_ns = monotonic_now_ns() + START_PATIENCE_NS;
+    while (code == -EAGAIN) {
+        json_decref(launch->pod);
+        launch->pod = json_loadf(launch->stream, JSON_DISABLE_EOF_CHECK, NULL);
+        launch->deadline_ns = deadline_ns;
+        code =
+            launch->pod
+                ? check_pod(launch, error)
+                : error_set(error, -ETIMEDOUT,
+                            "the pod of the run has not started: look for %s in kubectl get events",
+                            launch->name);
+    }
+    return stop(launch, code, error);
+}
+
+static json_t *describe_run(const struct launch *launch)
+{
+    const struct account *account = launch->account;
+    const struct run_options *options = &account->options;
+    char *here = memory_must(get_current_dir_name());
+    char *file = plain_copy(options->file, PLAIN_LINE),
+         *out = plain_copy(account->directory, PLAIN_LINE);
+    json_t *assignments = json_array();
+    for (size_t i = 0; i < options->overrides.assignment_count; i++)
+        json_array_append_new(assignments, json_string(options->overrides.assignments[i]));
+    json_t *request = json_pack(
+        "{s:s, s:s%, s:s, s:s, s:s, s:{s:s, s:s, s:s}, s:{s:s*, s:s*}, s:o, s:I, s:I, s:I, s:i, "
+        "s:i, s:i, s:i}",
+        "version", SEVER_VERSION, "text", account->text, account->length, "file", file, "ruleset",
+        launch->name, "namespace", kube_text(launch->job, "metadata.namespace"), "directories",
+        "out", out, "files", launch->file_directory, "programs",
+        account->experiment.program_directory ?: here, "login", "SEVER_USER", driver_user(),
+        "SEVER_PASSWORD", driver_password(), "assignments", assignments, "seed",
+        (json_int_t)account->experiment.seed, "duration_ns",
+        (json_int_t)options->overrides.duration_ns, "combination",
+        (json_int_t)options->overrides.combination, "json", options->json, "quiet", options->quiet,
+        "search", options->is_seed_of_search, "colour", account->event_log.colour);
+    free(here);
+    free(file);
+    free(out);
+    return request;
+}
+
+static int send_files(const struct launch *launch, FILE *out, struct error *error)
+{
+    const struct experiment_words *files = &launch->account->experiment.cluster.kubernetes.files;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < files->count; i++)
+        code = transfer_send_files(out, launch->files, files->items[i], error);
+    return code;
+}
+
+/* Prints the event log, which ends with an empty line, and keeps the verdict that follows it. */
+static void relay_output(struct launch *launch)
+{
+    bool holds = !launch->account->event_log.out;
+    for (int byte, last = 0; (byte = fgetc(launch->stream)) != EOF; last = byte) {
+        if (byte == TRANSFER_MARK && ungetc(byte, launch->stream) != EOF)
+            return;
+        holds |= byte == '\n' && last == '\n';
+        if (holds)
+            text_append_bytes(&launch->verdict, &(char){(char)byte}, 1);
+        else if (putchar(byte) == '\n')
+            fflush(stdout);
+    }
+}
+
+/* Returns the outcome of the run, or a negative errno. */
+static int attend(struct launch *launch, uint64_t limit_ns, struct error *error)
+{
+    const char *name = kube_text(launch->pod, "metadata.name");
+    char ending[64];
+    json_t *result = NULL, *request = describe_run(launch);
+    if (!request)
+        return error_set(error, -EILSEQ,
+                         "the experiment, its directories and the login must be valid UTF-8");
+    int code = start(
+        launch, (const char *[]){"attach", name, "--container=sever", "--stdin", "--quiet", NULL},
+        error);
+    code = code < 0 ? code : send_files(launch, launch->kubectl.input, error);
+    launch->heartbeat_ns = monotonic_now_ns();
+    launch->deadline_ns = launch->heartbeat_ns + limit_ns;
+    if (code == 0 &&
+        (code = transfer_send_message(launch->kubectl.input, json_incref(request))) == 0) {
+        relay_output(launch);
+        code = transfer_receive(launch->stream, launch->account->folder, &result, error);
+    }
+    int status = (int)kube_number(result, "status");
+    if (code == -EPIPE || (code == 0 && !kube_at(result, "status")))
+        code = error_set(error, -EPIPE, "the connection to pod %s ended before the run did", name);
+    else if (code == 0 && WIFEXITED(status) && WEXITSTATUS(status) <= REPORT_UNKNOWN)
+        code = WEXITSTATUS(status);
+    else if (code == 0 && WIFSIGNALED(status) && WTERMSIG(status) == SIGINT && signals_count())
+        code = REPORT_CANNOT_RUN;
+    else if (code == 0)
+        code = error_set(error, -ECHILD, "the run in pod %s has ended without a verdict, %s", name,
+                         process_describe_status(status, ending, sizeof(ending)));
+    json_decref(request);
+    json_decref(result);
+    return stop(launch, code, error);
+}
+
+static int run_in_pod(struct launch *launch, struct error *error)
+{
+    struct account *account = launch->account;
+    /* This limit is the last resort, so it allows for the kubelet's backoff after each step. */
+    uint64_t limit_ns = children_timeout_ns(&account->experiment, &(struct run_options){0}) +
+                        12 * START_PATIENCE_NS;
+    json_t *created = NULL;
+    int code =
+        create(launch,
+               kubernetes_job(launch->name, account->experiment.cluster.kubernetes.image, limit_ns),
+               &launch->job, error);
+    launch->is_refused = code == -EIO;
+    if (code < 0)
+        return code;
+    event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,
+                  "starting the job %s in the namespace %s", launch->name,
+                  kube_text(launch->job, "metadata.namespace"));
+    code = create(launch, kubernetes_dependents(launch->job), &created, error);
+    json_decref(created);
+    if (code == -EIO && strstr(error->message, "no matches for kind"))
+        error_set(error, code,
+                  "Sever is not installed in this cluster: apply examples/kubernetes/sever.yaml");
+    code = code < 0 ? code : await_pod(launch, error);
+    return code < 0 ? code : attend(launch, limit_ns, error);
+}
+
+/* Reads the files once, so that a missing one is reported before anything is created. */
+static int prepare(struct launch *launch, struct error *error)
+{
+    uint32_t bits = 0;
+    FILE *nowhere = memory_must(fopen("/dev/null", "we"));
+    int code = send_files(launch, nowhere, error);
+    fclose(nowhere);
+    if (code == 0 && getrandom(&bits, sizeof(bits), 0) != sizeof(bits))
+        code = error_set(error, -EIO, "can't get random bytes: %s", strerror(errno));
+    snprintf(launch->name, sizeof(launch->name), "sever-run-%08x", bits);
+    return code < 0 || (launch->program = process_find_program("kubectl", error)) ? code : -ENOENT;
+}
+
+enum report_outcome kubernetes_run(struct account *account, const char *file_directory)
+{
+    struct launch launch = {.account = account,
+                            .file_directory = file_directory,
+                            .files = open(file_directory, O_PATH | O_CLOEXEC)};
+    struct kubectl cleanup = {.output = -1, .errors = -1};
+    struct error error = {0}, remains = {0};
+    int code = prepare(&launch, &error);
+    if (code == 0)
+        code = spawn(&launch,
+                     (const char *[]){"delete", "job", launch.name, "--ignore-not-found",
+                                      "--cascade=foreground", "--timeout=30s", NULL},
+                     &cleanup, &error);
+    if (code == 0)
+        code = run_in_pod(&launch, &error);
+    if (code >= 0)
+        fputs(text_get(&launch.verdict), stdout);
+    fflush(stdout);
+    if (finish(&cleanup, launch.is_refused ? SIGKILL : 0, &remains) < 0)
+        command_print_line(stderr, "sever: warning: the job %s may still exist: %s", launch.name,
+                           remains.message);
+    kernel_close(&launch.files);
+    json_decref(launch.job);
+    json_decref(launch.pod);
+    text_free(&launch.verdict);
+    free(launch.program);
+    if (code >= 0)
+        return (enum report_outcome)code;
+    report_set_run_error(&account->report, &error);
+    return account_close(account);
+}

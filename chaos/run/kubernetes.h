@@ -1,0 +1,28 @@
+/* Runs an experiment on Kubernetes. Its clients must be inside the cluster, so `sever run` starts a
+ * Job with kubectl, attaches to its pod, and lets the sever in that pod do the run.
+ *
+ * Each side sends files and then one message (transfer.h). After its request, the user's side sends
+ * a heartbeat every second, and the pod exits without it. The pod sends the output of the run, the
+ * files of the results, and the exit status. */
+#ifndef SEVER_CHAOS_RUN_KUBERNETES_H
+#define SEVER_CHAOS_RUN_KUBERNETES_H
+
+#include "chaos/run/account.h"
+
+#define KUBERNETES_POD_COMMAND "--in-pod"
+enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
+
+/* Does the run in a pod, and prints its verdict. The caller has begun the account, and catches
+ * signals. No object is left in the cluster, however this process ends. */
+enum report_outcome kubernetes_run(struct account *account, const char *file_directory);
+
+/* This is the main function of the pod. It keeps all files in the working directory. */
+int kubernetes_pod_main(void);
+
+/* Returns the manifest of the Job, which Kubernetes ends after `limit_ns`. */
+json_t *kubernetes_job(const char *name, const char *image, uint64_t limit_ns);
+/* Returns a List of the pod's service account, its permissions and its Ruleset. They have the name
+ * of `job`, as the API server has returned it, and they are deleted with it. */
+json_t *kubernetes_dependents(json_t *job);
+
+#endif

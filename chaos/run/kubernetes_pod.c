@@ -1,0 +1,113 @@
+/* This is the first process of a run's pod. It does the run in a child, and exits as soon as the
+ * user's sever is gone. That ends the child, the lease of its faults, and the Job. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/run/command_support.h"
+#include "chaos/run/kubernetes.h"
+#include "chaos/run/transfer.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/version.h"
+#include "proxy/kubernetes/resource.h"
+
+#define SILENCE_NS (10 * NS_PER_S)
+enum { ATTACH_PATIENCE_MS = 60000, POLL_MS = 50 };
+
+static _Noreturn void become_run(json_t *request)
+{
+    const struct run_pod pod = {.text = kube_text(request, "text"),
+                                .namespace = kube_text(request, "namespace"),
+                                .ruleset = kube_text(request, "ruleset"),
+                                .directory = kube_text(request, "directories.out"),
+                                .file_directory = kube_text(request, "directories.files"),
+                                .program_directory = kube_text(request, "directories.programs"),
+                                .colour = kube_number(request, "colour")};
+    struct run_options options = {
+        .pod = &pod,
+        .file = kube_text(request, "file"),
+        .out = "../out",
+        .has_seed = true,
+        .seed = (uint64_t)kube_number(request, "seed"),
+        .json = kube_number(request, "json"),
+        .quiet = kube_number(request, "quiet"),
+        .is_seed_of_search = kube_number(request, "search"),
+        .overrides.duration_ns = (uint64_t)kube_number(request, "duration_ns"),
+        .overrides.combination = (size_t)kube_number(request, "combination")};
+    json_t *assignments = kube_at(request, "assignments"), *value;
+    const char *key;
+    for (size_t i = 0; i < json_array_size(assignments) && i < EXPERIMENT_VARS_MAX; i++)
+        options.overrides.assignments[options.overrides.assignment_count++] =
+            json_text(json_array_get(assignments, i));
+    json_object_foreach(kube_at(request, "login"), key, value) setenv(key, json_text(value), 1);
+    driver_take_login();
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    sigaction(SIGINT, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    bool is_ready = freopen("/dev/null", "r", stdin) && chdir("files") == 0;
+    exit((int)(is_ready ? run_experiment(&options) : REPORT_CANNOT_RUN));
+}
+
+/* Returns the next byte from the user's sever, 0 if none comes in time, or EOF. */
+static int hear(int timeout_ms)
+{
+    unsigned char byte;
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, timeout_ms) != 1)
+        return 0;
+    return read(STDIN_FILENO, &byte, 1) == 1 ? byte : EOF;
+}
+
+/* Waits until the run has ended, or without one for the end of the connection. Other children are
+ * orphans that the first process of a pod has to reap. */
+static bool supervise(pid_t run, int *status)
+{
+    bool is_interrupted = false;
+    for (uint64_t heard_ns = monotonic_now_ns(); !run || waitpid(-1, status, WNOHANG) != run;) {
+        int byte = hear(POLL_MS);
+        heard_ns = byte ? monotonic_now_ns() : heard_ns;
+        if (byte == EOF || monotonic_now_ns() - heard_ns > SILENCE_NS)
+            return false;
+        if (run && byte == KUBERNETES_INTERRUPT && !is_interrupted)
+            is_interrupted = kill(run, SIGINT) == 0;
+    }
+    return true;
+}
+
+int kubernetes_pod_main(void)
+{
+    struct error error = {0};
+    json_t *request = NULL;
+    int status = 0;
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, ATTACH_PATIENCE_MS) != 1 ||
+        mkdir("files", 0755) < 0 || mkdir("out", 0755) < 0)
+        return REPORT_CANNOT_RUN;
+    int code = transfer_receive(stdin, open("files", O_DIRECTORY | O_CLOEXEC), &request, &error);
+    if (code == 0 && strcmp(kube_text(request, "version"), SEVER_VERSION) != 0)
+        code = error_set(&error, -EPROTO,
+                         "the image has Sever " SEVER_VERSION ": use one with Sever %s",
+                         kube_text(request, "version"));
+    pid_t run = code == 0 ? fork() : -1;
+    if (run == 0)
+        become_run(request);
+    json_decref(request);
+    if (code == 0 && run < 0)
+        code = error_set(&error, -errno, "can't start a process: %s", strerror(errno));
+    if (code == 0 && !supervise(run, &status))
+        return REPORT_CANNOT_RUN;
+    if (code == 0)
+        code = transfer_send_files(stdout, open("out", O_DIRECTORY | O_CLOEXEC), ".", &error);
+    if (code < 0)
+        command_print_error(&error);
+    transfer_send_message(stdout,
+                          json_pack("{s:i}", "status", code < 0 ? W_EXITCODE(127, 0) : status));
+    supervise(0, NULL); /* The runtime may drop the output of a container that has exited. */
+    return 0;
+}

@@ -1,0 +1,230 @@
+"""The cases of test_run_kubernetes.c.
+
+The fake kubectl records what it is asked, and its `attach` runs the pod's program on this machine.
+That program talks to the mock API server, where a thread reports for the only host."""
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+
+sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..', 'lib'))
+import kubernetes_mock  # noqa: E402
+
+KUBECTL = '''#!/bin/sh
+cd "$(dirname "$0")"
+printf '%s\\n' "$@" >>arguments
+while [ "${1#--}" != "$1" ]; do shift; done
+case $1 in
+create)
+    cat >>manifests && echo >>manifests
+    name=$(grep -o 'sever-run-[0-9a-f]*' manifests | tail -1)
+    echo '{"metadata": {"name": "'$name'", "namespace": "shop", "uid": "u1"}}' ;;
+get)
+    cat pod.json ;;
+attach)
+    while [ ! -e stored ]; do sleep 0.02; done
+    echo $$ >inner
+    cd "$(mktemp -d -p .)" && SEVER_KUBERNETES_SOCKET=${PWD%/*}/api exec sever --in-pod ;;
+delete)
+    touch deleted ;;
+esac
+'''
+EXPERIMENT = '''name: pods
+duration: %s
+cluster:
+  kubernetes: {pods: app=db, namespace: '$(a) -b', image: '"i", {x}', files: client}
+  system: client
+  client: {echo: 'client/echo {address} {value}'}
+workload: {kind: echo, clients: 2, rate: 10, timeout: 20s}
+timeline: [%s]
+expect: [echoes match]
+'''
+CUT = '{at: 0s, isolate: db-0}'
+
+
+def await_true(condition):
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, 'a condition did not become true'
+        time.sleep(0.02)
+
+
+class Cluster:
+    """`tamper(cluster, spec, report)` may change each report before the host sends it."""
+
+    def __init__(self, timeline=CUT, duration='300ms', tamper=lambda *_: None):
+        self.temporary = tempfile.TemporaryDirectory()
+        self.path = path = pathlib.Path(self.temporary.name)
+        self.store, self.tamper, self.dropped = kubernetes_mock.Store(), tamper, 0
+        (path / 'client').mkdir()
+        (path / 'e.yaml').write_text(EXPERIMENT % (duration, timeline))
+        for name, text in [('kubectl', KUBECTL),
+                           ('client/echo', f'#!/bin/sh\necho $1 >>{path}/addresses; echo $2\n')]:
+            (path / name).write_text(text)
+            (path / name).chmod(0o755)
+        self.set_runner({'running': {}})
+        self.put_pod('db-0', '127.0.0.10')
+        self.put_pod('db-1', '127.0.0.11')
+        kubernetes_mock.start(str(path / 'api'), self.store)
+        threading.Thread(target=self.serve, daemon=True).start()
+
+    def set_runner(self, state):
+        (self.path / 'pod.json').write_text(json.dumps({
+            'metadata': {'name': 'runner'},
+            'status': {'phase': 'Pending',
+                       'containerStatuses': [{'name': 'sever', 'state': state}]}}))
+
+    def put_pod(self, name, address, restarts=0):
+        self.store.put(('pods', 'shop', name), {
+            'metadata': {'labels': {'app': 'db'}, 'uid': address}, 'spec': {'nodeName': 'h1'},
+            'status': {'phase': 'Running', 'podIPs': [{'ip': address}], 'containerStatuses': [
+                {'restartCount': restarts, 'state': {'running': {}}}]}})
+
+    def lines(self, name):
+        path = self.path / name
+        return path.read_text().split('\n')[:-1] if path.exists() else []
+
+    def serve(self):
+        await_true(lambda: len(self.lines('manifests')) == 2)
+        ruleset = json.loads(self.lines('manifests')[1])['items'][-1]
+        self.key = ('rulesets', 'shop', ruleset['metadata']['name'])
+        self.store.put(self.key, ruleset)
+        (self.path / 'stored').touch()
+        with self.store.changed:
+            while self.key in self.store.objects:
+                self.report(self.store.objects[self.key])
+                self.store.changed.wait()
+
+    def report(self, ruleset):
+        """The counters grow only when they are requested, like those of a host that lags."""
+        spec, meta = ruleset['spec'], ruleset['metadata']
+        refresh = meta.get('annotations', {}).get('sever.internal/refresh', '')
+        self.dropped += bool(refresh and spec.get('partitions') and not self.dropped)
+        report = {'generation': meta['generation'], 'refresh': refresh, 'lapses': 0, 'notes': [],
+                  'links': [{'link': 'db-0->db-1', 'dropped': {'cut': self.dropped}}]}
+        report['pods'] = [
+            {'name': key[2], 'uid': pod['metadata']['uid'], 'state': 'adopted', 'process': next(
+                (word for word in ('killed', 'paused') if key[2] in spec.get(word, [])), 'running')}
+            for key, pod in self.store.objects.items() if key[0] == 'pods']
+        self.tamper(self, spec, report)
+        if ruleset.get('status') != {'hosts': {'h1': report}}:
+            self.store.put(self.key, {**ruleset, 'status': {'hosts': {'h1': report}}})
+
+    def start(self, *words):
+        return subprocess.Popen(
+            ['sever', *words], cwd=self.path, text=True, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT, env={**os.environ, 'PATH': f'{self.path}:{os.environ["PATH"]}'},
+            preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
+
+    def expect(self, status, text, words=('run', 'e.yaml'), process=None):
+        process = process or self.start(*words)
+        output = process.communicate()[0]
+        assert process.returncode == status and text in output, (process.returncode, text, output)
+        return output
+
+
+def a_run_passes_and_follows_a_replaced_pod():
+    def replace(cluster, spec, report):
+        """The host confirms the first and the last step only when the clients have caught up."""
+        if spec.get('partitions'):
+            await_true(lambda: len(cluster.lines('addresses')) > 4)
+        if spec.get('paused'):
+            await_true(lambda: '127.0.0.12' in cluster.lines('addresses'))
+        if spec.get('killed') and report['pods'][1]['uid'] == '127.0.0.11':
+            cluster.put_pod('db-1', '127.0.0.12')
+            report['pods'][1]['uid'] = '127.0.0.12'
+
+    cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}, {at: 200ms, pause: db-0, for: 100ms}',
+                      '500ms', replace)
+    verdict = json.loads(cluster.expect(0, '', ('run', 'e.yaml', '--json', '--out', 'my out')))
+    assert (verdict['verdict'], verdict['directory']) == ('pass', 'my out'), verdict
+    assert verdict['again'].startswith('sever run e.yaml --seed'), verdict
+    assert 'pod db-0 is paused' in (cluster.path / 'my out/report.txt').read_text()
+    assert f'files: {cluster.path},' in (cluster.path / 'my out/replay.yaml').read_text()
+    assert '127.0.0.12' in cluster.lines('addresses')
+    assert cluster.lines('arguments').count('--namespace=$(a) -b') == 5
+    job, dependents = map(json.loads, cluster.lines('manifests'))
+    assert job['spec']['template']['spec']['containers'][0]['image'] == '"i", {x}'
+    assert [item['metadata']['ownerReferences'][0]['uid'] for item in dependents['items']] == [
+        'u1'] * 4
+    assert dependents['items'][1]['rules'][0]['resourceNames'] == [job['metadata']['name']]
+    assert (cluster.path / 'deleted').exists() and cluster.key not in cluster.store.objects
+
+
+def doubtful_reports_never_allow_a_pass():
+    def once(action):
+        def tamper(cluster, spec, _):
+            if spec.get('partitions') and not hasattr(cluster, 'done'):
+                cluster.done = action(cluster)
+                cluster.report(cluster.store.objects[cluster.key])
+        return tamper
+
+    def late(change):
+        return lambda cluster, spec, report: (
+            cluster.dropped and not spec.get('partitions') and change(report))
+
+    for status, text, tamper in [
+        (2, 'severd was restarted', late(lambda r: r.update(lapses=1, notes=['severd was restarted']))),
+        (2, 'may bypass the faults: NodePort', late(lambda r: r['pods'][0].update(bypass='NodePort'))),
+        (2, 'severd has stopped', late(lambda r: r.update(problem='severd has stopped'))),
+        (2, 'expired', late(lambda r: r.update(expired=True))),
+        (2, 'db-1 was deleted or replaced', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),
+        (2, 'db-2 has appeared', once(lambda c: c.put_pod('db-2', '127.0.0.12'))),
+        (2, 'db-1', once(lambda c: c.put_pod('db-1', '127.0.0.11', restarts=1))),
+        (2, 'NO EFFECT', lambda cluster, spec, report: report.update(links=[])),
+    ]:
+        Cluster(duration='100ms', tamper=tamper).expect(status, text)
+
+
+def the_job_is_deleted_however_the_run_ends():
+    def is_gone(pid):
+        try:
+            return pathlib.Path(f'/proc/{pid}/stat').read_text().split()[2] == 'Z'
+        except OSError:
+            return True
+
+    for victim, number, status, text in [
+        (0, signal.SIGINT, -signal.SIGINT, 'interrupted'),
+        (0, signal.SIGKILL, -signal.SIGKILL, ''),
+        (1, signal.SIGKILL, 2, 'the connection to pod runner ended'),
+        (2, signal.SIGKILL, 2, 'without a verdict, killed by signal 9'),
+    ]:
+        cluster = Cluster(duration='10m')
+        outer = cluster.start('run', 'e.yaml', '--out', 'out')
+        await_true(lambda cluster=cluster: cluster.lines('addresses'))
+        inner = cluster.lines('inner')[0]
+        run = subprocess.check_output(['pgrep', '-P', inner], text=True).split()[0]
+        os.kill(int([outer.pid, inner, run][victim]), number)
+        cluster.expect(status, text, process=outer)
+        await_true(lambda cluster=cluster, run=run:
+                   (cluster.path / 'deleted').exists() and is_gone(run))
+        assert (cluster.path / 'out/history.jsonl').exists() == (number == signal.SIGINT)
+
+
+def what_cannot_work_creates_nothing():
+    for timeline, words, text in [
+        ('{at: 0s, clock: {node: db-0, offset: +1s}}', ['run'], "can't be shifted"),
+        ('{at: 0s, power-off: db-0}', ['run'], "can't have disk faults"),
+        (CUT, ['run', '--hold'], 'severctl --kube'),
+        (CUT, ['wrap'], 'severctl --kube'),
+        (CUT, ['sim'], "can't simulate pods"),
+        (CUT, ['test'], 'add --kubernetes'),
+    ]:
+        cluster = Cluster(timeline)
+        cluster.expect(2, text, [*words, 'e.yaml'])
+        assert not cluster.lines('arguments')
+    (cluster.path / 'client').rename(cluster.path / 'elsewhere')
+    cluster.expect(2, 'client: No such file')
+    assert not cluster.lines('arguments')
+    cluster = Cluster()
+    cluster.set_runner({'waiting': {'reason': 'ErrImagePull', 'message': 'not found'}})
+    cluster.expect(2, 'ErrImagePull not found', ['test', '--kubernetes', 'e.yaml'])
+    assert (cluster.path / 'deleted').exists()
+
+
+globals()[sys.argv[1]]()
