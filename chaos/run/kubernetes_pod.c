@@ -53,7 +53,9 @@ static _Noreturn void become_run(json_t *request)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigaction(SIGINT, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     bool is_ready = freopen("/dev/null", "r", stdin) && chdir("files") == 0;
-    exit((int)(is_ready ? run_experiment(&options) : REPORT_CANNOT_RUN));
+    enum report_outcome outcome = is_ready ? run_experiment(&options) : REPORT_CANNOT_RUN;
+    json_decref(request);
+    exit((int)outcome);
 }
 
 /* Returns the next byte from the user's sever, 0 if none comes in time, or EOF. */

@@ -97,8 +97,10 @@ class Cluster:
         (self.path / 'stored').touch()
         with self.store.changed:
             while self.key in self.store.objects:
+                changes = len(self.store.history)
                 self.report(self.store.objects[self.key])
-                self.store.changed.wait()
+                if changes == len(self.store.history):
+                    self.store.changed.wait()
 
     def report(self, ruleset):
         """The counters grow only when they are requested, like those of a host that lags."""
@@ -118,7 +120,8 @@ class Cluster:
     def start(self, *words):
         return subprocess.Popen(
             ['sever', *words], cwd=self.path, text=True, stdout=subprocess.PIPE,
-            stderr=subprocess.STDOUT, env={**os.environ, 'PATH': f'{self.path}:{os.environ["PATH"]}'},
+            stderr=subprocess.STDOUT,
+            env={**os.environ, 'PATH': f'{self.path}:{os.environ["PATH"]}'},
             preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL))
 
     def expect(self, status, text, words=('run', 'e.yaml'), process=None):
@@ -137,7 +140,6 @@ def a_run_passes_and_follows_a_replaced_pod():
             await_true(lambda: '127.0.0.12' in cluster.lines('addresses'))
         if spec.get('killed') and report['pods'][1]['uid'] == '127.0.0.11':
             cluster.put_pod('db-1', '127.0.0.12')
-            report['pods'][1]['uid'] = '127.0.0.12'
 
     cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}, {at: 200ms, pause: db-0, for: 100ms}',
                       '500ms', replace)
@@ -161,7 +163,6 @@ def doubtful_reports_never_allow_a_pass():
         def tamper(cluster, spec, _):
             if spec.get('partitions') and not hasattr(cluster, 'done'):
                 cluster.done = action(cluster)
-                cluster.report(cluster.store.objects[cluster.key])
         return tamper
 
     def late(change):
@@ -169,8 +170,8 @@ def doubtful_reports_never_allow_a_pass():
             cluster.dropped and not spec.get('partitions') and change(report))
 
     for status, text, tamper in [
-        (2, 'severd was restarted', late(lambda r: r.update(lapses=1, notes=['severd was restarted']))),
-        (2, 'may bypass the faults: NodePort', late(lambda r: r['pods'][0].update(bypass='NodePort'))),
+        (2, '(h1: a restart)', late(lambda r: r.update(lapses=1, notes=['a restart']))),
+        (2, 'bypass the faults: NodePort', late(lambda r: r['pods'][0].update(bypass='NodePort'))),
         (2, 'severd has stopped', late(lambda r: r.update(problem='severd has stopped'))),
         (2, 'expired', late(lambda r: r.update(expired=True))),
         (2, 'db-1 was deleted or replaced', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),

@@ -13,7 +13,7 @@ static int resolve(struct gateway *gateway, const char *target, json_t **entry, 
     if (path.length)
         code = kube_request(gateway->client, "GET", text_get(&path), NULL, &workload, error);
     if (code == -ENOENT)
-        error_set(error, code, "there is no %s in namespace %s: choose another namespace with -n",
+        error_set(error, code, "there is no %s in namespace %s: check its name and the namespace",
                   target, gateway->options.namespace);
     code = code ?: kube_target_entry(target, workload, entry, error);
     json_decref(workload);
