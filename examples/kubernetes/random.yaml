@@ -1,6 +1,6 @@
 # Random faults on the raftkv StatefulSet of raftkv.yaml.
 #
-# Each seed draws its own partitions, pauses, delays and packet loss. To try seeds for ten minutes:
+# Each seed draws its own partitions, pauses and packet loss. To try seeds for ten minutes:
 #     sever run random.yaml --time 10m
 #
 # You can add `kill` to the faults. Make the quiet time several minutes long then, because kubelet
@@ -13,7 +13,7 @@ cluster:
   ports: {client: 6379}
 workload: {kind: register, clients: 6, keys: 3, rate: 100}
 nemesis:
-  faults: [partition, pause, delay, loss]
+  faults: [partition, pause, loss]
   interval: 1s
   quiet: 8s
 expect:

@@ -126,6 +126,8 @@ create_cgroups() {
             [ "$controller" = cpuset ] || continue
             for file in cpuset.cpus cpuset.mems; do cat "$top/$group/../$file" >"$top/$group/$file"; done
         done
+        # On a busy machine, the whole cluster would otherwise get as much CPU time as one process.
+        [ ! -e "$top/cpu.shares" ] || echo 8192 >"$top/cpu.shares"
     done </proc/self/cgroup
 }
 
