@@ -472,7 +472,7 @@ static struct sim_view view(const void *context, uint64_t now_ns)
         const struct raft_member *member = &membership->members[i];
         uint64_t *set = member->voter ? &seen.voters : &seen.learners;
         size_t place = raft_monitor_place(&raftkv->monitor, member->node);
-        if (place != TREE_STRANGER)
+        if (place < TREE_STRANGER)
             *set |= UINT64_C(1) << place;
     }
     return seen;
