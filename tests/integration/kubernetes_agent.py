@@ -261,6 +261,12 @@ def pause_ends_when_severd_is_killed(a, b):
     wait_for(lambda: noted(h1, 'severd was restarted') and a.reported('process') == 'paused')
 
 
+def a_watchdog_can_end_a_stopped_severd(a, b):
+    """Waiting for it would take 30 s. Only SIGKILL ends a stopped process."""
+    timers = pathlib.Path(f'/proc/{h1.severd.pid}/timers')
+    assert not timers.exists() or f'signal: {signal.SIGKILL:d}/' in timers.read_text()
+
+
 def a_dead_child_is_replaced(a, b):
     apply(partitions=CUT)
     os.kill(h2.children()[0], signal.SIGKILL)
@@ -330,6 +336,7 @@ def run_steps():
     wait_for(lambda: sum('watch=true' in request for request in store.requests) >= 2)
     for step in (a_ruleset_affects_only_its_own_namespace, a_younger_ruleset_does_not_get_the_pods,
                  pause_ends_when_severd_is_killed, a_dead_child_is_replaced,
+                 a_watchdog_can_end_a_stopped_severd,
                  a_killed_pod_stays_down, a_replaced_pod_waits_for_the_other_host,
                  a_ruleset_that_is_created_again_starts_afresh,
                  a_lease_ends_while_the_api_server_is_down):

@@ -10,6 +10,7 @@
 #include <sys/eventfd.h>
 #include <sys/param.h>
 #include <sys/signalfd.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "proxy/base/array.h"
@@ -249,14 +250,14 @@ static uint64_t take_turn(struct agent *agent, uint64_t now_ns)
     return now_ns + (uint64_t)MAX(wait_ns, 0);
 }
 
-/* If this thread ever hangs, the alarm ends the process, and with it all faults. */
-static void serve(struct agent *agent, int signals)
+/* If this thread hangs or is stopped, the watchdog ends the process, and with it all faults. */
+static void serve(struct agent *agent, int signals, timer_t watchdog)
 {
     const int fds[] = {signals, agent->setting.wake};
     log_info("watching Rulesets for the pods of %s", agent->host);
     for (uint64_t due_ns = 0; !agent->stop_ns || agent->count;) {
         struct signalfd_siginfo arrived;
-        alarm(WATCHDOG_S);
+        timer_settime(watchdog, 0, &(struct itimerspec){.it_value.tv_sec = WATCHDOG_S}, NULL);
         kube_client_wait(agent->client, fds, 2, due_ns);
         eventfd_read(agent->setting.wake, &(eventfd_t){0});
         while (read(signals, &arrived, sizeof(arrived)) > 0)
@@ -271,6 +272,9 @@ int agent_run(const char *host, const char *directory, const char *adopt_by, str
     char path[PATH_MAX];
     const char *proc = getenv("SEVER_HOST_PROC") ?: "/proc";
     struct agent agent = {.host = host, .setting = {directory, adopt_by, -1, -1}};
+    /* No other signal ends a process that SIGSTOP has stopped. */
+    struct sigevent overdue = {.sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL};
+    timer_t watchdog = NULL;
     sigset_t set;
     pthread_sigmask(SIG_BLOCK, NULL, &set);
     sigaddset(&set, SIGCHLD);
@@ -285,14 +289,16 @@ int agent_run(const char *host, const char *directory, const char *adopt_by, str
                             "no AppArmor profile",
                             strerror(errno));
     if (!code && ((signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)) < 0 ||
-                  (agent.setting.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0))
+                  (agent.setting.wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0 ||
+                  timer_create(CLOCK_MONOTONIC, &overdue, &watchdog) < 0))
         code = error_set(error, -errno, "cannot wait for events: %s", strerror(errno));
     if (!code) {
         agent.processes = processes_create(proc, agent.setting.wake);
         agent.rulesets = kube_watch_start(agent.client, KUBE_ALL_RULESETS);
-        serve(&agent, signals);
+        serve(&agent, signals, watchdog);
         kube_watch_free(agent.rulesets);
         processes_destroy(agent.processes);
+        timer_delete(watchdog);
     }
     free(agent.sessions);
     kube_client_destroy(agent.client);
