@@ -148,22 +148,34 @@ int kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
     return SESSION_DONE;
 }
 
+/* A user who may only read cannot ask for new reports, and `watch` continues without them. */
+static void excuse(struct error *silence, const struct command *command)
+{
+    if (silence->code != -EACCES && !(silence->code && command->run == run_watch))
+        return;
+    char *plain = plain_copy(silence->message, PLAIN_LINE);
+    fprintf(stderr, "severctl: warning: the hosts' reports may be out of date: %s\n", plain);
+    free(plain);
+    silence->code = 0;
+}
+
+/* A command that finds nothing to change, such as a repeated `heal`, has only seen old reports. It
+ * asks for new ones, because a host may have died since. */
 int kubernetes_run(struct kubernetes *kubernetes, struct session *session,
                    const struct command *command, const struct arguments *arguments)
 {
     struct error silence = {0};
     bool lists =
         (command->run == run_faults || command->run == run_adopt) && arguments->word_count == 1;
-    if (lists || command->run == run_status || command->run == run_links ||
-        command->run == run_watch)
+    bool shows = lists || command->run == run_status || command->run == run_links ||
+                 command->run == run_watch;
+    if (shows)
         gateway_refresh(kubernetes->gateway, &silence);
-    if (silence.code == -EACCES || (silence.code && command->run == run_watch)) {
-        char *plain = plain_copy(silence.message, PLAIN_LINE);
-        fprintf(stderr, "severctl: warning: the hosts' reports may be out of date: %s\n", plain);
-        free(plain);
-        silence.code = 0;
-    }
+    excuse(&silence, command);
     int code = command->run(session, arguments);
+    if (!code && !shows && command->run != run_save && command->run != run_release)
+        gateway_confirm(kubernetes->gateway, &silence);
+    excuse(&silence, command);
     if (code || !silence.code || (code = session_write(session)))
         return code;
     session->error = silence;

@@ -161,7 +161,10 @@ def failing_hosts():
     ctl("cut db-0 db-1", "the change is stored, but host h2 reports: severd has stop", status=1)
     hosts["h2"] = {"lapses": 1, "notes": ["severd restarted"]}
     ctl("adopt", "h2: severd restarted", "1 fail-open interval")
+    ctl("heal")
     del hosts["h2"]
+    for words in ("adopt app=db", "heal"):  # These change nothing, and the old reports look fine.
+        ctl(f"{words} --host-timeout 200ms", "h2", "not reported", status=1)
     ctl("status --host-timeout 500ms", "h2: it has not reported", status=1)
     fail("PATCH", 403)
     ctl("links", "warning: the hosts' reports may be out of date")

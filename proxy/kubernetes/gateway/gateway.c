@@ -74,6 +74,28 @@ void gateway_show(struct gateway *gateway, struct ruleset *ruleset)
     *ruleset = (struct ruleset){0};
 }
 
+static void note_write(struct gateway *gateway, json_t *stored)
+{
+    int64_t generation = kube_number(stored, "metadata.generation");
+    gateway->disturbed |= gateway->written && generation > gateway->written + 1;
+    gateway->written = generation;
+    if (generation != kube_number(gateway->resource, "metadata.generation"))
+        gateway->modified = true;
+}
+
+/* The hosts cannot know that a change did not come from the holder of the lease. */
+static void check_writers(struct gateway *gateway)
+{
+    gateway->disturbed |= gateway->written &&
+                          kube_number(gateway->resource, "metadata.generation") > gateway->written;
+    if (!gateway->options.lease_ns || !gateway->disturbed)
+        return;
+    if (kube_number(gateway->reports, "lapses") == 0)
+        json_object_set_new(gateway->reports, "lapses", json_integer(1));
+    json_array_append_new(kube_at(gateway->reports, "notes"),
+                          json_string("another client has changed the Ruleset"));
+}
+
 bool gateway_update(struct gateway *gateway)
 {
     json_t *objects = kube_watch_objects(gateway->watch), *pods = NULL;
@@ -96,6 +118,7 @@ bool gateway_update(struct gateway *gateway)
     gateway->pods = pods;
     gateway->reports = kube_merge_reports(resource, pods);
     gateway->problem = problem;
+    check_writers(gateway);
     return true;
 }
 
@@ -164,6 +187,8 @@ int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct
     int code = kube_request(gateway->client, old ? "PATCH" : "POST",
                             old ? path : text_get(&gateway->collection), body, stored, error);
     json_decref(body);
+    if (!code)
+        note_write(gateway, *stored);
     if ((code == -EINVAL || code == -EEXIST) &&
         kube_request(gateway->client, "GET", path, NULL, &fresh, NULL) == 0 &&
         !is_at_least(old, fresh)) {
@@ -181,9 +206,12 @@ static void do_job(struct gateway *gateway, struct gateway_job *job)
     json_t *before = json_incref(gateway->resource), *stored = NULL;
     bool refresh = kube_at(job->patch, "metadata") != NULL;
     if ((before || !refresh) && kube_request(gateway->client, "PATCH", text_get(&gateway->path),
-                                             job->patch, &stored, &job->result) == 0)
+                                             job->patch, &stored, &job->result) == 0) {
+        if (!refresh)
+            note_write(gateway, stored);
         await(gateway, stored, NULL, refresh ? kube_annotation(before, KUBE_REFRESH) : NULL,
               &job->result);
+    }
     json_decref(stored);
     json_decref(before);
 }
@@ -232,6 +260,11 @@ int gateway_refresh(struct gateway *gateway, struct error *error)
     struct text value = {0};
     text_append(&value, "%" PRId64, wall_now_ns());
     return submit(gateway, annotate(KUBE_REFRESH, &value), error);
+}
+
+int gateway_confirm(struct gateway *gateway, struct error *error)
+{
+    return gateway->modified ? 0 : gateway_refresh(gateway, error);
 }
 
 int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY_PATH_MAX],

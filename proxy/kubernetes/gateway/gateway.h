@@ -2,7 +2,8 @@
  *
  * A change is written to the resource, and succeeds when every host concerned has reported it.
  * Counters are the sums of the hosts' reports. POST /v1/adopted creates the resource, and DELETE
- * /v1/adopted deletes it. Routes, labs, clocks and captures are refused. */
+ * /v1/adopted deletes it. Routes, labs, clocks and captures are refused. While the gateway holds
+ * a lease, a change by any other client counts as a lapse. */
 #ifndef SEVER_KUBERNETES_GATEWAY_GATEWAY_H
 #define SEVER_KUBERNETES_GATEWAY_GATEWAY_H
 
@@ -38,11 +39,13 @@ int gateway_hold_socket(const char *socket, char path[GATEWAY_PATH_MAX]);
 int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY_PATH_MAX],
                            struct error *error);
 
-/* Any thread may call the next two functions. Both wait for the hosts, and name those that fail. */
+/* Any thread may call the next three functions. They wait for the hosts, and name those that fail. */
 
 /* Replaces one key of the spec, such as "paused" or "killed". It takes the value's reference. */
 int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
 /* Asks every host for a new report, which proves that it is alive and updates the counters. */
 int gateway_refresh(struct gateway *gateway, struct error *error);
+/* Does the same unless this gateway has changed the spec, which the hosts have then confirmed. */
+int gateway_confirm(struct gateway *gateway, struct error *error);
 
 #endif

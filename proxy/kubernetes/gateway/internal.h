@@ -18,6 +18,9 @@ struct gateway {
     struct kube_selection selection;
     struct kube_call *renewal;
     uint64_t renew_ns;
+    int64_t written;       /* This is the generation of this gateway's last write, or 0. */
+    bool disturbed;        /* Another client has changed the spec since the first write. */
+    _Atomic bool modified; /* A write has created a new generation. */
 
     /* gateway_update derives these from the watches. `resource` is NULL if there is none. */
     json_t *resource, *pods, *reports, *status;

@@ -2,6 +2,7 @@
 #include "tests/unit/proxy/kubernetes/mock.h"
 
 #include "proxy/kubernetes/gateway/gateway.h"
+#include "proxy/wire/client.h"
 
 #define RULESETS "/apis/" KUBE_API_VERSION "/namespaces/shop/rulesets"
 
@@ -59,11 +60,41 @@ static void a_pause_succeeds_only_when_the_host_has_reported_it(void **state)
     gateway_stop(gateway);
 }
 
+static int64_t count_lapses(const struct gateway *gateway)
+{
+    struct wire_client *api = NULL;
+    json_t *adopted = NULL;
+    assert_int_equal(wire_client_create(gateway_url(gateway), "test", &api, &error), 0);
+    assert_int_equal(wire_client_request(api, "GET", "/v1/adopted", NULL, &adopted, &error), 0);
+    int64_t lapses = kube_number(adopted, "lapses");
+    json_decref(adopted);
+    wire_client_destroy(api);
+    return lapses;
+}
+
+static void a_change_by_another_client_is_a_lapse_of_a_run(void **state)
+{
+    (void)state;
+    assert_int_equal(send_json("PATCH", RULESETS "/run", "{\"spec\": {\"paused\": null}}"), 0);
+    assert_int_equal(send_json("PATCH", RULESETS "/run/status",
+                               "{\"status\": {\"hosts\": {\"h1\": {\"generation\": 99}}}}"),
+                     0);
+    struct gateway *gateway = start(600 * NS_PER_S, 30 * NS_PER_S);
+    assert_int_equal(gateway_set(gateway, "paused", json_pack("[s]", "a"), &error), 0);
+    assert_int_equal(gateway_set(gateway, "killed", json_array(), &error), 0);
+    assert_int_equal(count_lapses(gateway), 0);
+    assert_int_equal(send_json("PATCH", RULESETS "/run", "{\"spec\": {\"paused\": []}}"), 0);
+    assert_int_equal(gateway_set(gateway, "killed", json_pack("[s]", "a"), &error), 0);
+    assert_int_equal(count_lapses(gateway), 1);
+    gateway_stop(gateway);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pause_succeeds_only_when_the_host_has_reported_it),
         cmocka_unit_test(a_lease_is_renewed_without_a_new_generation),
+        cmocka_unit_test(a_change_by_another_client_is_a_lapse_of_a_run),
     };
     return cmocka_run_group_tests_name("kubernetes gateway", tests, create_resource, stop_mock);
 }
