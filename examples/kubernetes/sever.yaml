@@ -44,10 +44,12 @@ spec:
                 partitions:
                   description: These are network partitions between pods, as in Sever's API.
                   type: array
+                  maxItems: 1024
                   items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 faults:
                   description: These are faults on the links between pods, as in Sever's API.
                   type: array
+                  maxItems: 1024
                   items: {type: object, x-kubernetes-preserve-unknown-fields: true}
                 paused:
                   description: These pods are paused while they are listed.
