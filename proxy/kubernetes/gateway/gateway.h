@@ -39,7 +39,7 @@ int gateway_hold_socket(const char *socket, char path[GATEWAY_PATH_MAX]);
 int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY_PATH_MAX],
                            struct error *error);
 
-/* Any thread may call the next three functions. They wait for the hosts, and name those that fail. */
+/* Any thread may call the next three functions. They wait for the hosts, and name any that fail. */
 
 /* Replaces one key of the spec, such as "paused" or "killed". It takes the value's reference. */
 int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
