@@ -61,7 +61,6 @@ static const char no_effect[] = "duration: 1500ms\n"
                                 "  - {at: 200ms, pause: n1}\n"
                                 "  - {at: 600ms, delay: {link: 'n1->n2', by: 50ms}, name: rain}\n"
                                 "  - {at: 900ms, clear: rain}\n"
-                                "  - {at: 1s, resume: n1}\n"
                                 "expect: [availability at least 1%]\n";
 
 static const char loss[] = "duration: 2500ms\n"
