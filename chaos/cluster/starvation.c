@@ -10,7 +10,7 @@
 #include "chaos/cluster/internal.h"
 #include "proxy/base/kernel_file.h"
 
-enum { WAIT_TO_RUN_RATIO = 16 };
+enum { WAIT_TO_RUN_RATIO = 40 };
 
 static void add_threads(pid_t pid, struct starvation_times *sum)
 {
