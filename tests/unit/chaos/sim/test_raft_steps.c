@@ -75,7 +75,8 @@ static struct seen watch(const char *text)
     struct sim_result result;
     struct error error;
     if (experiment_parse(text, strlen(text), "t.yaml", &experiment, &error) < 0 ||
-        sim_run(&(struct sim_setup){&experiment, .seed = 1, .watch = {&seen, watch_node, NULL}},
+        sim_run(&(struct sim_setup){&experiment, .seed = 1,
+                                    .watch = {.context = &seen, .node = watch_node}},
                 &result, &error) < 0) {
         fail_msg("%s: %s", error.place, error.message);
         return seen;
