@@ -1,16 +1,26 @@
 /* Sever mostly sleeps, so the scheduler can run it on time while busy nodes wait for seconds. The
- * kernel counts that waiting for each thread in /proc/PID/task/TID/schedstat. Nodes that only
- * compete with each other wait about as long as they run, which does not count as starvation. */
+ * kernel counts that waiting for each thread in /proc/PID/task/TID/schedstat. A run can also keep
+ * its own nodes waiting, as a retry storm does. That is part of the experiment, so waiting counts
+ * only while the load average shows a lasting overload of the machine. */
 #include "chaos/cluster/starvation.h"
 
 #include <dirent.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
 
 #include "chaos/cluster/internal.h"
 #include "proxy/base/kernel_file.h"
 
-enum { WAIT_TO_RUN_RATIO = 40 };
+enum { WAIT_TO_RUN_RATIO = 16, LOAD_PER_CPU = 20 };
+
+static bool is_overloaded(void)
+{
+    double load;
+    return getloadavg(&load, 1) == 1 &&
+           load >= (double)(LOAD_PER_CPU * sysconf(_SC_NPROCESSORS_ONLN));
+}
 
 static void add_threads(pid_t pid, struct starvation_times *sum)
 {
@@ -37,6 +47,8 @@ uint64_t starvation_measure(const struct real_cluster *cluster, size_t node,
     struct starvation_times before = *times;
     struct proc_tree tree;
     *times = (struct starvation_times){0};
+    if (!is_overloaded())
+        return 0;
     process_read_tree(&cluster->nodes[node].process, &tree);
     for (size_t i = 0; i < tree.count; i++)
         add_threads(tree.items[i].stat.pid, times);

@@ -10,7 +10,8 @@ struct starvation_times {
 };
 
 /* Replaces *times with the node's current totals. Returns how long its threads have waited since
- * the earlier totals if that was far longer than they ran, and otherwise 0. */
+ * the earlier totals if the machine is overloaded and they waited far longer than they ran.
+ * Otherwise it returns 0. */
 uint64_t starvation_measure(const struct real_cluster *cluster, size_t node,
                             struct starvation_times *times);
 
