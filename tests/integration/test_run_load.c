@@ -58,7 +58,7 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
         {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 5s}]\n",
          PASS, "1 fault had an effect"},
         {"avoided", SERVICE(""),
-         COMMAND("sleep 1; " PING) "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
+         COMMAND("sleep 2; " PING) "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
                                    "'db<->*', timeout: 1s}}]\n",
          PASS, "avoided it"},
         {"calm", SERVICE(""), COMMAND(PING), UNKNOWN, "no fault had an effect"},
