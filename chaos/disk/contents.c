@@ -34,7 +34,8 @@ static int store_size(const struct disk *disk, struct disk_file *file, uint64_t 
         if (code)
             return code;
     } else if (size > file->durable_size) {
-        file->memory = memory_resize(file->memory, array_capacity_for(size), 1);
+        if (!file->durable_size || size > array_capacity_for(file->durable_size))
+            file->memory = memory_resize(file->memory, array_capacity_for(size), 1);
         memset(file->memory + file->durable_size, 0, size - file->durable_size);
     }
     file->durable_size = file->valid_size = size;
