@@ -123,7 +123,7 @@ enum { EXPERIMENT_ADMIN_REQUESTS = 4 }; /* the actions from EXPERIMENT_ADD on */
 struct experiment_membership {
     bool is_described; /* If this is false, so is everything else. */
     bool can_wipe;
-    size_t spares; /* The last nodes are no members at first. Their commands have `join`. */
+    size_t spares; /* The last nodes are not members at first. Their commands have `join`. */
     /* The request of each action, in the Redis protocol. It has no words if the file lacks it. */
     struct experiment_words requests[EXPERIMENT_ADMIN_REQUESTS];
 };

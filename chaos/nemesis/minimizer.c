@@ -6,7 +6,10 @@
  * A turn is normally one run. With real processes, a failure that depends on timing may recur only
  * in one of N runs, and a single pass then says little. N is therefore measured on the original,
  * and a turn has up to 2N runs. N stays fixed, because the candidates could otherwise make the
- * failure rarer and rarer. */
+ * failure rarer and rarer.
+ *
+ * Real runs are slow, and many real failures need just one fault. Each fault is therefore tried
+ * alone before all that. If one suffices, N is measured on that short run instead. */
 #include "chaos/nemesis/minimizer.h"
 
 #include "proxy/base/array.h"
@@ -17,6 +20,7 @@ enum {
     REAL_REPETITIONS = 10,
     MEASURED_FAILURES = 4,
     RUNS_PER_FAILURE_MAX = 6,
+    SINGLE_FAULT_RUNS = 12,
 };
 
 /* ---- batches --------------------------------------------------------------------------------- */
@@ -69,7 +73,34 @@ struct minimizer_tally minimizer_repeat(struct minimizer *minimizer, unsigned sk
     return repeat(minimizer, best_attempt(minimizer, skip), count, SIZE_MAX);
 }
 
-/* ---- how often the original fails ------------------------------------------------------------ */
+/* ---- the starting point, and how often it fails ---------------------------------------------- */
+
+int minimizer_try_single_faults(struct minimizer *minimizer, struct error *error)
+{
+    struct minimizer_batch *batch = &minimizer->batch;
+    uint64_t seed = shrinker_best(minimizer->shrinker)->seed;
+    shrinker_list_single_faults(minimizer->shrinker);
+    size_t count = shrinker_count(minimizer->shrinker);
+    for (size_t first = 0;; first++) {
+        batch->count = 0;
+        for (size_t i = first; i < count * REAL_TURNS && i < SINGLE_FAULT_RUNS; i++)
+            ARRAY_APPEND(batch->attempts, batch->count,
+                         ((struct minimizer_attempt){i % count, seed}));
+        struct minimizer_tally tally = run_batch(minimizer, 1);
+        minimizer->runs += tally.runs;
+        if (!tally.failures)
+            return 0;
+        first += batch->first_failure;
+        tally = repeat(minimizer, (struct minimizer_attempt){first % count, seed}, REAL_TURNS, 2);
+        minimizer->runs += tally.runs;
+        if (tally.failures >= 2) {
+            minimizer->baseline = tally;
+            shrinker_accept(minimizer->shrinker, first % count, seed);
+            int code = minimizer->save(minimizer->context, error);
+            return code < 0 ? code : 1;
+        }
+    }
+}
 
 /* These are the longest runs of all, so two failures in a row are taken for a reliable failure. */
 void minimizer_measure(struct minimizer *minimizer)
@@ -78,7 +109,7 @@ void minimizer_measure(struct minimizer *minimizer)
     if (first.failures < first.runs)
         more = repeat(minimizer, best_attempt(minimizer, 0), 3 * RUNS_PER_FAILURE_MAX - first.runs,
                       MEASURED_FAILURES - first.failures);
-    minimizer->original = add(first, more);
+    minimizer->baseline = minimizer->original = add(first, more);
     minimizer->runs += minimizer->original.runs;
     minimizer->cut_short = false; /* The measurement has a time limit of its own. */
 }
@@ -86,7 +117,7 @@ void minimizer_measure(struct minimizer *minimizer)
 /* Returns N, rounded to the nearest integer. It is 1 if nothing was measured. */
 static size_t runs_per_failure(const struct minimizer *minimizer)
 {
-    size_t runs = minimizer->original.runs, failures = minimizer->original.failures;
+    size_t runs = minimizer->baseline.runs, failures = minimizer->baseline.failures;
     size_t ratio = failures ? (runs + failures / 2) / failures : runs + 1;
     return ratio < RUNS_PER_FAILURE_MAX ? ratio : RUNS_PER_FAILURE_MAX;
 }

@@ -38,6 +38,7 @@ struct minimizer {
 
     struct minimizer_batch batch;
     struct minimizer_tally original; /* the result of minimizer_measure */
+    struct minimizer_tally baseline; /* the same, or that of the single fault that suffices */
     uint64_t runs;                   /* all runs but the repetitions of the result */
     bool cut_short;                  /* The time or the budget has run out. */
 };
@@ -45,6 +46,8 @@ struct minimizer {
 /* Records the result of the next attempt. Returns false if the batch needs no more. */
 bool minimizer_take(struct minimizer *minimizer, bool failed);
 
+/* Returns 1 if it has accepted a single fault, 0 if none suffices, or the error of `save`. */
+int minimizer_try_single_faults(struct minimizer *minimizer, struct error *error);
 /* Finds out how often the original fails with real processes. */
 void minimizer_measure(struct minimizer *minimizer);
 /* Accepts candidates until none of them fails any more. Returns 0, or the error of `save`. */

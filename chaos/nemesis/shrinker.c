@@ -15,6 +15,7 @@
 #include "proxy/base/monotonic.h"
 
 #define TIME_UNIT_NS (100 * NS_PER_MS) /* the shortest run, and the smallest cut */
+#define SINGLE_START_NS (2 * NS_PER_S) /* Some writes come before a fault that is tried alone. */
 enum { RATE_MIN_PER_S = 10 };
 
 struct episode {
@@ -30,7 +31,19 @@ struct variant {
     size_t count;
 };
 
-enum change_kind { ALL_ROLES, CUT_END, REMOVE, CUT_TIME, ROLES, SEEDS, RATE, CLIENTS, KEYS, ROUND };
+enum change_kind {
+    SINGLE,
+    ALL_ROLES,
+    CUT_END,
+    REMOVE,
+    CUT_TIME,
+    ROLES,
+    SEEDS,
+    RATE,
+    CLIENTS,
+    KEYS,
+    ROUND,
+};
 
 struct change {
     enum change_kind kind;
@@ -160,8 +173,23 @@ static bool change_episode(const struct change *change, size_t index, uint64_t d
            episode->at_ns < duration_ns + step_ends_fault(episode->step);
 }
 
+/* Keeps only the episode `from`, by role and early in the run. The run ends `size` after it. */
+static struct variant keep_single(const struct variant *before, const struct change *change)
+{
+    struct variant after = {.experiment = before->experiment};
+    struct episode episode = before->episodes[change->from];
+    episode.groups = episode.by_role ? episode.by_role : episode.groups;
+    episode.at_ns = episode.at_ns < SINGLE_START_NS ? episode.at_ns : SINGLE_START_NS;
+    if (episode.at_ns + episode.for_ns + change->size < after.experiment.duration_ns)
+        after.experiment.duration_ns = episode.at_ns + episode.for_ns + change->size;
+    ARRAY_APPEND(after.episodes, after.count, episode);
+    return after;
+}
+
 static struct variant apply(const struct variant *before, const struct change *change)
 {
+    if (change->kind == SINGLE)
+        return keep_single(before, change);
     struct variant after = {.experiment = before->experiment};
     struct experiment_workload *workload = &after.experiment.workload;
     unsigned clients_min = (unsigned)after.experiment.cluster.node_count + workload->readers;
@@ -327,6 +355,23 @@ struct experiment shrinker_candidate(const struct shrinker *shrinker, size_t ind
 void shrinker_begin_sweep(struct shrinker *shrinker)
 {
     list_changes(shrinker, NULL);
+}
+
+void shrinker_list_single_faults(struct shrinker *shrinker)
+{
+    const struct episode *episodes = shrinker->best.episodes;
+    shrinker->change_count = 0;
+    for (size_t i = 0; shrinker->best.count > 1 && i < shrinker->best.count; i++) {
+        struct change change = {SINGLE, shrinker->fault_min_ns, i};
+        size_t place = shrinker->change_count;
+        if (step_ends_fault(episodes[i].step))
+            continue;
+        ARRAY_APPEND(shrinker->changes, shrinker->change_count, change);
+        for (; place && episodes[shrinker->changes[place - 1].from].for_ns < episodes[i].for_ns;
+             place--)
+            shrinker->changes[place] = shrinker->changes[place - 1];
+        shrinker->changes[place] = change;
+    }
 }
 
 size_t shrinker_count(const struct shrinker *shrinker)

@@ -297,35 +297,44 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
     text_free(&step);
 }
 
-/* Lets the runs go on for this many quarters of the time limit. The end of the limit is reserved
+/* Lets the runs go on until this share of the time limit has passed. The end of the limit is reserved
  * for cleaning up, and a run that takes too long for that is killed. An adopted cluster outlives
  * its run, which must therefore be allowed to undo its faults. */
-static void allow_time(struct shrink *shrink, unsigned quarters)
+static void allow_time(struct shrink *shrink, uint64_t share_ns)
 {
     uint64_t time_ns = shrink->setup.time_ns;
     uint64_t cleanup_ns = time_ns / 10 < CLEANUP_MAX_NS ? time_ns / 10 : CLEANUP_MAX_NS;
-    uint64_t share_ns = quarters < 4 ? time_ns / 4 * quarters : time_ns - cleanup_ns;
+    share_ns = share_ns < time_ns - cleanup_ns ? share_ns : time_ns - cleanup_ns;
     shrink->cancel_ns = time_ns ? shrink->began_ns + share_ns : UINT64_MAX;
     if (time_ns && shrink->best->cluster.network != EXPERIMENT_ADOPT)
         shrink->kill_ns = shrink->began_ns + time_ns - cleanup_ns / 2;
 }
 
-/* With real processes, up to a quarter of the time limit goes to measuring how often the original
- * fails. The last quarter is left for measuring how often the result fails. */
+/* Real processes get up to half of the time limit for trying single faults, and then up to a
+ * quarter for measuring how often the original fails. */
+static int find_starting_point(struct shrink *shrink, struct error *error)
+{
+    allow_time(shrink, shrink->setup.time_ns / 2);
+    int code = minimizer_try_single_faults(&shrink->minimizer, error);
+    if (code != 0)
+        return code < 0 ? code : 0;
+    allow_time(shrink, monotonic_now_ns() - shrink->began_ns + shrink->setup.time_ns / 4);
+    minimizer_measure(&shrink->minimizer);
+    return shrink->minimizer.original.failures ? save(shrink, error) : 0;
+}
+
+/* The last quarter of the time limit is left for measuring how often the result fails. */
 static int perform(struct shrink *shrink, json_t **summary, struct error *error)
 {
     struct minimizer *minimizer = &shrink->minimizer;
     bool simulated = shrink->simulated;
     struct minimizer_tally tally = {0};
     *summary = json_pack("{s:o}", "before", describe(shrink->best));
-    allow_time(shrink, 1);
-    if (!simulated)
-        minimizer_measure(minimizer);
-    int code = minimizer->original.failures ? save(shrink, error) : 0;
-    allow_time(shrink, 3);
+    int code = simulated ? 0 : find_starting_point(shrink, error);
+    allow_time(shrink, shrink->setup.time_ns / 4 * 3);
     code = code < 0 ? code : minimizer_reduce(minimizer, error);
     json_object_set_new(*summary, "complete", json_boolean(!minimizer->cut_short));
-    allow_time(shrink, 4);
+    allow_time(shrink, shrink->setup.time_ns);
     /* If no candidate has failed, the result is the original, provided that it fails again. */
     if (code == 0 && !simulated)
         code = minimizer_confirm(minimizer, &tally, error);

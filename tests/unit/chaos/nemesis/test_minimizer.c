@@ -14,6 +14,7 @@ struct world {
     struct minimizer minimizer;
     struct random_stream random;
     unsigned percent; /* how often the original fails */
+    bool kill_suffices;
 };
 
 struct results {
@@ -26,7 +27,7 @@ struct results {
  * rarer without the pause that widens the race. */
 static unsigned percent_of(const struct world *world, const struct experiment *experiment)
 {
-    bool paused = false;
+    bool paused = world->kill_suffices;
     for (size_t i = 0; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
         paused |= step->action == EXPERIMENT_PAUSE;
@@ -80,7 +81,7 @@ static void parse_original(struct experiment *experiment)
     text_free(&text);
 }
 
-static struct results shrink_many_times(unsigned percent, bool measures)
+static struct results shrink_many_times(unsigned percent, bool measures, bool kill_suffices)
 {
     struct experiment original;
     struct results results = {0};
@@ -88,20 +89,21 @@ static struct results shrink_many_times(unsigned percent, bool measures)
     for (uint64_t seed = 0; seed < TRIALS; seed++) {
         struct world world = {{.context = &world, .run = run, .save = save},
                               {.key = random_key_fold(seed, percent)},
-                              percent};
+                              percent,
+                              kill_suffices};
         struct minimizer *minimizer = &world.minimizer;
         struct minimizer_tally tally = {0};
         struct error error = {0};
         minimizer->shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
-        if (measures)
+        if (measures && minimizer_try_single_faults(minimizer, &error) == 0)
             minimizer_measure(minimizer);
         assert_int_equal(minimizer_reduce(minimizer, &error), 0);
         assert_int_equal(minimizer_confirm(minimizer, &tally, &error), 0);
         const struct experiment *best = shrinker_best(minimizer->shrinker);
         bool is_reliable = percent_of(&world, best) == percent;
         results.reliable += is_reliable;
-        results.reduced +=
-            is_reliable && best->step_count == 2 && best->duration_ns <= 5 * NS_PER_S;
+        results.reduced += is_reliable && best->step_count == 2u - kill_suffices &&
+                           best->duration_ns <= 5 * NS_PER_S;
         results.runs += minimizer->runs;
         shrinker_destroy(minimizer->shrinker);
         free(minimizer->batch.attempts);
@@ -113,19 +115,41 @@ static struct results shrink_many_times(unsigned percent, bool measures)
 static void a_rare_failure_shrinks_to_its_cause(void **state)
 {
     (void)state;
-    struct results measured = shrink_many_times(20, true);
+    struct results measured = shrink_many_times(20, true, false);
     assert_compare(measured.reduced, >=, 60);
     assert_compare(measured.reliable, >=, 90);
     /* Without the measurement, every candidate is treated as if the original always failed. */
-    assert_compare(shrink_many_times(20, false).reduced, <=, 10);
+    assert_compare(shrink_many_times(20, false, false).reduced, <=, 10);
 }
 
 static void a_reliable_failure_needs_few_runs(void **state)
 {
     (void)state;
-    struct results results = shrink_many_times(100, true);
+    struct results results = shrink_many_times(100, true, false);
     assert_compare(results.reduced, >=, 85);
     assert_compare(results.runs / TRIALS, <=, 100);
+}
+
+static void a_fault_that_suffices_alone_is_found_first(void **state)
+{
+    (void)state;
+    struct experiment original;
+    struct error error = {0};
+    struct world world = {{.context = &world, .run = run, .save = save}, {0}, 100, true};
+    parse_original(&original);
+    original.steps[9].for_ns *= 2; /* The longest fault is tried first, and the kill is sixth. */
+    world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
+    assert_int_equal(minimizer_try_single_faults(&world.minimizer, &error), 1);
+    const struct experiment *best = shrinker_best(world.minimizer.shrinker);
+    assert_int_equal(world.minimizer.runs, 6 + 2);
+    assert_int_equal(best->step_count, 1);
+    assert_int_equal(best->steps->action, EXPERIMENT_KILL);
+    assert_int_equal(best->steps->at_ns, 2 * NS_PER_S);
+    assert_int_equal(best->duration_ns, 13 * NS_PER_S);
+    shrinker_destroy(world.minimizer.shrinker);
+    free(world.minimizer.batch.attempts);
+    experiment_free(&original);
+    assert_compare(shrink_many_times(70, true, true).reduced, >=, 90);
 }
 
 /* The recorded tear rarely causes the failure, whereas that of an even seed always does. */
@@ -160,7 +184,7 @@ static void a_better_seed_replaces_that_of_a_torn_write(void **state)
     struct experiment original;
     struct error error = {0};
     struct minimizer_tally tally = {0};
-    struct world world = {{.context = &world, .run = run_torn, .save = save}, {0}, 20};
+    struct world world = {{.context = &world, .run = run_torn, .save = save}, {0}, 20, false};
     if (experiment_parse(text, sizeof(text) - 1, "test", &original, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
     world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
@@ -179,6 +203,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
         cmocka_unit_test(a_reliable_failure_needs_few_runs),
+        cmocka_unit_test(a_fault_that_suffices_alone_is_found_first),
         cmocka_unit_test(a_better_seed_replaces_that_of_a_torn_write),
     };
     return cmocka_run_group_tests_name("minimizer", tests, NULL, NULL);
