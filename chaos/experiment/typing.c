@@ -111,7 +111,7 @@ bool typing_follows_comma(const struct document_node *map, size_t index)
            map->items[index - 1]->line == map->items[index]->line;
 }
 
-/* A word that is no member of a group may be a key whose value was forgotten. */
+/* A word that is not a member of a group may be a key whose value was forgotten. */
 static bool continues_group(const struct reader *reader, const char *text)
 {
     return strpbrk(text, "/>+") || reader_is_node(reader, text) ||

@@ -42,7 +42,7 @@ static bool request(struct generator *generator, enum experiment_action action, 
     return generator_add(generator, step, subjects, subjects, 0) != NULL;
 }
 
-/* Adds a node that is no voter. It sometimes wipes it first, if it is certainly no member. */
+/* Adds a node that is not a voter. It sometimes wipes it first, if it is certainly not a member. */
 static bool add_one(struct generator *generator)
 {
     struct experiment_step wipe = {.action = EXPERIMENT_RESTART, .wipes = true};

@@ -143,7 +143,7 @@ static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
            (!last->undisturbed || (periods->count > 1 && last->begin_ns + EXIT_GRACE_NS >= at_ns));
 }
 
-/* A node without a majority may shut down, as may one that is no member, but it may not crash.
+/* A node without a majority may shut down, as may one that is not a member, but it may not crash.
  * Shutting down can take a moment, and the heal may come first. */
 static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit *exit)
 {

@@ -6,7 +6,7 @@
 
 #include "proxy/base/array.h"
 
-/* A cut to a node that is no member does not divide the cluster. */
+/* A cut to a node that is not a member does not divide the cluster. */
 static bool is_partitioned(const struct periods_state *state)
 {
     for (size_t from = 0; from < state->count; from++)

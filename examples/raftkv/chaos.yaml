@@ -23,7 +23,7 @@ cluster:
   leader: "role:leader"
   simulate_startup: true    # simulated faults can also hit the first election
   membership:
-    spares: 1               # n5 is no member at first
+    spares: 1               # n5 is not a member at first
     join: [--join]
     add: [RAFT, ADD, "{name}", "{address}:{port.peer}"]
     remove: [RAFT, REMOVE, "{name}"]
