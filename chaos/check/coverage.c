@@ -146,8 +146,10 @@ enum check_verdict check_coverage(const struct experiment_expectation *expectati
     }
     bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
                         strncmp(summary, untested, strlen(untested)) == 0;
-    /* A cluster that never served cannot be blamed for not serving again. */
-    bool may_be_unjust = verdict == CHECK_FAIL && row == &recovers;
+    /* A cluster that never served cannot be blamed for not serving again, because its client may be
+     * at fault. A simulated startup, however, is part of the test, and uses Sever's own clients. */
+    bool tests_startup = expectation->simulates_startup && run->timeline->invariants;
+    bool may_be_unjust = verdict == CHECK_FAIL && row == &recovers && !tests_startup;
     if (verdict != CHECK_PASS && !needs_advice && !may_be_unjust)
         return verdict;
 

@@ -772,6 +772,7 @@ static int read_expectation(const struct reader *reader, const struct document_n
     if (!expectation->of_probes && workload_has_clients(&reader->experiment->workload))
         expectation->clients = reader->experiment->workload.clients;
     expectation->random_faults = reader->experiment->random_faults;
+    expectation->simulates_startup = reader->experiment->cluster.simulates_startup;
     expectation->line = node->line;
     expectation->column = node->column;
     return 0;

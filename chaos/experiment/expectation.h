@@ -58,7 +58,7 @@ struct experiment_expectation {
     uint64_t count;               /* terms, writes lost */
     char model[RULESET_NAME_MAX]; /* of transactions */
     unsigned clients; /* of the workload: higher client numbers are watchdogs. 0: there are none */
-    bool random_faults; /* as in the experiment */
+    bool random_faults, simulates_startup; /* as in the experiment */
     char *pattern;      /* the regular expression of "logs never match" */
     bool in_simulation; /* A real run leaves this expectation out. */
     bool of_probes;     /* It is checked for each probe, and not for the workload. */

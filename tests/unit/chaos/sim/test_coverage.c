@@ -22,6 +22,7 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
         verdict_roles(&experiment->cluster, result->roles, result->role_count);
     struct check_timeline timeline =
         verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count);
+    timeline.invariants = &result->invariants;
     struct check_run run = {&experiment->workload, &result->history, &timeline};
     struct check_finding finding;
     check_evaluate(expectation, &run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &finding);
@@ -238,6 +239,9 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
                        "there was no service to lose");
     assert_changed_run(text, refuse, (struct selection){NULL, ALL, 0, 6}, CHECK_UNKNOWN,
                        "there was no service to lose");
+    /* A simulated startup is part of the test. */
+    assert_changed_run(RAFTKV "  simulate_startup: true\n" REGISTER SPLIT RECOVERS, refuse,
+                       (struct selection){NULL, ALL, 0, 6}, CHECK_FAIL, "after the last heal");
     /* Writes may be too rare to reach every node in time, but one of them must be acknowledged. */
     assert_changed_run(text, never_send, (struct selection){"n2", WRITES, 4, 6}, CHECK_PASS, "3");
     assert_changed_run(text, never_send, (struct selection){NULL, WRITES, 4, 6}, CHECK_UNKNOWN,
