@@ -1,29 +1,56 @@
 /* disk DIRECTORY SEVER_DISK: measures the CPU time of a write of 100 bytes, on ext4 and through
- * sever-disk. The two take short turns, so that the machine's load affects both alike. */
+ * sever-disk. The two take short turns, so that the machine's load affects both alike. The time is
+ * that of the writer, the server, and the kernel's threads for journals and block devices. */
 #include <errno.h>
+#include <glob.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/vfs.h>
 #include <time.h>
 
+#include "proxy/base/array.h"
+#include "proxy/base/kernel_file.h"
 #include "tests/bench/lib/load.h"
 #include "tests/lib/disk_mount.h"
 
-enum { TURNS = 10, WRITES = 200, RECORD = 100 };
+enum { TURNS = 10, WRITES = 1000, RECORD = 100 };
 
 static struct disk_mount disk;
+static pid_t *workers; /* the server, and the kernel's threads */
+static size_t worker_count;
+
+/* Returns "" if the process has ended. The result is valid until the next call. */
+static const char *read_proc(pid_t pid, const char *name)
+{
+    static char text[128];
+    char path[64];
+    snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
+    return kernel_file_read(path, text, sizeof(text));
+}
+
+static void find_workers(void)
+{
+    glob_t found;
+    if (!strtoull(read_proc(disk.server, "schedstat"), NULL, 10) ||
+        glob("/proc/[0-9]*", 0, NULL, &found))
+        load_fail("cannot read the server's CPU time");
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        pid_t pid = (pid_t)strtol(found.gl_pathv[i] + strlen("/proc/"), NULL, 10);
+        const char *name = read_proc(pid, "comm");
+        if (pid == disk.server || strstr(name, "jbd2/") || strstr(name, "kblockd"))
+            ARRAY_APPEND(workers, worker_count, pid);
+    }
+    globfree(&found);
+}
 
 static double cpu_us(void)
 {
-    unsigned long long server_ns = 0;
-    char text[128];
-    snprintf(text, sizeof(text), "/proc/%d/schedstat", (int)disk.server);
-    FILE *file = fopen(text, "r");
-    if (!file || !fgets(text, sizeof(text), file) || !(server_ns = strtoull(text, NULL, 10)))
-        load_fail("cannot read the server's CPU time");
-    fclose(file);
-    return (double)server_ns / 1e3 + (double)clock() * 1e6 / CLOCKS_PER_SEC;
+    double us = (double)clock() * 1e6 / CLOCKS_PER_SEC;
+    for (size_t i = 0; i < worker_count; i++)
+        us += strtod(read_proc(workers[i], "schedstat"), NULL) / 1e3;
+    return us;
 }
 
 static void write_records(int fd, int count, bool synced)
@@ -68,8 +95,10 @@ int main(int argc, char **argv)
         load_fail("set TMPDIR to a directory on ext4");
     if (!disk_mount_prepare() || !disk_mount_start(&disk, program, "ext4", "64MiB"))
         load_fail("cannot mount a FUSE file system");
+    find_workers();
     measure("append", false, true);
     measure("overwrite", true, true);
     measure("unsynced", false, false);
+    free(workers);
     return disk_mount_stop(&disk) != 0;
 }
