@@ -59,9 +59,9 @@ struct experiment_expectation {
     char model[RULESET_NAME_MAX]; /* of transactions */
     unsigned clients; /* of the workload: higher client numbers are watchdogs. 0: there are none */
     bool random_faults, simulates_startup; /* as in the experiment */
-    char *pattern;      /* the regular expression of "logs never match" */
-    bool in_simulation; /* A real run leaves this expectation out. */
-    bool of_probes;     /* It is checked for each probe, and not for the workload. */
+    char *pattern;                         /* the regular expression of "logs never match" */
+    bool in_simulation;                    /* A real run leaves this expectation out. */
+    bool of_probes; /* It is checked for each probe, and not for the workload. */
     unsigned line, column;
 };
 

@@ -238,6 +238,10 @@ static void check_role(struct raft_monitor *monitor, const struct raft_status *n
     else if (now->role != RAFT_FOLLOWER && monitor->leader_heard_ns >= recent_ns(monitor))
         VIOLATE(monitor, "leader stability",
                 "campaigns although it hears the leader of term %" PRIu64, before->term);
+    const struct tree_membership *membership = membership_of(monitor);
+    if (now->role != RAFT_FOLLOWER &&
+        (membership->members & ~membership->voters) >> monitor->self & 1)
+        VIOLATE(monitor, "passive learners", "campaigns although it is only a learner");
     if (now->leader == RAFT_NONE || (now->leader == before->leader && now->term == before->term))
         return;
     const struct tree_branch *branch = raft_tree_find_branch(monitor->tree, now->term);
@@ -339,9 +343,14 @@ static void extend_branch(struct raft_monitor *monitor, const struct raft_status
         if (!entry)
             return;
         ARRAY_APPEND(branch->checksums, branch->count, checksum_of(entry));
-        if (entry->type == RAFT_ENTRY_MEMBERSHIP &&
-            raft_decode_membership(entry->payload, &membership))
-            add_membership(monitor, &membership, now->term);
+        if (entry->type != RAFT_ENTRY_MEMBERSHIP ||
+            !raft_decode_membership(entry->payload, &membership))
+            continue;
+        if (membership_of(monitor)->index > now->commit_index)
+            VIOLATE(monitor, "one change at a time",
+                    "changes the membership before the change in entry %" PRIu64 " is committed",
+                    membership_of(monitor)->index);
+        add_membership(monitor, &membership, now->term);
     }
 }
 
@@ -476,6 +485,21 @@ static void check_leader(struct raft_monitor *monitor)
     }
 }
 
+/* A transfer ends within an election timeout, and so does the leadership of a removed node. */
+static void check_handover(struct raft_monitor *monitor)
+{
+    const struct raft_status *status = &monitor->before;
+    const struct tree_membership *membership = membership_of(monitor);
+    bool removed = !is_voter(monitor, membership) && membership->index <= status->commit_index;
+    if (status->role != RAFT_LEADER || !(removed || status->transferring))
+        monitor->handover_ns = 0;
+    else if (!monitor->handover_ns)
+        monitor->handover_ns = monitor->node->now_ns;
+    else if (monitor->handover_ns < recent_ns(monitor))
+        VIOLATE(monitor, "timely handover", "still leads an election timeout after %s",
+                removed ? "its removal was committed" : "it began a transfer");
+}
+
 /* ---- what the monitor sees ------------------------------------------------------------------- */
 
 /* `received` is NULL for the steps at the end of a turn. */
@@ -593,6 +617,7 @@ void raft_monitor_sync(struct raft_monitor *monitor)
             check_read(monitor, &actions->reads[i]);
     if (monitor->before.role == RAFT_LEADER)
         check_leader(monitor);
+    check_handover(monitor);
     if (monitor->membership != monitor->first_membership)
         check_overlap(monitor);
     monitor->first_membership = monitor->membership;

@@ -25,6 +25,7 @@ struct raft_monitor {
     uint64_t committed;        /* The entries up to here were compared with the committed ones. */
     uint64_t applied;          /* This is the applied index after the previous turn. */
     uint64_t leader_heard_ns;  /* This is when it last heard the leader of its term, or 0. */
+    uint64_t handover_ns; /* It has been giving up its leadership since then, unless this is 0. */
     size_t membership, first_membership; /* It has these in the tree now and as the turn began. */
     /* These say what each place has really sent: the last terms in which it granted a pre-vote and
      * a vote, and the highest index and the time of its responses to this leadership. */
