@@ -14,6 +14,10 @@
  *   - Only the last batch can be present without being durable, for example if its writer was
  *     killed. It is rewritten and synced at startup before it counts.
  *
+ * An fdatasync is faster if the file's size has not changed, so a growing log is extended with zeros
+ * in advance. They are removed before the other file gets a batch. After a crash, they are
+ * truncated like a torn write.
+ *
  * The batches of the two log files are numbered as one sequence, which shows the older file. Only
  * the newer one can end in a torn write.
  *
@@ -25,6 +29,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "examples/common/store/batch.h"
 #include "examples/common/store/directory.h"
@@ -38,15 +43,18 @@ enum {
     SALT_BYTES = 4,
     MAGIC_BYTES = sizeof(log_magic) - 1,
     SALTED_BYTES = MAGIC_BYTES + SALT_BYTES,
-    FILE_HEADER_BYTES = SALTED_BYTES + 4
+    FILE_HEADER_BYTES = SALTED_BYTES + 4,
+    PADDED_FROM_BYTES = 8 << 10, /* A smaller log is not worth it. */
+    PADDING_BYTES_MAX = 64 << 10,
 };
 
 struct log_file {
-    int file;       /* This is negative if the file is not open. */
-    char *path;     /* Messages use this. */
-    uint32_t salt;  /* The checksums of the file's batches start from this. */
-    size_t end;     /* The written batches end at this offset. */
-    uint8_t *bytes; /* The content is mapped only while the store is being opened. */
+    int file;          /* This is negative if the file is not open. */
+    char *path;        /* Messages use this. */
+    uint32_t salt;     /* The checksums of the file's batches start from this. */
+    size_t end;        /* The written batches end at this offset. */
+    size_t padded_end; /* Zeros follow them up to this offset, unless it is 0. */
+    uint8_t *bytes;    /* The content is mapped only while the store is being opened. */
     size_t size;
 };
 
@@ -173,11 +181,13 @@ static int cut_tail(struct store *store, struct log_file *log, struct recovery *
                          log->path, at, (unsigned long long)store->sequence + 1,
                          later < size ? later : FILE_HEADER_BYTES,
                          later < size ? "" : " of the other log file");
-    if (recovery->visitor->accepts_torn_tail && !recovery->tail) {
+    while (size > at && at >= PADDED_FROM_BYTES && log->bytes[size - 1] == 0)
+        size--;
+    if (size > at && recovery->visitor->accepts_torn_tail && !recovery->tail) {
         accept_tail(store, log, recovery);
         return 0;
     }
-    recovery->report->torn_at = at;
+    recovery->report->torn_at = size > at ? at : 0;
     recovery->report->torn_bytes = size - at;
     int code = store->io->truncate(store->files, log->file, at);
     if (!code)
@@ -397,6 +407,17 @@ static int fail_batch(const struct store *store, int code, size_t begin, struct 
     return store_fail(error, code, "can't sync", store->log->path);
 }
 
+/* Makes room for the next batch. A failure does no harm, because a write extends the file too. */
+static void add_padding(struct store *store)
+{
+    struct log_file *log = store->log;
+    size_t end = log->end + store->body.length;
+    if (log->end < PADDED_FROM_BYTES || end <= log->padded_end)
+        return;
+    log->padded_end = end + MIN(end / 8, PADDING_BYTES_MAX);
+    store->io->truncate(store->files, log->file, log->padded_end);
+}
+
 int store_write(struct store *store, struct error *error)
 {
     struct text *body = &store->body;
@@ -408,6 +429,7 @@ int store_write(struct store *store, struct error *error)
     int code = store->has_membership ? store_migrate(store, error) : 0;
     if (code)
         return code;
+    add_padding(store);
     batch_make_header((uint8_t *)body->data, store->log->salt, store->sequence + 1,
                       body->data + BATCH_HEADER_BYTES, body->length - BATCH_HEADER_BYTES);
     code =
@@ -445,6 +467,16 @@ uint64_t store_log_bytes(const struct store *store)
     return (uint64_t)store->log->end + store->older->end;
 }
 
+static int remove_padding(struct store *store)
+{
+    struct log_file *log = store->log;
+    if (!log->padded_end)
+        return 0;
+    log->padded_end = 0;
+    int code = store->io->truncate(store->files, log->file, log->end);
+    return code ? code : store->io->sync(store->files, log->file, false);
+}
+
 int store_rotate(struct store *store, struct error *error)
 {
     int code = store_migrate(store, error);
@@ -452,6 +484,8 @@ int store_rotate(struct store *store, struct error *error)
         code = store_sync(store, error);
     if (code || store->rotated)
         return code;
+    if ((code = remove_padding(store)))
+        return store_fail(error, code, "can't truncate", store->log->path);
     swap_logs(store);
     store->rotated = true;
     store->older_last = store->last_index;

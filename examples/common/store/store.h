@@ -4,7 +4,7 @@
  *              file is created last, so a directory that has it but no log has lost acknowledged
  *              data, and is refused too.
  *   log        12 bytes of magic, a random salt of 4 bytes, the CRC32C u32 of both, and then
- *              batches. The file is append-only.
+ *              batches, which are only appended. Zeros may follow the last one.
  *   log.2      A second file of the same kind. The two take turns.
  *   snapshot   The state up to some index. The store does not interpret it.
  *

@@ -289,6 +289,43 @@ static void the_first_batch_of_the_newer_file_can_be_torn(void **state)
     EXPECT_LOADED("term 7 vote 1: 1/1 2/1 3/1 4/1 5/2");
 }
 
+/* Fills the log beyond the size from which it is padded, and returns the size of its data. */
+static long grow_and_pad(void)
+{
+    store(5, 500, 1);
+    store(5, 5, 2);
+    assert_compare(size_of("log"), >, 1000 + (long)store_log_bytes(fixture.store));
+    return (long)store_log_bytes(fixture.store);
+}
+
+static void padding_is_not_reported_as_a_torn_write(void **state)
+{
+    (void)state;
+    long end = grow_and_pad();
+    EXPECT_LOADED("term 7 vote 1: 1/1 2/1 3/1 4/1 5/2");
+    assert_int_equal(fixture.report.torn_at, 0);
+    assert_int_equal(size_of("log"), end);
+
+    store(6, 6, 2);
+    long size = size_of("log");
+    end = (long)store_log_bytes(fixture.store);
+    store(7, 7, 2);
+    assert_int_equal(size_of("log"), size);
+    put("log", "r+", end, "\0\0\0\0", 4);
+    EXPECT_LOADED("term 7 vote 1: 1/1 2/1 3/1 4/1 5/2 6/2");
+    assert_int_equal(fixture.report.torn_at, end);
+}
+
+static void the_older_file_has_no_padding(void **state)
+{
+    (void)state;
+    long end = grow_and_pad();
+    rotate();
+    assert_int_equal(size_of("log"), end);
+    store(6, 6, 2);
+    EXPECT_LOADED("term 7 vote 1: 1/1 2/1 3/1 4/1 5/2 6/2");
+}
+
 #define STORE_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -303,6 +340,8 @@ int main(void)
         STORE_TEST(the_older_file_cannot_have_a_torn_tail),
         STORE_TEST(the_only_copy_of_the_hard_state_is_never_cut_off),
         STORE_TEST(the_first_batch_of_the_newer_file_can_be_torn),
+        STORE_TEST(padding_is_not_reported_as_a_torn_write),
+        STORE_TEST(the_older_file_has_no_padding),
     };
     return cmocka_run_group_tests_name("examples/common/store/compaction", tests, NULL, NULL);
 }
