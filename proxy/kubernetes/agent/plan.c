@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
@@ -12,6 +13,8 @@
 #define SEARCH_NS (2 * NS_PER_S)     /* A running pod without processes has failed after this. */
 #define HOLD_NS (5 * NS_PER_S)       /* A new pod waits at most this long for its rules. */
 #define VIGILANCE_NS (60 * NS_PER_S) /* A pod that takes longer to start is examined less often. */
+
+enum { SAMPLES_PER_S = 5 };
 
 void plan_replace(json_t **member, json_t *value)
 {
@@ -170,12 +173,15 @@ static json_t *request_pod(struct plan *plan, uint64_t now_ns)
     return NULL;
 }
 
+/* Every host receives every report, so together they sample only a few times per second. A change
+ * or a refresh does not wait for that. */
 static json_t *request_counters(struct plan *plan, uint64_t now_ns)
 {
     plan_replace(&plan->sampling, is_complete(plan) ? current_stamp(plan) : NULL);
     if (now_ns < plan->sample_ns && (!plan->sampling || json_equal(plan->sampling, plan->stamp)))
         return NULL;
-    plan->sample_ns = now_ns + NS_PER_S;
+    uint64_t hosts = MAX(json_object_size(plan->peers) + 1, SAMPLES_PER_S);
+    plan->sample_ns = now_ns + hosts * NS_PER_S / SAMPLES_PER_S;
     return json_pack("[{s:s, s:s}, {s:s, s:s}, {s:s, s:s}]", "method", "GET", "path", "/v1/adopted",
                      "method", "GET", "path", "/v1/links?only=used", "method", "GET", "path",
                      "/v1/faults");
