@@ -23,9 +23,8 @@ static int read_part(const struct reader *reader, const struct document_node *va
 static int read_freeze(const struct reader *reader, const struct document_node *value,
                        struct clock_rule *rule)
 {
-    static const char *const words[] = {"false", "true"};
-    unsigned frozen = 0;
-    int result = reader_one_of(reader, value, "freeze", words, 2, &frozen);
+    bool frozen;
+    int result = reader_flag(reader, value, "freeze", &frozen);
     if (result || !frozen)
         return result;
     if (rule->drift_ppb)

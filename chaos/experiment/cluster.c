@@ -120,11 +120,8 @@ static int read_ready(const struct reader *reader, const struct document_node *n
 
 static int read_simulate_startup(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const flags[] = {"false", "true"};
-    unsigned flag = 0;
-    int result = reader_one_of(reader, node, "simulate_startup", flags, 2, &flag);
-    reader->experiment->cluster.simulates_startup = flag;
-    return result;
+    return reader_flag(reader, node, "simulate_startup",
+                       &reader->experiment->cluster.simulates_startup);
 }
 
 static const char *const networks[] = {

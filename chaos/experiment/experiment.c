@@ -36,12 +36,10 @@ static int read_paths(const struct reader *reader, const struct document_node *m
 
 static int read_head(const struct reader *reader, const struct document_node *root)
 {
-    static const char *const flags[] = {"false", "true"};
     struct experiment *experiment = reader->experiment;
     const struct document_node *node;
     const char *name = "random faults";
     int64_t seed = 1;
-    unsigned is_replay = 0;
     int result = 0;
     if ((node = document_get(root, "name")))
         result = reader_line(reader, node, "name", NAME_MAX_BYTES, &name);
@@ -50,15 +48,15 @@ static int read_head(const struct reader *reader, const struct document_node *ro
     if (!result && (node = document_get(root, "duration")))
         result = reader_duration(reader, node, "duration", 100 * NS_PER_MS, 24 * 3600 * NS_PER_S,
                                  &experiment->duration_ns);
-    if (!result && (node = document_get(root, "replay")))
-        result = reader_one_of(reader, node, "replay", flags, 2, &is_replay);
+    if (!result)
+        result =
+            reader_flag(reader, document_get(root, "replay"), "replay", &experiment->random_faults);
     if (!result && (node = document_get(root, "paths")))
         result = read_paths(reader, node);
     if (result)
         return result;
     experiment->name = memory_copy_text(name);
     experiment->seed = (uint64_t)seed;
-    experiment->random_faults = is_replay;
     return 0;
 }
 

@@ -62,15 +62,12 @@ int reader_read_admin(const struct reader *reader, const struct document_node *v
 static int read_wipe(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
-    static const char *const flags[] = {"false", "true"};
     const struct document_node *wipe = document_get(value, "wipe");
-    unsigned flag = 0;
-    int result = wipe ? reader_one_of(reader, wipe, "wipe", flags, 2, &flag) : 0;
-    step->wipes = flag;
-    if (flag && document_get(value, "command"))
+    int result = reader_flag(reader, wipe, "wipe", &step->wipes);
+    if (step->wipes && document_get(value, "command"))
         return reader_refuse(reader, wipe,
                              "a wiped node gets the 'join' arguments: remove 'command'");
-    if (flag && !reader->experiment->cluster.membership.can_wipe)
+    if (step->wipes && !reader->experiment->cluster.membership.can_wipe)
         return reader_refuse(reader, wipe,
                              "'wipe' needs the key 'join' in the cluster's 'membership', and nodes "
                              "without 'files' or 'init'");

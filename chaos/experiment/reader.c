@@ -200,6 +200,8 @@ const char *reader_append_choice(struct text *out, const char *const *words, siz
 int reader_one_of(const struct reader *reader, const struct document_node *node, const char *what,
                   const char *const *words, size_t count, unsigned *index)
 {
+    if (node->kind != DOCUMENT_SCALAR)
+        return reader_line(reader, node, what, 0, &(const char *){0}); /* This refuses it. */
     for (*index = 0; *index < count; (*index)++)
         if (strcmp(node->text, words[*index]) == 0)
             return 0;
@@ -207,6 +209,16 @@ int reader_one_of(const struct reader *reader, const struct document_node *node,
     int result = reader_refuse(reader, node, "unknown %s '%s': write %s", what, node->text,
                                reader_append_choice(&choice, words, count));
     text_free(&choice);
+    return result;
+}
+
+int reader_flag(const struct reader *reader, const struct document_node *node, const char *what,
+                bool *flag)
+{
+    static const char *const words[] = {"false", "true"};
+    unsigned index = 0;
+    int result = node ? reader_one_of(reader, node, what, words, 2, &index) : 0;
+    *flag = index == 1;
     return result;
 }
 

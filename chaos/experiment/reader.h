@@ -42,6 +42,9 @@ int reader_integer(const struct reader *reader, const struct document_node *node
 /* Which of words[] a text is -> *index. what: "system", for the message that lists them. */
 int reader_one_of(const struct reader *reader, const struct document_node *node, const char *what,
                   const char *const *words, size_t count, unsigned *index);
+/* Reads true or false. A node that is NULL gives false. */
+int reader_flag(const struct reader *reader, const struct document_node *node, const char *what,
+                bool *flag);
 /* Appends "a, b or c"; returns the text. */
 const char *reader_append_choice(struct text *out, const char *const *words, size_t count);
 

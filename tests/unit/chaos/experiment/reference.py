@@ -30,6 +30,7 @@ SECTIONS = {
     'expect': '[recovers within 5s]',
 }
 UNKNOWN = 'zzzzzzzz'  # This is far from every key, so that the parser suggests none.
+SHAPES = [None, 'a', [], ['a'], [['a']], [{'a': 'b'}], {}, {'a': 'b'}, {'a': ['b']}]
 
 
 def parse(text):
@@ -100,6 +101,17 @@ def branch(schema, key, value):
     """Returns the part of the schema that applies if the key has this value."""
     return next(part['then'] for part in schema['allOf']
                 if VALIDATOR.evolve(schema=part['if']).is_valid({key: value}))
+
+
+def maps_in(value, path=()):
+    """Yields every map in a document, with the keys that lead to it."""
+    if isinstance(value, dict):
+        yield path, value
+        for key, item in list(value.items()):
+            yield from maps_in(item, (*path, key))
+    elif isinstance(value, list):
+        for item in value:
+            yield from maps_in(item, path)
 
 
 def fault_types():
@@ -275,6 +287,27 @@ class Reference(unittest.TestCase):
         self.assertGreater(len(experiments), 30)
         for text in experiments:
             self.assert_accepted(text)
+
+    def test_no_shape_of_a_value_crashes_the_parser(self):
+        """Gives every key that the examples have, or could have, values of the wrong kinds."""
+        texts = [path.read_text() for path in sorted((SOURCE / 'examples').rglob('*.yaml'))]
+        texts += map(complete, re.findall('^```yaml\n(.*?)^```$', REFERENCE, re.M | re.S))
+        tried = set()
+        for text in (text for text in texts if re.search('^cluster:', text, re.M)):
+            document = yaml.safe_load(text)
+            for path, found in maps_in(document):
+                original = dict(found)
+                found[UNKNOWN] = 1
+                offered = re.findall(r'[\w-]+', parse(json.dumps(document)).partition(UNKNOWN)[2])
+                for key in {*original, *offered}:
+                    for value in [] if (path, key) in tried else SHAPES:
+                        found.clear()
+                        found.update(original, **{str(key): value})
+                        self.assertTrue(parse(json.dumps(document)), (path, key, value))
+                    tried.add((path, key))
+                found.clear()
+                found.update(original)
+        self.assertIn((('cluster', 'kubernetes'), 'context'), tried)
 
     def test_unusual_forms_are_accepted_by_both(self):
         for fragment in [
