@@ -1,9 +1,11 @@
 /* Locates an adopted node's network namespace, its address there, and its process. */
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/nsfs.h>
 #include <poll.h>
 #include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -109,6 +111,24 @@ static struct address choose_address(const struct real_cluster *cluster, size_t 
     return chosen;
 }
 
+/* The kubelet gives each pod a variable for every Service of its namespace that has a ClusterIP. */
+static int find_service(const struct real_cluster *cluster, size_t node, struct address *address,
+                        struct error *error)
+{
+    const char *name = cluster_node_name(cluster, node);
+    char variable[RULESET_NAME_MAX + sizeof("_SERVICE_HOST")];
+    snprintf(variable, sizeof(variable), "%s_SERVICE_HOST", name);
+    for (char *at = variable; *at; at++)
+        *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
+    if (address_parse_host(getenv(variable) ?: "", address, NULL) < 0)
+        return error_set_at(error, -EADDRNOTAVAIL, "cluster.kubernetes.services",
+                            "there is no Service %s with a ClusterIP: create one that selects only "
+                            "that pod, or remove this key",
+                            name);
+    address_set_port(address, cluster_workload_port(cluster->experiment));
+    return 0;
+}
+
 int site_take(struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct cluster_site site = {.network = cluster->pods ? 0 : open_network(cluster, node, error),
@@ -116,7 +136,10 @@ int site_take(struct real_cluster *cluster, size_t node, struct error *error)
                                 .before = cluster->nodes[node].site};
     if (site.network < 0)
         return site.network;
-    site.address = choose_address(cluster, node);
+    if (!cluster->experiment->cluster.kubernetes.uses_services)
+        site.address = choose_address(cluster, node);
+    else if (find_service(cluster, node, &site.address, error) < 0)
+        return -EADDRNOTAVAIL;
     if (!site.address.length) {
         close_network(&site);
         return error_set(error, -EADDRNOTAVAIL,

@@ -95,12 +95,13 @@ static int read_files(const struct reader *reader, const struct document_node *n
 
 static int read_kubernetes(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"pods", "image", "namespace", "context", "files"};
+    static const char *const keys[] = {"pods",    "image", "namespace",
+                                       "context", "files", "services"};
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     struct experiment_kubernetes *settings = &cluster->kubernetes;
     char **strings[] = {&settings->image, &settings->namespace, &settings->context};
     bool is_map = node->kind == DOCUMENT_MAP;
-    int result = is_map ? reader_check_map(reader, node, "kubernetes", keys, 5, 1) : 0;
+    int result = is_map ? reader_check_map(reader, node, "kubernetes", keys, 6, 1) : 0;
     if (!result)
         result = read_strings(reader, is_map ? document_get(node, "pods") : node, "pods",
                               "a workload or selector", POD_TARGETS_MAX, &cluster->targets);
@@ -112,6 +113,9 @@ static int read_kubernetes(const struct reader *reader, const struct document_no
     }
     if (!result && is_map && document_get(node, "files"))
         result = read_files(reader, document_get(node, "files"));
+    if (!result)
+        result = reader_flag(reader, document_get(node, "services"), "services",
+                             &settings->uses_services);
     settings->image = settings->image ?: memory_copy_text("sever:latest");
     cluster->ready_within_ns = 60 * NS_PER_S; /* The kubelet may delay a container's start. */
     return result;

@@ -13,7 +13,9 @@ name: split brain on Kubernetes
 seed: 1
 duration: 14s
 cluster:
-  kubernetes: statefulset/db    # Its pods db-0, db-1 and db-2 are the nodes.
+  kubernetes:
+    pods: statefulset/db        # Its pods db-0, db-1 and db-2 are the nodes.
+    services: true              # The clients use the pods' ClusterIPs, as the servers do.
   system: raftkv
   ports: {client: 6379}
 workload: {kind: register, clients: 9, keys: 3, rate: 100}

@@ -158,6 +158,20 @@ def a_run_passes_and_follows_a_replaced_pod():
     assert (cluster.path / 'deleted').exists() and cluster.key not in cluster.store.objects
 
 
+def clients_can_use_services():
+    def await_clients(cluster, spec, _):
+        if spec.get('partitions'):
+            await_true(lambda: len(set(cluster.lines('addresses'))) > 1)
+
+    for number, status, text in (0, 2, 'there is no Service db-1'), (1, 0, 'verdict: pass'):
+        os.environ[f'DB_{number}_SERVICE_HOST'] = f'127.0.0.2{number}'
+        cluster = Cluster(tamper=await_clients)
+        path = cluster.path / 'e.yaml'
+        path.write_text(path.read_text().replace('files: client', 'files: client, services: true'))
+        cluster.expect(status, text)
+    assert set(cluster.lines('addresses')) == {'127.0.0.20', '127.0.0.21'}
+
+
 def doubtful_reports_never_allow_a_pass():
     def once(action):
         def tamper(cluster, spec, _):

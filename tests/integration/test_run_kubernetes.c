@@ -20,6 +20,7 @@ static void run_case(const char *name)
 }
 
 CASE(a_run_passes_and_follows_a_replaced_pod)
+CASE(clients_can_use_services)
 CASE(doubtful_reports_never_allow_a_pass)
 CASE(the_job_is_deleted_however_the_run_ends)
 CASE(what_cannot_work_creates_nothing)
@@ -28,6 +29,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_run_passes_and_follows_a_replaced_pod),
+        cmocka_unit_test(clients_can_use_services),
         cmocka_unit_test(doubtful_reports_never_allow_a_pass),
         cmocka_unit_test(the_job_is_deleted_however_the_run_ends),
         cmocka_unit_test(what_cannot_work_creates_nothing),

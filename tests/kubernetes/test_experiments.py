@@ -73,7 +73,10 @@ def raftkv(api, tmp_path_factory):
 
 
 def test_correct_raftkv_passes(raftkv):
-    raftkv.run(EXAMPLES / 'split.yaml', PASS)
+    output = raftkv.run(EXAMPLES / 'split.yaml', PASS).stdout
+    for name in raftkv.names:
+        service = raftkv.api('GET', f'{raftkv.path}/services/{name}')
+        assert f'{name} {service["spec"]["clusterIP"]}' in output
     raftkv.await_no_faults(raftkv.pods(), 5)
     [journal] = raftkv.directory.glob('sever-results/*/journal.json')
     assert json.loads(journal.read_text()) and journal.with_name('junit.xml').exists()
