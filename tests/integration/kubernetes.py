@@ -185,11 +185,13 @@ def watching():
         try:
             watch.stdout.readline()
             ctl("cut db-0 db-1 --for 1h")
-            assert "cut-1 set" in watch.stdout.readline()
+            assert any("cut-1 set" in line for line in watch.stdout)
             hosts["h1"] = {"notes": ["severd restarted"]}
             with store.changed:
                 store.control("drop", {"compact": True})
             assert any("h1: severd restarted" in line for line in watch.stdout)
+            add_pod("db-9", "h2", "db")
+            assert any("pod db-9: adopted on h2" in line for line in watch.stdout)
         finally:
             watch.terminate()
     assert watch.returncode == 0

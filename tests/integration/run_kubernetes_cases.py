@@ -114,7 +114,7 @@ class Cluster:
                 (word for word in ('killed', 'paused') if key[2] in spec.get(word, [])), 'running')}
             for key, pod in self.store.objects.items() if key[0] == 'pods']
         self.tamper(self, spec, report)
-        if ruleset.get('status') != {'hosts': {'h1': report}}:
+        if self.key in self.store.objects and ruleset.get('status') != {'hosts': {'h1': report}}:
             self.store.put(self.key, {**ruleset, 'status': {'hosts': {'h1': report}}})
 
     def start(self, *words):
@@ -191,6 +191,8 @@ def doubtful_reports_never_allow_a_pass():
         (2, 'db-1 was deleted or replaced', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),
         (2, 'db-2 has appeared', once(lambda c: c.put_pod('db-2', '127.0.0.12'))),
         (2, 'db-1', once(lambda c: c.put_pod('db-1', '127.0.0.11', restarts=1))),
+        (2, 'has deleted the Ruleset', lambda cluster, spec, _: (
+            cluster.dropped and cluster.store.put(cluster.key, None))),
         (2, 'NO EFFECT', lambda cluster, spec, report: report.update(links=[])),
     ]:
         Cluster(duration='100ms', tamper=tamper).expect(status, text)

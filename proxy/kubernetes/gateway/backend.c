@@ -250,7 +250,7 @@ static uint64_t due_ns(void *context)
     return monotonic_now_ns() + (uint64_t)(end_ns - now_ns);
 }
 
-/* Follows the watches, and sends an event for each change and each new warning. */
+/* Follows the watches, and sends an event for each change, new warning and adopted pod. */
 static void follow(struct gateway *gateway, struct api *api)
 {
     struct ruleset before;
@@ -263,7 +263,15 @@ static void follow(struct gateway *gateway, struct api *api)
         before.fault_count != after->fault_count)
         api_note_change(api, &before, after, "kubernetes");
     ruleset_free(&before);
-    json_t *warnings = list_warnings(gateway), *announced = json_object();
+    json_t *warnings = list_warnings(gateway), *announced = json_object(), *node;
+    size_t index;
+    json_array_foreach(kube_at(gateway->reports, "nodes"), index, node)
+    {
+        if (strcmp(kube_text(node, "state"), "adopted") == 0)
+            json_array_append_new(warnings,
+                                  json_sprintf("pod %s: adopted on %s", kube_text(node, "name"),
+                                               kube_text(node, "host")));
+    }
     for (size_t i = 0; i < json_array_size(warnings); i++) {
         const char *warning = json_text(json_array_get(warnings, i));
         if (!json_object_get(gateway->announced, warning))

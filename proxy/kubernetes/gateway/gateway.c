@@ -88,12 +88,14 @@ static void check_writers(struct gateway *gateway)
 {
     gateway->disturbed |= gateway->written &&
                           kube_number(gateway->resource, "metadata.generation") > gateway->written;
-    if (!gateway->options.lease_ns || !gateway->disturbed)
+    bool is_deleted = gateway->written && !gateway->resource;
+    if (!gateway->options.lease_ns || !(gateway->disturbed || is_deleted))
         return;
     if (kube_number(gateway->reports, "lapses") == 0)
         json_object_set_new(gateway->reports, "lapses", json_integer(1));
-    json_array_append_new(kube_at(gateway->reports, "notes"),
-                          json_string("another client has changed the Ruleset"));
+    json_array_append_new(
+        kube_at(gateway->reports, "notes"),
+        json_sprintf("another client has %s the Ruleset", is_deleted ? "deleted" : "changed"));
 }
 
 bool gateway_update(struct gateway *gateway)
@@ -134,11 +136,14 @@ static int await(struct gateway *gateway, json_t *stored, json_t *pods, const ch
                  struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + gateway->options.patience_ns;
+    bool existed = gateway->resource != NULL;
     for (;; gateway_wait(gateway, -1, deadline_ns)) {
         struct error why = {0};
         bool seen = gateway_update(gateway) && is_at_least(gateway->resource, stored) &&
                     !(old_refresh &&
                       strcmp(old_refresh, kube_annotation(gateway->resource, KUBE_REFRESH)) == 0);
+        if (existed && !gateway->resource)
+            return error_set(error, -EIO, "another client has deleted the Ruleset");
         if (seen && gateway->problem.code && !pods)
             return error_set_at(error, -EIO, gateway->problem.place, "%s",
                                 gateway->problem.message);
