@@ -27,7 +27,7 @@ struct experiment shrinker_candidate(const struct shrinker *shrinker, size_t ind
 
 /* Begins a sweep over all candidates for the best experiment so far. */
 void shrinker_begin_sweep(struct shrinker *shrinker);
-/* Lists other candidates in place of a sweep: each fault alone in a short run, the longest first. */
+/* Replaces the sweep with candidates that have one fault and a short run, the longest first. */
 void shrinker_list_single_faults(struct shrinker *shrinker);
 /* Returns the number of candidates that are left in this sweep. */
 size_t shrinker_count(const struct shrinker *shrinker);

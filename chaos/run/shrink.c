@@ -297,9 +297,9 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
     text_free(&step);
 }
 
-/* Lets the runs go on until this share of the time limit has passed. The end of the limit is reserved
- * for cleaning up, and a run that takes too long for that is killed. An adopted cluster outlives
- * its run, which must therefore be allowed to undo its faults. */
+/* Lets the runs go on until this share of the time limit has passed. The end of the limit is
+ * reserved for cleaning up, and a run that takes too long for that is killed. An adopted cluster
+ * outlives its run, which must therefore be allowed to undo its faults. */
 static void allow_time(struct shrink *shrink, uint64_t share_ns)
 {
     uint64_t time_ns = shrink->setup.time_ns;

@@ -162,7 +162,7 @@ static void follow_membership(struct raft_monitor *monitor, const struct raft_st
 
 /* ---- terms and elections --------------------------------------------------------------------- */
 
-/* Returns whether a message obliges the node to adopt its term. A node that is not a member does not,
+/* Returns whether a message obliges the node to adopt its term. That of a non-member does not,
  * unless it is the leader or its successor (thesis 4.2.3). */
 static bool imposes_term(const struct raft_monitor *monitor, const struct raft_message *message)
 {

@@ -14,9 +14,9 @@
  *   - Only the last batch can be present without being durable, for example if its writer was
  *     killed. It is rewritten and synced at startup before it counts.
  *
- * An fdatasync is faster if the file's size has not changed, so a growing log is extended with zeros
- * in advance. They are removed before the other file gets a batch. After a crash, they are
- * truncated like a torn write.
+ * An fdatasync is faster if the file's size has not changed, so a growing log is extended with
+ * zeros in advance. They are removed before the other file gets a batch. Otherwise the next start
+ * truncates them like a torn write.
  *
  * The batches of the two log files are numbered as one sequence, which shows the older file. Only
  * the newer one can end in a torn write.
