@@ -206,7 +206,7 @@ void disk_resize(struct disk *disk, struct disk_file *file, uint64_t size)
             memset(page->bytes + size % DISK_PAGE, 0, DISK_PAGE - size % DISK_PAGE);
         file->valid_size = MINIMUM(file->valid_size, size);
     }
-    if (size < file->size || size > file->reserved_size)
+    if (size < file->size) /* A larger size only makes a hole, which takes no space. */
         file->reserved_size = size;
     file->size = size;
 }

@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+enum { ZEROS_SKIPPED_MAX = 256 << 20 };
+
 static bool selects(const struct disk *disk, const struct disk_fault *fault,
                     const struct disk_file *file)
 {
@@ -70,17 +72,18 @@ static int power_off(struct disk *disk, const struct disk_fault *fault, struct d
     return code;
 }
 
-/* Estimates where the data ends, because damage to the zeros of a preallocated log tests little. */
+/* Returns where the data ends, because damage to the zeros of a preallocated log tests nothing. */
 static uint64_t used_size(struct disk *disk, const struct disk_file *file)
 {
-    for (uint64_t size = file->size;; size /= 2) {
-        char sample[DISK_SECTOR];
-        int64_t count = disk_read(disk, file, sample, sizeof(sample), size / 2);
-        while (count > 0 && !sample[count - 1])
-            count--;
-        if (count || size <= DISK_SECTOR)
-            return size;
+    char page[DISK_PAGE];
+    for (uint64_t end = file->size; end > 0 && file->size - end < ZEROS_SKIPPED_MAX;) {
+        uint64_t start = (end - 1) / DISK_PAGE * DISK_PAGE;
+        for (int64_t count = disk_read(disk, file, page, end - start, start); count > 0; count--)
+            if (page[count - 1])
+                return start + (uint64_t)count;
+        end = start;
     }
+    return file->size;
 }
 
 static int invert(struct disk *disk, struct disk_file *file, uint64_t offset, uint64_t end)
@@ -111,8 +114,9 @@ static int damage(struct disk *disk, const struct disk_fault *fault, struct disk
     uint64_t bytes = MINIMUM(fault->bytes, file->size);
     int code = 0;
     if (fault->kind == DISK_TRUNCATE) {
-        bytes = bytes ? bytes : file->size - offset;
-        offset = file->size - bytes;
+        uint64_t end = file->size - bytes < used ? file->size : used;
+        offset = bytes ? end - MINIMUM(bytes, end) : offset;
+        bytes = file->size - offset;
         disk_resize(disk, file, offset);
     } else {
         bytes = bytes ? bytes : 1 + random_below(random_next(&random), MINIMUM(used, 16));

@@ -223,6 +223,7 @@ static void errors_and_damage_reach_the_program(void **state)
     struct statvfs space;
     OK(statvfs("disk", &space));
     assert_int_equal(space.f_bavail, 0);
+    assert_int_equal(ask((struct disk_request){.command = DISK_COUNT}).counters.affected, 0);
     assert_int_equal(put("disk/log", "x", 0), ENOSPC);
     FAILS(mkdir("disk/new", 0700), ENOSPC);
     inject(.kind = DISK_WRITE_ERROR);

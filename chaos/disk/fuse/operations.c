@@ -322,9 +322,11 @@ static void on_readdir(fuse_req_t request, fuse_ino_t number, size_t room, off_t
 
 static void on_statfs(fuse_req_t request, fuse_ino_t number)
 {
+    const struct disk_fault *fault = &disk_of(request)->fault;
     struct statvfs status = {0};
     statvfs(".", &status);
-    if (disk_affects(disk_of(request), DISK_FULL, file_of(request, number)))
+    (void)number;
+    if (fault->kind == DISK_FULL && !fault->path[0]) /* This is not a failed operation. */
         status.f_bfree = status.f_bavail = 0;
     fuse_reply_statfs(request, &status);
 }

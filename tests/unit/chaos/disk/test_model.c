@@ -173,6 +173,7 @@ static void a_full_disk_refuses_only_what_needs_space(void **state)
     begin(false);
     struct disk_file *file = make_synced("log", 10), *other = NULL;
     assert_int_equal(disk_reserve(disk, file, 20), 0);
+    disk_resize(disk, file, 100);
     inject(.kind = DISK_FULL);
     assert_int_equal(fill(file, 'b', 20, 0), 0);
     assert_int_equal(fill(file, 'b', 1, 20), -ENOSPC);
@@ -260,7 +261,7 @@ static void damage_is_durable_and_hits_the_data_of_a_preallocated_file(void **st
     inject(.kind = DISK_WRITE_ERROR);
     inject(.kind = DISK_CORRUPT, .path = "wal", .bytes = 2, .seed = 1);
     uint64_t offset = effect.files[0].offset;
-    assert_compare(offset, <, 2000);
+    assert_compare(offset, <, 1000);
     inject(.kind = DISK_TRUNCATE, .path = "db", .bytes = 100);
     assert_effect(DISK_TRUNCATE, "lost 100 bytes of db from offset 900");
     inject(.kind = DISK_CORRUPT, .path = "missing");
@@ -271,6 +272,12 @@ static void damage_is_durable_and_hits_the_data_of_a_preallocated_file(void **st
     for (uint64_t i = 0; i < 3000; i++)
         assert_int_equal(byte_at(file, i),
                          (char)((i < 1000 ? 'a' : 0) ^ (i - offset < 2 ? -1 : 0)));
+    disk_resize(disk, other, 5000);
+    inject(.kind = DISK_TRUNCATE, .path = "db", .bytes = 3);
+    assert_effect(DISK_TRUNCATE, "lost 4103 bytes of db from offset 897");
+    disk_resize(disk, other, 899);
+    inject(.kind = DISK_TRUNCATE, .path = "db", .bytes = 3);
+    assert_effect(DISK_TRUNCATE, "lost 3 bytes of db from offset 896");
 }
 
 int main(void)
