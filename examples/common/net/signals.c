@@ -21,4 +21,5 @@ void signals_catch(volatile sig_atomic_t *flag, struct loop *loop)
     sigaction(SIGTERM, &ending, NULL);
     sigaction(SIGINT, &ending, NULL);
     sigaction(SIGPIPE, &ignored, NULL);
+    sigaction(SIGXFSZ, &ignored, NULL); /* The write then fails, and the server reports that. */
 }

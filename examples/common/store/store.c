@@ -15,8 +15,8 @@
  *     killed. It is rewritten and synced at startup before it counts.
  *
  * An fdatasync is faster if the file's size has not changed, so a growing log is extended with
- * zeros in advance. They are removed before the other file gets a batch. Otherwise the next start
- * truncates them like a torn write.
+ * zeros in advance. They are removed when the store is closed, and before the other file gets a
+ * batch. After a crash, the next start truncates them like a torn write.
  *
  * The batches of the two log files are numbered as one sequence, which shows the older file. Only
  * the newer one can end in a torn write.
@@ -355,6 +355,8 @@ void store_close(struct store *store)
 {
     if (!store)
         return;
+    if (store->log->padded_end)
+        store->io->truncate(store->files, store->log->file, store->log->end);
     for (size_t i = 0; i < 2; i++) {
         if (store->logs[i].file >= 0)
             store->io->close(store->files, store->logs[i].file);
@@ -403,6 +405,7 @@ void store_add_entry(struct store *store, uint64_t index, const struct store_ent
 /* If the failed batch can't be removed, the next start writes it again. */
 static int fail_batch(const struct store *store, int code, size_t begin, struct error *error)
 {
+    store->log->padded_end = 0;
     store->io->truncate(store->files, store->log->file, begin);
     return store_fail(error, code, "can't sync", store->log->path);
 }

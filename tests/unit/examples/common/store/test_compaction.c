@@ -301,7 +301,11 @@ static long grow_and_pad(void)
 static void padding_is_not_reported_as_a_torn_write(void **state)
 {
     (void)state;
-    long end = grow_and_pad();
+    long end = grow_and_pad(), padded = size_of("log");
+    store_close(fixture.store);
+    fixture.store = NULL;
+    assert_int_equal(size_of("log"), end);
+    assert_int_equal(truncate(path_of("log"), padded), 0); /* A crash would have left this. */
     EXPECT_LOADED("term 7 vote 1: 1/1 2/1 3/1 4/1 5/2");
     assert_int_equal(fixture.report.torn_at, 0);
     assert_int_equal(size_of("log"), end);
