@@ -76,6 +76,8 @@ void checker_come_back(struct checker *checker)
             checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s %s", timeline->nodes[node],
                              last->restarting[node]
                                  ? "was still starting when the run ended; end all faults earlier"
+                             : last->exit[node] == CHECK_EXIT_DISK
+                                 ? "exited after a disk fault, which is allowed, and stayed down"
                                  : "was left down or paused; add a 'restart' or 'resume' step");
     }
 }

@@ -93,9 +93,9 @@ static void describe(struct wrap_disks *disks, struct real_cluster *cluster, siz
     text_append(out, "%s has %s", cluster_node_name(cluster, i),
                 healthy ? "no disk fault" : disk_fault_name(disks->faults[i].kind));
     disk_fault_format(&disks->faults[i], out);
+    unsigned long long count = healthy ? 0 : cluster_count_disk(cluster, i);
     if (!healthy)
-        text_append(out, " (%llu operations affected)",
-                    (unsigned long long)cluster_count_disk(cluster, i));
+        text_append(out, " (%llu operation%s affected)", count, count == 1 ? "" : "s");
 }
 
 static int apply(struct wrap_disks *disks, struct real_cluster *cluster, size_t i,
