@@ -133,14 +133,38 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 
 /* ---- nodes that end by themselves ------------------------------------------------------------ */
 
+static bool is_down_by_a_step(const struct check_period *period, size_t node)
+{
+    return !period->alive[node] && !period->restarting[node] &&
+           period->exit[node] == CHECK_EXIT_NONE;
+}
+
+/* A node's own exit and the restart after it do not count, or each exit would excuse the next. */
+static bool have_other_faults(const struct check_period *a, const struct check_period *b)
+{
+    bool differ = a->degraded != b->degraded || a->partitioned != b->partitioned;
+    for (size_t i = 0; i < RULESET_NODES_MAX; i++)
+        differ |= a->side[i] != b->side[i] || a->cut_off[i] != b->cut_off[i] ||
+                  a->membership[i] != b->membership[i] ||
+                  is_down_by_a_step(a, i) != is_down_by_a_step(b, i);
+    return differ;
+}
+
 /* Random faults can also take the majority from a node by stopping or slowing its peers, or by
  * killing one new leader after another. */
 static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
 {
-    const struct periods *periods = &nemesis->periods;
-    const struct check_period *last = &periods->items[periods->count - 1];
-    return nemesis->setup.experiment->random_faults &&
-           (!last->undisturbed || (periods->count > 1 && last->begin_ns + EXIT_GRACE_NS >= at_ns));
+    const struct check_period *first = nemesis->periods.items;
+    const struct check_period *period = first + nemesis->periods.count - 1;
+    if (!nemesis->setup.experiment->random_faults)
+        return false;
+    for (; period->undisturbed; period--) {
+        if (period == first || period->begin_ns + EXIT_GRACE_NS < at_ns)
+            return false;
+        if (have_other_faults(period - 1, period))
+            break;
+    }
+    return true;
 }
 
 /* A node without a majority may shut down, as may one that is not a member, but it may not crash.

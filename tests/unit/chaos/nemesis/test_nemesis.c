@@ -25,6 +25,7 @@ struct fake {
     bool idle;        /* No fault meets any traffic. */
     bool generates;   /* Each tick may add a step. */
     uint64_t exit_ms; /* The first node aborts at this time, unless it is 0. */
+    uint64_t life_ms; /* Unless this is 0, it exits with 0 this long after each restart. */
     bool aborts_when_signalled;
     bool is_single;     /* There is one node, which needs 3 s to start. */
     bool writes_slowly; /* Its disk delays writes or syncs, */
@@ -150,7 +151,8 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     struct fake *fake = context;
     if (!fake->exit_ms || fake->now_ms < fake->exit_ms)
         return false;
-    *exit = (struct cluster_exit){.at_ns = now(fake), .status = -1, .what = "aborted"};
+    *exit = (struct cluster_exit){
+        .at_ns = now(fake), .status = fake->life_ms ? 0 : -1, .what = "aborted"};
     fake->states[0] = CLUSTER_DOWN;
     fake->exit_ms = 0;
     return true;
@@ -185,6 +187,7 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     if (step->action == EXPERIMENT_RESTART) {
         fake->states[node] = CLUSTER_RUNNING;
         fake->now_ms += fake->start_ms;
+        fake->exit_ms = fake->life_ms ? fake->now_ms + fake->life_ms : fake->exit_ms;
     }
     text_append(&outcome->evidence, "evidence of n%zu", node + 1);
     return step_ends_fault(step) || fake->now_ms >= fake->signalled_ms[node] + fake->confirm_ms
@@ -588,6 +591,19 @@ static void only_a_failed_disk_excuses_an_exit(void **state)
     }
 }
 
+static void one_exit_does_not_excuse_the_next(void **state)
+{
+    (void)state;
+    struct fake fake = {.life_ms = 600, .more = "replay: true"};
+    size_t count = 0;
+    assert_int_equal(play(&fake, "{at: 1s, kill: n1, for: 1s}, {at: 3s, restart: n1}"), 0);
+    const struct nemesis_exit *exits = nemesis_exits(fake.nemesis, &count);
+    assert_int_equal(count, 2);
+    assert_true(exits[0].excused); /* A fault has just ended. */
+    assert_false(exits[1].excused);
+    forget(&fake);
+}
+
 static void a_crash_that_comes_just_before_a_kill_is_recorded(void **state)
 {
     (void)state;
@@ -719,6 +735,7 @@ int main(void)
         cmocka_unit_test(a_disk_fault_has_to_touch_something),
         cmocka_unit_test(a_cluster_is_disturbed_during_a_disk_fault),
         cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
+        cmocka_unit_test(one_exit_does_not_excuse_the_next),
         cmocka_unit_test(random_disk_faults_are_replayed_exactly),
         cmocka_unit_test(a_random_power_loss_leaves_the_nodes_of_the_timeline_alone),
         cmocka_unit_test(a_node_is_restarted_after_a_disk_error_but_not_after_damage),
