@@ -144,8 +144,12 @@ static struct run_result collect(struct child *child)
                                 .outcome = REPORT_CANNOT_RUN,
                                 .cancelled = child->cancelled,
                                 .took_ns = monotonic_now_ns() - child->began_ns};
-    if (!child->stopped_ns || child->cancelled)
-        result.verdict = json_loads(text_get(&child->output), 0, NULL);
+    result.verdict = json_loads(text_get(&child->output), 0, NULL);
+    /* A violation stands even if the run then took too long. */
+    if (child->stopped_ns && !child->cancelled && !has_verdict(result.verdict, REPORT_FAIL)) {
+        json_decref(result.verdict);
+        result.verdict = NULL;
+    }
     if (!result.verdict)
         result.verdict = describe_loss(child, status);
     for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)

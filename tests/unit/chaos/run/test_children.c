@@ -53,10 +53,49 @@ static void a_slow_cleanup_ends_with_the_time_limit(void **state)
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* No child is left. */
 }
 
+static uint64_t next_two_briefly(void *context, uint64_t number, size_t running)
+{
+    (void)context;
+    (void)running;
+    return number < 2 ? 50 * NS_PER_MS : 0;
+}
+
+/* The child inherits a blocked SIGTERM, so the signal cannot come too early. */
+static json_t *answer_when_stopped(void *context, uint64_t number)
+{
+    sigwaitinfo(context, NULL);
+    return json_pack("{s:s}", "verdict", number ? "pass" : "fail");
+}
+
+static bool expect_only_the_failure(void *context, struct run_result *result)
+{
+    (void)context;
+    assert_int_equal(result->outcome, result->number ? REPORT_CANNOT_RUN : REPORT_FAIL);
+    function_called();
+    return true;
+}
+
+static void a_failure_outlasts_a_timeout_but_a_pass_does_not(void **state)
+{
+    (void)state;
+    sigset_t term, before;
+    sigemptyset(&term);
+    sigaddset(&term, SIGTERM);
+    pthread_sigmask(SIG_BLOCK, &term, &before);
+    expect_function_calls(expect_only_the_failure, 2);
+    children_run(&(struct planner){.context = &term,
+                                   .next = next_two_briefly,
+                                   .work = answer_when_stopped,
+                                   .take = expect_only_the_failure,
+                                   .jobs = 2});
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_cleanup_ends_with_the_time_limit),
+        cmocka_unit_test(a_failure_outlasts_a_timeout_but_a_pass_does_not),
     };
     return cmocka_run_group_tests_name("children", tests, NULL, NULL);
 }
