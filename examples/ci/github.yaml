@@ -57,7 +57,8 @@ jobs:
         run: |
           report=results/report.txt
           # A search has a report only for a seed that did not pass. A run that did not start has none.
-          [ -f "$report" ] || report=$(grep -ls '^verdict: fail' results/seed-*/report.txt | sed 1q) || exit 0
+          [ -f "$report" ] || report=$(grep -ls '^verdict: fail' results/seed-*/report.txt | sed 1q)
+          [ -n "$report" ] || exit 0
           # GitHub drops a summary of more than 1 MiB. Keep the end, which has the verdict.
           sed 's/^/    /' "$report" | tail -c 1000000 | sed '1s/^ */    /' >>"$GITHUB_STEP_SUMMARY"
           sed -nE '/^(FAIL|UNKNOWN|UNEXPECTED PASS|NO EFFECT|CANNOT RUN) /{s/%/%25/g; s/^/::error::/p}' "$report"

@@ -1,4 +1,4 @@
-/* These tests run the steps of examples/ci/github.yaml with bash, as GitHub's runner does. */
+/* These tests run the steps of examples/ci/github.yaml with bash -e, as GitHub's runner does. */
 #include "tests/integration/sever.h"
 
 /* In a folder of that name, after the commands of `before`. The summary goes to a file there. */
@@ -8,7 +8,7 @@ static int run_step(const char *name, const char *step, const char *before, stru
         "step=$(sed -n \"/- name: $3/,/^      - /{/^ *TOKEN: /d; s/^          //p}\" "
         "\"$1/examples/ci/github.yaml\")\n"
         "mkdir -p \"$2/results\" && cd \"$2\" || exit 99\n"
-        "GITHUB_STEP_SUMMARY=summary exec bash -eo pipefail -c \"$4; $step\"";
+        "GITHUB_STEP_SUMMARY=summary exec bash -e -c \"$4; $step\"";
     const char *source = getenv("SEVER_SOURCE_DIR");
     char path[256];
     const char *argv[] = {
