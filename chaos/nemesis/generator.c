@@ -252,7 +252,9 @@ static void inject_on_timer(struct generator *generator)
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
     bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !insists &&
                  generator_chance(generator, 90);
-    bool aims = leader != SELECT_NO_LEADER && (insists || generator_chance(generator, 50));
+    bool aims = leader != SELECT_NO_LEADER &&
+                !select_has(generator->options->spared, (size_t)leader) &&
+                (insists || generator_chance(generator, 50));
     if (pattern && !waits)
         pattern->inject(generator,
                         aims ? (size_t)leader : generator_below(generator, generator->node_count));

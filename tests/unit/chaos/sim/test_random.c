@@ -166,6 +166,20 @@ static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void *
     }
 }
 
+static void a_spared_leader_does_not_keep_a_required_kind_away(void **state)
+{
+    (void)state;
+    struct played played;
+    bool lost_power = false;
+    play(CLUSTER("3") LIGHT
+         "nemesis: {faults: [partition, power-off], spare: [n1, n2], quiet: 2s}\n",
+         368, &played);
+    for (size_t i = 0; i < played.result.record_count; i++)
+        lost_power |= played.result.records[i].step->action == EXPERIMENT_POWER_OFF;
+    assert_true(lost_power);
+    forget(&played);
+}
+
 static void a_node_that_shuts_down_without_a_majority_is_restarted(void **state)
 {
     (void)state;
@@ -266,6 +280,7 @@ int main(void)
         cmocka_unit_test(changes_of_the_membership_replay_and_leave_a_cluster_that_serves),
         cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
+        cmocka_unit_test(a_spared_leader_does_not_keep_a_required_kind_away),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
         cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
