@@ -123,11 +123,12 @@ static void search_log(struct log *log, const regex_t *regex, struct check_log_s
     for (size_t at = 0, number = 1; at < log->content.length; number++) {
         char *line = log->content.data + at;
         size_t length = strcspn(line, "\n");
+        at += length + (line[length] == '\n');
+        length -= length > 0 && line[length - 1] == '\r';
         char after = line[length];
         line[length] = '\0';
         bool matches = regexec(regex, line, 0, NULL, 0) == 0;
         line[length] = after;
-        at += length + (after == '\n');
         search->lines++;
         if (!matches || search->matches++ > 0)
             continue;

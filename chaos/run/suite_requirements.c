@@ -5,6 +5,7 @@
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -86,6 +87,7 @@ static json_t *check_in_child(void *context, uint64_t number)
     struct error error = {0};
     (void)number;
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end_group}, NULL);
+    prctl(PR_SET_PDEATHSIG, SIGTERM);
     bool met = has_programs(&needs->experiment->cluster, &error);
     for (size_t i = 0; met && i < requirements->count; i++)
         met = succeeds(requirements->items[i], needs->directory, &error);

@@ -137,7 +137,7 @@ static void a_missing_or_shortened_log_is_noticed(void **state)
     (void)state;
     char path[] = "/tmp/sever-verdicts-XXXXXX", names[1][RULESET_NAME_MAX] = {"n1"};
     struct experiment experiment = {.cluster = {.nodes = names, .node_count = 1}};
-    struct nemesis_log marks = {(struct nemesis_log_mark[]){{1, 0}, {5, 4}, {9, 12}}, 3};
+    struct nemesis_log marks = {(struct nemesis_log_mark[]){{1, 0}, {5, 4}, {9, 13}}, 3};
     struct report report = {
         .experiment = &experiment, .directory = path, .logs = &marks, .simulated = true};
     struct text tail = {0};
@@ -146,7 +146,7 @@ static void a_missing_or_shortened_log_is_noticed(void **state)
     expect_search(&report, 0, "n1/log can't be read");
     assert_int_equal(mkdirat(report.directory_fd, "n1", 0755), 0);
     int log = openat(report.directory_fd, "n1/log", O_RDWR | O_CREAT | O_APPEND, 0644);
-    log_file_append(log, "one\na\0panic\n", 12);
+    log_file_append(log, "one\na\0panic\r\n", 13);
     expect_search(&report, 1, "");
     node_logs_append_tail(&report, 0, 6, &tail);
     assert_string_equal(text_get(&tail),
