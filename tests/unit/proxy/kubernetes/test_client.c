@@ -39,6 +39,8 @@ static bool has(const char *key)
 static int end_test(void **state)
 {
     (void)state;
+    /* A request that is still on its way would be counted for the next test. */
+    AWAIT(!watch || !watch->call || watch->call->status);
     kube_watch_free(watch);
     watch = NULL;
     earlier_requests += count_requests("");
