@@ -140,7 +140,7 @@ static bool is_down_by_a_step(const struct check_period *period, size_t node)
 }
 
 /* A node's own exit and the restart after it do not count, or each exit would excuse the next. */
-static bool have_other_faults(const struct check_period *a, const struct check_period *b)
+static bool faults_differ(const struct check_period *a, const struct check_period *b)
 {
     bool differ = a->degraded != b->degraded || a->partitioned != b->partitioned;
     for (size_t i = 0; i < RULESET_NODES_MAX; i++)
@@ -161,7 +161,7 @@ static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
     for (; period->undisturbed; period--) {
         if (period == first || period->begin_ns + EXIT_GRACE_NS < at_ns)
             return false;
-        if (have_other_faults(period - 1, period))
+        if (faults_differ(period - 1, period))
             break;
     }
     return true;

@@ -263,22 +263,22 @@ static void follow(struct gateway *gateway, struct api *api)
         before.fault_count != after->fault_count)
         api_note_change(api, &before, after, "kubernetes");
     ruleset_free(&before);
-    json_t *warnings = list_warnings(gateway), *announced = json_object(), *node;
+    json_t *messages = list_warnings(gateway), *announced = json_object(), *node;
     size_t index;
     json_array_foreach(kube_at(gateway->reports, "nodes"), index, node)
     {
         if (strcmp(kube_text(node, "state"), "adopted") == 0)
-            json_array_append_new(warnings,
+            json_array_append_new(messages,
                                   json_sprintf("pod %s: adopted on %s", kube_text(node, "name"),
                                                kube_text(node, "host")));
     }
-    for (size_t i = 0; i < json_array_size(warnings); i++) {
-        const char *warning = json_text(json_array_get(warnings, i));
-        if (!json_object_get(gateway->announced, warning))
-            api_note_adoption(api, warning);
-        json_object_set_new(announced, warning, json_true());
+    for (size_t i = 0; i < json_array_size(messages); i++) {
+        const char *message = json_text(json_array_get(messages, i));
+        if (!json_object_get(gateway->announced, message))
+            api_note_adoption(api, message);
+        json_object_set_new(announced, message, json_true());
     }
-    json_decref(warnings);
+    json_decref(messages);
     json_decref(gateway->announced);
     gateway->announced = announced;
 }
