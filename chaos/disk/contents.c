@@ -77,6 +77,7 @@ static void drop_pages(struct disk *disk, struct disk_file *file, uint64_t offse
     struct disk_page **pages = file->pages;
     size_t count = file->page_index.count;
     file->pages = NULL;
+    disk->spare_file = 0;
     hash_table_free(&file->page_index);
     for (size_t i = 0; i < count; i++) {
         if (pages[i]->offset < offset && !(dirty && pages[i]->dirty)) {
@@ -104,11 +105,14 @@ void disk_revert_contents(struct disk *disk, struct disk_file *file)
 int disk_write_back(struct disk *disk, struct disk_file *file)
 {
     int code = store_size(disk, file, file->valid_size);
+    uint64_t cached_bytes = disk->cached_bytes;
     for (size_t i = 0; !code && i < file->page_index.count; i++)
         if (file->pages[i]->dirty)
             code = store(disk, file, file->pages[i], 0, DISK_PAGE);
     if (!code && !(code = store_size(disk, file, file->size)))
         drop_pages(disk, file, UINT64_MAX, true);
+    if (disk->cached_bytes < cached_bytes)
+        disk->spare_file = file->number;
     return code;
 }
 
@@ -144,11 +148,13 @@ static int write_page(struct disk *disk, struct disk_file *file, const char *byt
     struct disk_page *page = find_page(file, offset);
     if (!page) {
         page = disk->spare_page ? disk->spare_page : memory_allocate(sizeof(*page));
+        bool is_loaded = disk->spare_file == file->number && page->offset == offset - start;
         disk->spare_page = NULL;
+        disk->spare_file = 0;
         page->offset = offset - start;
         page->dirty = 0;
         uint64_t needed = length < DISK_PAGE ? file->valid_size : 0;
-        int code = load(disk, file, page->bytes, DISK_PAGE, page->offset, needed);
+        int code = is_loaded ? 0 : load(disk, file, page->bytes, DISK_PAGE, page->offset, needed);
         if (code) {
             free(page);
             return code;

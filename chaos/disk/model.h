@@ -71,7 +71,9 @@ struct disk {
     uint64_t *changed; /* These are the numbers of the files with unsynced names or resizes. */
     size_t changed_count;
     uint64_t cached_bytes;
-    struct disk_page *spare_page; /* A log that syncs every write needs no allocation for it. */
+    /* A log that syncs every write reuses one page, without allocating it or reading it again. */
+    struct disk_page *spare_page;
+    uint64_t spare_file; /* The page has the durable contents of this file, unless it is 0. */
 };
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */

@@ -18,7 +18,7 @@
 enum { TURNS = 10, WRITES = 1000, RECORD = 100 };
 
 static struct disk_mount disk;
-static pid_t *workers; /* the server, and the kernel's threads */
+static pid_t *workers; /* the kernel's threads */
 static size_t worker_count;
 
 /* Returns "" if the process has ended. The result is valid until the next call. */
@@ -30,16 +30,21 @@ static const char *read_proc(pid_t pid, const char *name)
     return kernel_file_read(path, text, sizeof(text));
 }
 
+/* The kernel brings this figure up to date when the process goes to sleep. */
+static double process_us(pid_t pid)
+{
+    return strtod(read_proc(pid, "schedstat"), NULL) / 1e3;
+}
+
 static void find_workers(void)
 {
     glob_t found;
-    if (!strtoull(read_proc(disk.server, "schedstat"), NULL, 10) ||
-        glob("/proc/[0-9]*", 0, NULL, &found))
+    if (process_us(disk.server) <= 0 || glob("/proc/[0-9]*", 0, NULL, &found))
         load_fail("cannot read the server's CPU time");
     for (size_t i = 0; i < found.gl_pathc; i++) {
         pid_t pid = (pid_t)strtol(found.gl_pathv[i] + strlen("/proc/"), NULL, 10);
         const char *name = read_proc(pid, "comm");
-        if (pid == disk.server || strstr(name, "jbd2/") || strstr(name, "kblockd"))
+        if (strstr(name, "jbd2/") || strstr(name, "kblockd"))
             ARRAY_APPEND(workers, worker_count, pid);
     }
     globfree(&found);
@@ -49,7 +54,7 @@ static double cpu_us(void)
 {
     double us = (double)clock() * 1e6 / CLOCKS_PER_SEC;
     for (size_t i = 0; i < worker_count; i++)
-        us += strtod(read_proc(workers[i], "schedstat"), NULL) / 1e3;
+        us += process_us(workers[i]);
     return us;
 }
 
@@ -72,11 +77,15 @@ static void measure(const char *name, bool overwrite, bool synced)
         if (fsync(fds[i]) || lseek(fds[i], 0, SEEK_SET))
             load_fail(paths[i]);
     }
-    for (int turn = 0; turn < 2 * TURNS; turn++) {
+    /* The server may still be running after its turn. Its time is therefore taken over all turns,
+     * and ext4 has the last one. */
+    total_us[1] = -process_us(disk.server);
+    for (int turn = 1; turn <= 2 * TURNS; turn++) {
         double before_us = cpu_us();
         write_records(fds[turn % 2], WRITES, synced);
         total_us[turn % 2] += cpu_us() - before_us;
     }
+    total_us[1] += process_us(disk.server);
     for (int i = 0; i < 2; i++) {
         printf("%s %s_us %.1f\n", name, targets[i], total_us[i] / (TURNS * WRITES));
         close(fds[i]);

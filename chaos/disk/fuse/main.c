@@ -15,8 +15,11 @@
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
+#include "proxy/io/linger.h"
 
 enum { DEVICE = 0, CONTROL = 1 };
+enum { BURST_MAX = 32 };           /* After so many requests, the control socket gets its turn. */
+#define POLLING_NS UINT64_C(20000) /* This is about the CPU time of a request that wakes a core. */
 
 static struct disk *disk;
 static struct fuse_session *session;
@@ -57,6 +60,22 @@ static bool examine(const struct fuse_in_header *header)
            disk_affects(disk, kind, disk->files[header->nodeid]);
 }
 
+/* Polls briefly for the next request. If that comes at once, this takes less CPU time than ppoll
+ * and a wakeup. Whether it does is learned separately for the time after a write, which a sync often
+ * follows. Returns the size of the request, which is not positive if none has come. */
+static ssize_t poll_for_request(void *buffer, size_t room, bool after_write)
+{
+    static struct linger_state lingers[2];
+    if (!linger_is_due(&lingers[after_write]))
+        return 0;
+    ssize_t size = 0;
+    for (uint64_t end_ns = monotonic_now_ns() + POLLING_NS;
+         size <= 0 && monotonic_now_ns() < end_ns;)
+        size = read(DEVICE, buffer, room);
+    linger_note(&lingers[after_write], size > 0, 0);
+    return size;
+}
+
 /* Returns false when the file system has been unmounted. */
 static bool serve_kernel(void)
 {
@@ -67,13 +86,19 @@ static bool serve_kernel(void)
     ssize_t size = read(DEVICE, &buffer, sizeof(buffer));
     if (size <= 0)
         return size && (errno == EAGAIN || errno == ENOENT || errno == EINTR);
-    struct fuse_buf request = {.mem = &buffer, .size = (size_t)size};
-    if (examine(&buffer.header)) {
-        request.mem = memory_copy(&buffer, request.size, 1);
-        ARRAY_APPEND(queue, queue_count,
-                     (struct delayed){request, monotonic_now_ns() + disk->fault.delay_ns});
-    } else if (buffer.header.opcode != FUSE_INTERRUPT) { /* Signals do not interrupt disk I/O. */
-        fuse_session_process_buf(session, &request);
+    for (unsigned served = 1; size > 0; served++) {
+        struct fuse_buf request = {.mem = &buffer, .size = (size_t)size};
+        uint32_t code = buffer.header.opcode;
+        if (examine(&buffer.header)) {
+            request.mem = memory_copy(&buffer, request.size, 1);
+            ARRAY_APPEND(queue, queue_count,
+                         (struct delayed){request, monotonic_now_ns() + disk->fault.delay_ns});
+        } else if (code != FUSE_INTERRUPT) { /* Signals do not interrupt disk I/O. */
+            fuse_session_process_buf(session, &request);
+        }
+        if (queue_count || served == BURST_MAX)
+            break;
+        size = poll_for_request(&buffer, sizeof(buffer), code == FUSE_WRITE);
     }
     return true;
 }

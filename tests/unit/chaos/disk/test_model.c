@@ -280,6 +280,46 @@ static void damage_is_durable_and_hits_the_data_of_a_preallocated_file(void **st
     assert_effect(DISK_TRUNCATE, "lost 3 bytes of db from offset 896");
 }
 
+static unsigned medium_reads;
+
+static int count_read(uint64_t number, void *bytes, size_t length, uint64_t offset)
+{
+    (void)number, (void)offset;
+    memset(bytes, 'm', length);
+    medium_reads++;
+    return 0;
+}
+
+static int ignore_write(uint64_t number, const void *bytes, size_t length, uint64_t offset)
+{
+    (void)number, (void)bytes, (void)length, (void)offset;
+    return 0;
+}
+
+static void ignore_removal(uint64_t number)
+{
+    (void)number;
+}
+
+static void a_log_that_syncs_every_write_reads_each_page_once(void **state)
+{
+    (void)state;
+    static const struct disk_medium medium = {count_read, ignore_write, NULL, ignore_removal};
+    disk = disk_create(&(struct disk_options){false, DISK_MEMORY_DEFAULT}, &medium);
+    struct disk_file *log = make(disk->root, "log", DISK_REGULAR);
+    struct disk_file *other = make(disk->root, "other", DISK_REGULAR);
+    disk_adopt(log, 2 * DISK_PAGE);
+    disk_adopt(other, 2 * DISK_PAGE);
+    disk_sync(disk, NULL);
+    for (uint64_t offset = 0; offset < 2 * DISK_PAGE; offset += 64) {
+        assert_int_equal(fill(log, 'a', 64, offset), 0);
+        assert_int_equal(disk_sync(disk, log), 0);
+    }
+    assert_int_equal(medium_reads, 2);
+    assert_int_equal(fill(other, 'b', 1, DISK_PAGE), 0);
+    assert_int_equal(byte_at(other, DISK_PAGE + 1), 'm');
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_teardown(name, tear_down)
@@ -295,6 +335,7 @@ int main(void)
         TEST(a_second_fsync_does_not_save_what_the_first_one_lost),
         TEST(the_seed_chooses_the_torn_sectors),
         TEST(damage_is_durable_and_hits_the_data_of_a_preallocated_file),
+        TEST(a_log_that_syncs_every_write_reads_each_page_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
