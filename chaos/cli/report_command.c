@@ -12,8 +12,6 @@
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
-enum { FILE_MAX = 1 << 30 };
-
 static const struct command_line report_line = {
     .usage = "usage: sever report RUN-DIR...\n\n"
              "Rebuilds report.html in each run directory from its journal.json,\n"
@@ -41,21 +39,15 @@ struct run {
 /* The caller frees the run, also after a failure. */
 static int read_run(const char *path, struct run *run, struct error *error)
 {
-    struct text journal = {0}, history = {0};
-    json_error_t cause;
+    struct text history = {0};
     *run = (struct run){.directory_fd = safe_path_find_directory(path, error)};
     if (run->directory_fd < 0)
         return run->directory_fd;
-    int code =
-        text_file_read_beneath(run->directory_fd, path, "journal.json", FILE_MAX, &journal, error);
+    int code = report_read_journal(run->directory_fd, path, &run->journal, error);
     if (code < 0)
         return code;
-    run->journal = json_loadb(text_get(&journal), journal.length, 0, &cause);
-    text_free(&journal);
-    if (!run->journal)
-        return error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
-    code =
-        text_file_read_beneath(run->directory_fd, path, "history.jsonl", FILE_MAX, &history, error);
+    code = text_file_read_beneath(run->directory_fd, path, "history.jsonl", REPORT_FILE_MAX,
+                                  &history, error);
     if (code == 0)
         code = history_read_run(text_get(&history), history.length, "history.jsonl", &run->history,
                                 error);

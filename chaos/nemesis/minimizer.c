@@ -12,10 +12,13 @@
  * alone before all that. If one suffices, N is measured on that short run instead. */
 #include "chaos/nemesis/minimizer.h"
 
+#include <stdlib.h>
+
 #include "proxy/base/array.h"
 
 enum {
     SIMULATED_TURNS = 30,
+    SIMULATED_REPETITIONS = 50,
     REAL_TURNS = 3,
     REAL_REPETITIONS = 10,
     MEASURED_FAILURES = 4,
@@ -25,92 +28,97 @@ enum {
 
 /* ---- batches --------------------------------------------------------------------------------- */
 
-static struct minimizer_tally add(struct minimizer_tally a, struct minimizer_tally b)
+void minimizer_free(struct minimizer *minimizer)
 {
-    return (struct minimizer_tally){a.runs + b.runs, a.failures + b.failures};
+    shrinker_free(&minimizer->shrinker);
+    free(minimizer->attempts);
 }
 
-bool minimizer_take(struct minimizer *minimizer, bool failed)
+struct experiment minimizer_experiment(const struct minimizer *minimizer, size_t number)
 {
-    struct minimizer_batch *batch = &minimizer->batch;
-    if (failed && batch->tally.failures++ == 0)
-        batch->first_failure = batch->tally.runs;
-    batch->tally.runs++;
-    return batch->tally.failures < batch->enough;
+    const struct shrinker *shrinker = &minimizer->shrinker;
+    size_t index = minimizer->attempts[number].candidate;
+    struct shrinker_change nothing = {.kind = SHRINKER_REMOVE};
+    struct experiment experiment =
+        shrinker_apply(shrinker, index == MINIMIZER_BEST ? &nothing : &shrinker->changes[index]);
+    experiment.seed = minimizer->attempts[number].seed;
+    return experiment;
 }
 
+bool minimizer_take(struct minimizer *minimizer, size_t number, bool failed)
+{
+    struct minimizer_tally *tally = &minimizer->tally;
+    if (number == tally->runs && tally->failures < minimizer->enough)
+        *tally = (struct minimizer_tally){tally->runs + 1, tally->failures + failed};
+    return tally->failures < minimizer->enough;
+}
+
+static void add_attempt(struct minimizer *minimizer, size_t candidate, uint64_t seed)
+{
+    ARRAY_APPEND(minimizer->attempts, minimizer->count,
+                 ((struct minimizer_attempt){candidate, seed & INT64_MAX}));
+}
+
+/* Runs and empties the batch. If it has had enough failures, the last run was one of them. */
 static struct minimizer_tally run_batch(struct minimizer *minimizer, size_t enough)
 {
-    struct minimizer_batch *batch = &minimizer->batch;
-    batch->enough = enough;
-    batch->tally = (struct minimizer_tally){0};
-    batch->first_failure = batch->count;
+    minimizer->enough = enough;
+    minimizer->tally = (struct minimizer_tally){0};
     minimizer->cut_short |= !minimizer->run(minimizer->context);
-    return batch->tally;
+    minimizer->runs += minimizer->tally.runs;
+    minimizer->count = 0;
+    return minimizer->tally;
 }
 
 /* Only the simulator needs other seeds to get other runs. */
-static struct minimizer_tally repeat(struct minimizer *minimizer, struct minimizer_attempt attempt,
+static struct minimizer_tally repeat(struct minimizer *minimizer, size_t candidate, uint64_t seed,
                                      size_t count, size_t enough)
 {
-    minimizer->batch.count = 0;
-    for (size_t i = 0; i < count; i++) {
-        attempt.seed &= INT64_MAX;
-        ARRAY_APPEND(minimizer->batch.attempts, minimizer->batch.count, attempt);
-        attempt.seed += minimizer->simulated;
-    }
+    for (size_t i = 0; i < count; i++)
+        add_attempt(minimizer, candidate, seed + minimizer->simulated * i);
     return run_batch(minimizer, enough);
 }
 
-static struct minimizer_attempt best_attempt(const struct minimizer *minimizer, unsigned skip)
+/* Adds further runs of the best experiment to a tally, until it has this many runs or failures. */
+static void extend(struct minimizer *minimizer, struct minimizer_tally *tally, size_t runs,
+                   size_t failures)
 {
-    return (struct minimizer_attempt){MINIMIZER_BEST,
-                                      shrinker_best(minimizer->shrinker)->seed + skip};
-}
-
-struct minimizer_tally minimizer_repeat(struct minimizer *minimizer, unsigned skip, size_t count)
-{
-    return repeat(minimizer, best_attempt(minimizer, skip), count, SIZE_MAX);
+    struct minimizer_tally more =
+        repeat(minimizer, MINIMIZER_BEST, minimizer->shrinker.best.seed, runs - tally->runs,
+               failures == SIZE_MAX ? SIZE_MAX : failures - tally->failures);
+    *tally = (struct minimizer_tally){tally->runs + more.runs, tally->failures + more.failures};
+    minimizer->reproduced |= more.failures > 0;
 }
 
 /* ---- the starting point, and how often it fails ---------------------------------------------- */
 
-int minimizer_try_single_faults(struct minimizer *minimizer, struct error *error)
+bool minimizer_try_single_faults(struct minimizer *minimizer)
 {
-    struct minimizer_batch *batch = &minimizer->batch;
-    uint64_t seed = shrinker_best(minimizer->shrinker)->seed;
-    shrinker_list_single_faults(minimizer->shrinker);
-    size_t count = shrinker_count(minimizer->shrinker);
-    for (size_t first = 0;; first++) {
-        batch->count = 0;
-        for (size_t i = first; i < count * REAL_TURNS && i < SINGLE_FAULT_RUNS; i++)
-            ARRAY_APPEND(batch->attempts, batch->count,
-                         ((struct minimizer_attempt){i % count, seed}));
-        struct minimizer_tally tally = run_batch(minimizer, 1);
-        minimizer->runs += tally.runs;
-        if (!tally.failures)
-            return 0;
-        first += batch->first_failure;
-        tally = repeat(minimizer, (struct minimizer_attempt){first % count, seed}, REAL_TURNS, 2);
-        minimizer->runs += tally.runs;
-        if (tally.failures >= 2) {
-            minimizer->baseline = tally;
-            shrinker_accept(minimizer->shrinker, first % count, seed);
-            int code = minimizer->save(minimizer->context, error);
-            return code < 0 ? code : 1;
-        }
+    struct shrinker *shrinker = &minimizer->shrinker;
+    shrinker_list_single_faults(shrinker);
+    size_t count = shrinker->count;
+    for (size_t next = 0;;) {
+        for (size_t i = next; i < count * REAL_TURNS && i < SINGLE_FAULT_RUNS; i++)
+            add_attempt(minimizer, i % count, shrinker->best.seed);
+        if (!count || !run_batch(minimizer, 1).failures)
+            return false;
+        next += minimizer->tally.runs;
+        if (repeat(minimizer, (next - 1) % count, shrinker->best.seed, REAL_TURNS, 2).failures < 2)
+            continue;
+        minimizer->baseline = minimizer->tally;
+        shrinker_accept(shrinker, (next - 1) % count, shrinker->best.seed);
+        return minimizer->reproduced = true;
     }
 }
 
 /* These are the longest runs of all, so two failures in a row are taken for a reliable failure. */
 void minimizer_measure(struct minimizer *minimizer)
 {
-    struct minimizer_tally first = minimizer_repeat(minimizer, 0, 2), more = {0};
-    if (first.failures < first.runs)
-        more = repeat(minimizer, best_attempt(minimizer, 0), 3 * RUNS_PER_FAILURE_MAX - first.runs,
-                      MEASURED_FAILURES - first.failures);
-    minimizer->baseline = minimizer->original = add(first, more);
-    minimizer->runs += minimizer->original.runs;
+    struct minimizer_tally *tally = &minimizer->original;
+    extend(minimizer, tally, 2, SIZE_MAX);
+    if (tally->failures < tally->runs)
+        extend(minimizer, tally, 3 * RUNS_PER_FAILURE_MAX, MEASURED_FAILURES);
+    minimizer->baseline = *tally;
     minimizer->cut_short = false; /* The measurement has a time limit of its own. */
 }
 
@@ -127,97 +135,105 @@ static size_t runs_per_failure(const struct minimizer *minimizer)
 /* Lists the attempts for the candidates from `first` on, as far as the budget reaches. */
 static void plan(struct minimizer *minimizer, size_t first, bool is_retry)
 {
-    const struct shrinker *shrinker = minimizer->shrinker;
-    const struct experiment *best = shrinker_best(shrinker);
-    struct minimizer_batch *batch = &minimizer->batch;
+    const struct shrinker *shrinker = &minimizer->shrinker;
     bool simulated = minimizer->simulated;
     unsigned rounds = !is_retry ? 1 : simulated ? SIMULATED_TURNS - 1 : REAL_TURNS - 1;
-    size_t count = shrinker_count(shrinker), rarity = runs_per_failure(minimizer);
-    batch->count = 0;
+    size_t count = shrinker->count, rarity = runs_per_failure(minimizer);
     for (size_t i = first; i < count * rounds; i++) {
-        if (is_retry && !shrinker_changes_faults(shrinker, i % count))
+        const struct shrinker_change *change = &shrinker->changes[i % count];
+        if (is_retry && !change->changes_faults)
             continue;
-        if (simulated && batch->count >= minimizer->budget_ns / best->duration_ns)
+        if (simulated && minimizer->count >= minimizer->budget_ns / shrinker->best.duration_ns)
             break;
-        uint64_t seed = is_retry && simulated ? minimizer->runs + batch->count : best->seed;
+        uint64_t seed =
+            is_retry && simulated ? minimizer->runs + minimizer->count : shrinker->best.seed;
         /* While the steps name nodes, every later candidate depends on who wins the election. */
-        bool insists = !simulated && !is_retry && shrinker_names_roles(shrinker, i);
+        bool insists = !simulated && !is_retry && change->kind == SHRINKER_ALL_ROLES;
         /* The sectors that were torn may suit only the file offsets of the original run. */
-        bool reseeds = shrinker_drops_seeds(shrinker, i % count);
+        bool reseeds = change->kind == SHRINKER_SEEDS;
         for (size_t n = rarity > 1 ? 2 * rarity : insists || reseeds ? REAL_TURNS : 1; n > 0; n--)
-            ARRAY_APPEND(
-                batch->attempts, batch->count,
-                ((struct minimizer_attempt){i % count, reseeds ? (seed + n) & INT64_MAX : seed}));
+            add_attempt(minimizer, i % count, reseeds ? seed + n : seed);
     }
 }
 
-/* Checks that a candidate has not failed by luck, or the result would rarely reproduce. */
-static bool fails_again(struct minimizer *minimizer, struct minimizer_attempt attempt)
+/* Accepts the first candidate of the sweep that fails, and returns whether there was one. A real
+ * candidate must fail again, because one that has failed by luck would rarely reproduce. */
+static bool advance(struct minimizer *minimizer, bool is_retry)
 {
+    uint64_t duration_ns = minimizer->shrinker.best.duration_ns;
     size_t rarity = runs_per_failure(minimizer), needed = rarity > 1 ? 2 : 1;
-    struct minimizer_tally tally = repeat(minimizer, attempt, rarity > 1 ? 3 * rarity : 1, needed);
-    minimizer->runs += tally.runs;
-    return tally.failures >= needed;
-}
-
-/* Accepts the first candidate of the sweep that fails. Returns 1, or 0 if none does. */
-static int advance(struct minimizer *minimizer, bool is_retry, struct error *error)
-{
-    const struct experiment *best = shrinker_best(minimizer->shrinker);
-    const struct minimizer_batch *batch = &minimizer->batch;
     bool simulated = minimizer->simulated;
     for (size_t first = 0;;) {
         plan(minimizer, first, is_retry);
         struct minimizer_tally tally = run_batch(minimizer, 1);
-        size_t used = batch->first_failure + (tally.failures > 0);
-        minimizer->runs += simulated && !minimizer->cut_short ? used : tally.runs;
-        minimizer->budget_ns -= simulated ? used * best->duration_ns : 0;
-        minimizer->cut_short |= simulated && minimizer->budget_ns < best->duration_ns;
+        minimizer->budget_ns -= simulated ? tally.runs * duration_ns : 0;
+        minimizer->cut_short |= simulated && minimizer->budget_ns < duration_ns;
         if (!tally.failures)
-            return 0;
-        struct minimizer_attempt found = batch->attempts[batch->first_failure];
-        if (simulated || fails_again(minimizer, found)) {
-            shrinker_accept(minimizer->shrinker, found.candidate, found.seed);
-            int code = minimizer->save(minimizer->context, error);
-            return code < 0 ? code : 1;
+            return false;
+        struct minimizer_attempt found = minimizer->attempts[tally.runs - 1];
+        if (!simulated)
+            tally =
+                repeat(minimizer, found.candidate, found.seed, rarity > 1 ? 3 * rarity : 1, needed);
+        if (tally.failures == needed) {
+            shrinker_accept(&minimizer->shrinker, found.candidate, found.seed);
+            return minimizer->reproduced = true;
         }
         first = found.candidate + 1;
     }
 }
 
-int minimizer_reduce(struct minimizer *minimizer, struct error *error)
+void minimizer_reduce(struct minimizer *minimizer)
 {
-    int code = 1;
-    while (code > 0) {
-        bool progress = false;
-        shrinker_begin_sweep(minimizer->shrinker);
-        while ((code = advance(minimizer, false, error)) > 0)
+    bool progress;
+    do {
+        shrinker_begin_sweep(&minimizer->shrinker);
+        for (progress = false; advance(minimizer, false);)
             progress = true;
-        if (code == 0)
-            code = progress ? 1 : advance(minimizer, true, error);
-    }
-    return code;
+    } while (progress || advance(minimizer, true));
+}
+
+/* ---- the result ------------------------------------------------------------------------------ */
+
+/* If no candidate has failed, the result is the original, provided that it fails again. */
+static struct minimizer_tally confirm_simulated(struct minimizer *minimizer)
+{
+    struct minimizer_tally tally = {0};
+    if (!minimizer->reproduced)
+        extend(minimizer, &tally, 1, SIZE_MAX);
+    if (!minimizer->reproduced)
+        return tally;
+    return repeat(minimizer, MINIMIZER_BEST, minimizer->shrinker.best.seed + 1,
+                  SIMULATED_REPETITIONS, SIZE_MAX);
 }
 
 /* A candidate can be accepted by luck, so earlier results are tried until one fails at least two
  * thirds as often as the original. The one that has failed most often is kept. */
-int minimizer_confirm(struct minimizer *minimizer, struct minimizer_tally *tally,
-                      struct error *error)
+static struct minimizer_tally confirm_real(struct minimizer *minimizer)
 {
-    size_t count = 3 * runs_per_failure(minimizer), chosen = 0;
-    for (size_t back = 0; shrinker_go_back(minimizer->shrinker, back); back++) {
-        struct minimizer_tally trial = minimizer_repeat(minimizer, 0, count);
+    struct shrinker *shrinker = &minimizer->shrinker;
+    size_t count = 3 * runs_per_failure(minimizer), chosen = shrinker->version_count - 1;
+    struct minimizer_tally tally = {0};
+    for (size_t version = shrinker->version_count; version-- > 0;) {
+        struct minimizer_tally trial = {0};
+        shrinker->best = shrinker->versions[version];
+        extend(minimizer, &trial, count, SIZE_MAX);
         if (trial.failures >= 2 && count < REAL_REPETITIONS)
-            trial = add(trial, minimizer_repeat(minimizer, 0, REAL_REPETITIONS - count));
-        minimizer->runs += trial.runs;
-        if (back == 0 || trial.failures > tally->failures) {
-            *tally = trial;
-            chosen = back;
+            extend(minimizer, &trial, REAL_REPETITIONS, SIZE_MAX);
+        if (version == chosen || trial.failures > tally.failures) {
+            tally = trial;
+            chosen = version;
         }
         if (trial.runs < count || trial.failures * count >= 2 * trial.runs)
             break;
     }
-    minimizer->runs -= tally->runs;
-    shrinker_go_back(minimizer->shrinker, chosen);
-    return chosen ? minimizer->save(minimizer->context, error) : 0;
+    shrinker->best = shrinker->versions[chosen];
+    return tally;
+}
+
+struct minimizer_tally minimizer_confirm(struct minimizer *minimizer)
+{
+    struct minimizer_tally tally =
+        (minimizer->simulated ? confirm_simulated : confirm_real)(minimizer);
+    minimizer->runs -= tally.runs;
+    return tally;
 }

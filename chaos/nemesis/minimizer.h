@@ -16,47 +16,43 @@ struct minimizer_tally {
     size_t runs, failures;
 };
 
-struct minimizer_batch {
-    struct minimizer_attempt *attempts; /* The number of a run is an index into this list. */
-    size_t count;
-    size_t enough; /* The batch ends after this many failures. SIZE_MAX runs every attempt. */
-    struct minimizer_tally tally;
-    size_t first_failure; /* It is `count` if no attempt has failed. */
-};
-
-/* The caller sets the first group of fields, zeroes the rest, and finally frees batch.attempts. */
+/* The caller sets the first group of fields, zeroes the rest, and finally calls minimizer_free. */
 struct minimizer {
-    struct shrinker *shrinker;
+    struct shrinker shrinker;
     bool simulated;
     uint64_t budget_ns; /* the virtual time that is left for simulated runs */
     void *context;
-    /* Runs the attempts of `batch`, and gives their results to minimizer_take in order. Returns
+    /* Runs the attempts of the batch, and gives their results to minimizer_take in order. Returns
      * false if the time is up. */
     bool (*run)(void *context);
-    /* Is called whenever the shrinker's best experiment has changed. */
-    int (*save)(void *context, struct error *error);
 
-    struct minimizer_batch batch;
+    struct minimizer_attempt *attempts; /* The number of a run is an index into this batch. */
+    size_t count;
+    size_t enough; /* The batch ends after this many failures. SIZE_MAX runs every attempt. */
+    struct minimizer_tally tally; /* of the batch */
+
     struct minimizer_tally original; /* the result of minimizer_measure */
     struct minimizer_tally baseline; /* the same, or that of the single fault that suffices */
     uint64_t runs;                   /* all runs but the repetitions of the result */
+    bool reproduced;                 /* The shrinker's best experiment has been seen to fail. */
     bool cut_short;                  /* The time or the budget has run out. */
 };
+void minimizer_free(struct minimizer *minimizer);
 
-/* Records the result of the next attempt. Returns false if the batch needs no more. */
-bool minimizer_take(struct minimizer *minimizer, bool failed);
+/* Returns a shallow copy of an attempt's experiment. The caller frees only its `steps`. */
+struct experiment minimizer_experiment(const struct minimizer *minimizer, size_t number);
+/* Records the result of an attempt, unless an earlier one has had none because it was cancelled.
+ * Returns false if the batch needs no more. */
+bool minimizer_take(struct minimizer *minimizer, size_t number, bool failed);
 
-/* Returns 1 if it has accepted a single fault, 0 if none suffices, or the error of `save`. */
-int minimizer_try_single_faults(struct minimizer *minimizer, struct error *error);
+/* Returns whether a single fault suffices with real processes, and then accepts it. */
+bool minimizer_try_single_faults(struct minimizer *minimizer);
 /* Finds out how often the original fails with real processes. */
 void minimizer_measure(struct minimizer *minimizer);
-/* Accepts candidates until none of them fails any more. Returns 0, or the error of `save`. */
-int minimizer_reduce(struct minimizer *minimizer, struct error *error);
-/* Counts how often the result fails with real processes. If that is too rare, it goes back to an
- * earlier result. Returns 0, or the error of `save`. */
-int minimizer_confirm(struct minimizer *minimizer, struct minimizer_tally *tally,
-                      struct error *error);
-/* Runs the best experiment `count` times. Simulated seeds count up from its own plus `skip`. */
-struct minimizer_tally minimizer_repeat(struct minimizer *minimizer, unsigned skip, size_t count);
+/* Accepts candidates until none of them fails any more. */
+void minimizer_reduce(struct minimizer *minimizer);
+/* Counts how often the result fails, which in the simulator means with other seeds. If that is too
+ * rare with real processes, it goes back to an earlier result. */
+struct minimizer_tally minimizer_confirm(struct minimizer *minimizer);
 
 #endif

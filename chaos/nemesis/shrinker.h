@@ -9,41 +9,53 @@
 #include "chaos/check/check.h"
 #include "chaos/experiment/experiment.h"
 
-struct shrinker;
+/* A candidate is the best experiment with one change. */
+struct shrinker_change {
+    enum {
+        SHRINKER_SINGLE,    /* keeps one fault in a short run */
+        SHRINKER_ALL_ROLES, /* replaces all names of nodes with roles */
+        SHRINKER_CUT_END,
+        SHRINKER_REMOVE,
+        SHRINKER_CUT_TIME,
+        SHRINKER_ROLES,
+        SHRINKER_SEEDS, /* leaves the torn and damaged sectors to the seed of a real run */
+        SHRINKER_RATE,
+        SHRINKER_CLIENTS,
+        SHRINKER_KEYS,
+        SHRINKER_ROUND,
+    } kind;
+    uint64_t size, from; /* in steps or in nanoseconds, depending on the kind */
+    bool changes_faults; /* It removes faults or replaces names with roles. */
+};
+
+struct shrinker {
+    /* These are the original and then every accepted candidate. Each owns only its `steps`. */
+    struct experiment *versions;
+    size_t version_count;
+    struct experiment best;          /* a shallow copy of one of the versions */
+    struct shrinker_change *changes; /* those that are left in this sweep */
+    size_t count;
+    struct experiment_group **by_role; /* for each original step: "leader / rest", or NULL */
+    uint64_t fault_min_ns;
+};
 
 /* The experiment must outlive the shrinker. The roles are those of the failing run, in time order
  * and with times from the start of the workload. They tell which node led at each step. No
  * candidate cuts a fault down to less than `fault_min_ns`, although it may remove the fault. Nor
  * does it cut out less than a twentieth of that time, which would only remove a safety margin. */
-struct shrinker *shrinker_create(const struct experiment *experiment,
-                                 const struct check_role *roles, size_t role_count,
-                                 uint64_t fault_min_ns);
-void shrinker_destroy(struct shrinker *shrinker);
-
-/* Returns the best experiment so far. The pointer is always the same. */
-const struct experiment *shrinker_best(const struct shrinker *shrinker);
-/* Returns a shallow copy of a candidate. The caller frees its `steps` and nothing else. */
-struct experiment shrinker_candidate(const struct shrinker *shrinker, size_t index);
+struct shrinker shrinker_create(const struct experiment *experiment, const struct check_role *roles,
+                                size_t role_count, uint64_t fault_min_ns);
+void shrinker_free(struct shrinker *shrinker);
 
 /* Begins a sweep over all candidates for the best experiment so far. */
 void shrinker_begin_sweep(struct shrinker *shrinker);
 /* Replaces the sweep with candidates that have one fault and a short run, the longest first. */
 void shrinker_list_single_faults(struct shrinker *shrinker);
-/* Returns the number of candidates that are left in this sweep. */
-size_t shrinker_count(const struct shrinker *shrinker);
-/* Returns true if the candidate removes faults or replaces names with roles. The other candidates
- * only have a shorter run, less load or rounder times. */
-bool shrinker_changes_faults(const struct shrinker *shrinker, size_t index);
-/* Returns true if the candidate replaces all names of nodes with roles. */
-bool shrinker_names_roles(const struct shrinker *shrinker, size_t index);
-/* Returns true if the candidate leaves the torn and damaged sectors to the seed of the run. Only
- * real processes have such a candidate, that is, shrinkers whose `fault_min_ns` is not 0. */
-bool shrinker_drops_seeds(const struct shrinker *shrinker, size_t index);
+/* Returns a shallow copy of a candidate. The caller frees its `steps` and nothing else. */
+struct experiment shrinker_apply(const struct shrinker *shrinker,
+                                 const struct shrinker_change *change);
 /* Makes a candidate the best experiment, with the seed that made it fail. The sweep continues with
  * the changes that came after this one, which are numbered from 0 again. */
 void shrinker_accept(struct shrinker *shrinker, size_t index, uint64_t seed);
-/* Ends the sweep, and sets the best experiment to what it was before the last `changes` accepted
- * candidates. 0 restores the latest one. Returns false if fewer were accepted. */
-bool shrinker_go_back(struct shrinker *shrinker, size_t changes);
 
 #endif

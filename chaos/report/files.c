@@ -9,6 +9,7 @@
 #include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
 #include "proxy/base/safe_path.h"
+#include "proxy/base/text_file.h"
 
 static const char *const verdict_files[] = {"junit.xml", "report.txt", "journal.json",
                                             "report.html"};
@@ -92,6 +93,20 @@ int report_write_files(const struct report *report, const char *event_log, struc
         code = code ? code : written;
         text_free(&texts[i]);
     }
+    return code;
+}
+
+int report_read_journal(int directory_fd, const char *directory, json_t **journal,
+                        struct error *error)
+{
+    struct text text = {0};
+    json_error_t cause;
+    int code = text_file_read_beneath(directory_fd, directory, "journal.json", REPORT_FILE_MAX,
+                                      &text, error);
+    if (code == 0 && !(*journal = json_loadb(text_get(&text), text.length, 0, &cause)))
+        code =
+            error_set_at(error, -EINVAL, directory, "journal.json:%d: %s", cause.line, cause.text);
+    text_free(&text);
     return code;
 }
 

@@ -169,28 +169,14 @@ static void append_probe_counts(const struct report *report, struct text *out)
                 ok, report->probes->count - ok);
 }
 
-/* A line that others have a part in: their text stays in it. */
-static void __attribute__((format(printf, 2, 3)))
-append_line(struct text *out, const char *format, ...)
-{
-    struct text line = {0};
-    va_list args;
-    va_start(args, format);
-    text_append_va(&line, format, args);
-    va_end(args);
-    plain_append(out, text_get(&line), line.length, PLAIN_LINE);
-    text_append(out, "\n");
-    text_free(&line);
-}
-
 static void append_unproved(const struct report *report, struct text *out)
 {
     for (size_t i = 0; i < report->record_count; i++) {
         const struct nemesis_record *record = &report->records[i];
         if (report_step_obstructs(report, record))
-            append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record), record->step->line,
-                        record->step->text,
-                        record->evidence ? record->evidence : "no effect was observed");
+            plain_append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record),
+                              record->step->line, record->step->text,
+                              record->evidence ? record->evidence : "no effect was observed");
     }
 }
 
@@ -260,9 +246,10 @@ static void append_search(const struct report *report, enum report_outcome outco
         [REPORT_UNKNOWN] = "none fails, but this one is unknown",
     };
     if (report->searched)
-        append_line(out, "seeds:   %llu tried, starting at %llu: %s",
-                    (unsigned long long)report->searched, (unsigned long long)report->first_seed,
-                    report->search_result ? report->search_result : found[outcome]);
+        plain_append_line(out, "seeds:   %llu tried, starting at %llu: %s",
+                          (unsigned long long)report->searched,
+                          (unsigned long long)report->first_seed,
+                          report->search_result ? report->search_result : found[outcome]);
     text_append(out, "%s", text_get(&report->search_summary));
 }
 
@@ -270,10 +257,10 @@ static void append_commands(const struct report *report, struct text *out)
 {
     struct text again = {0}, real = {0};
     report_append_command(report, &again);
-    append_line(out, "again:   %s", text_get(&again));
+    plain_append_line(out, "again:   %s", text_get(&again));
     if (report->simulated) {
         report_append_real_command(report, &real);
-        append_line(out, "real:    %s  # without simulation", text_get(&real));
+        plain_append_line(out, "real:    %s  # without simulation", text_get(&real));
     }
     text_free(&again);
     text_free(&real);
@@ -289,8 +276,8 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_membership(report, out);
     for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
         const struct report_result *result = &report->results[i];
-        append_line(out, "%s  %s: %s", marks[result->verdict],
-                    report->experiment->expectations[i].text, result->summary);
+        plain_append_line(out, "%s  %s: %s", marks[result->verdict],
+                          report->experiment->expectations[i].text, result->summary);
         if (!repeats_log(report, i))
             plain_append(out, text_get(&result->log), result->log.length, PLAIN_LINES);
     }
@@ -301,16 +288,16 @@ void report_append_verdict(const struct report *report, struct text *out)
     }
     append_unproved(report, out);
     if (report->run_error[0])
-        append_line(out, "CANNOT RUN  %s", report->run_error);
+        plain_append_line(out, "CANNOT RUN  %s", report->run_error);
     if (outcome != REPORT_PASS)
         plain_append(out, text_get(&report->clients), report->clients.length, PLAIN_LINES);
-    append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
-                (unsigned long long)report->seed);
+    plain_append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
+                      (unsigned long long)report->seed);
     append_search(report, outcome, out);
     if (report->directory)
-        append_line(out, "files:   %s", report->directory);
+        plain_append_line(out, "files:   %s", report->directory);
     if (report->has_html)
-        append_line(out, "page:    %s/report.html", report->directory);
+        plain_append_line(out, "page:    %s/report.html", report->directory);
     if (outcome != REPORT_PASS)
         append_commands(report, out);
 }

@@ -26,7 +26,7 @@ enum report_outcome {
 };
 const char *report_outcome_name(enum report_outcome outcome); /* "pass", ... "cannot run" */
 
-enum { REPORT_EVIDENCE_MAX = 64 };
+enum { REPORT_EVIDENCE_MAX = 64, REPORT_FILE_MAX = 1 << 30 };
 struct report_result { /* of one expectation */
     enum check_verdict verdict;
     char summary[512];
@@ -120,6 +120,9 @@ int report_write_file(const struct report *report, const char *name, const struc
 int report_write_files(const struct report *report, const char *event_log, struct error *error);
 /* Writes what no check changes: history.jsonl and logs.json, where there are any. */
 int report_write_history(const struct report *report, struct error *error);
+/* Reads the journal of an open run directory, whose name is used in messages. */
+int report_read_journal(int directory_fd, const char *directory, json_t **journal,
+                        struct error *error);
 /* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
 void report_remove_verdict(const struct report *report);
 /* Writes report.html. */

@@ -106,19 +106,6 @@ enum report_outcome suite_decide(const struct suite *suite)
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
-static void __attribute__((format(printf, 2, 3)))
-append_line(struct text *out, const char *format, ...)
-{
-    struct text line = {0};
-    va_list args;
-    va_start(args, format);
-    text_append_va(&line, format, args);
-    va_end(args);
-    plain_append(out, text_get(&line), line.length, PLAIN_LINE);
-    text_append(out, "\n");
-    text_free(&line);
-}
-
 static void append_run(const struct run_result *run, const char *indent, struct text *out)
 {
     const json_t *expectation;
@@ -126,13 +113,13 @@ static void append_run(const struct run_result *run, const char *indent, struct 
     json_array_foreach(json_object_get(run->verdict, "expectations"), i, expectation)
     {
         if (has_verdict(expectation, run->outcome))
-            append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
-                        string_of(expectation, "summary"));
+            plain_append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
+                              string_of(expectation, "summary"));
     }
     if (*string_of(run->verdict, "obstacle") || run->outcome == REPORT_CANNOT_RUN)
-        append_line(out, "%s%s", indent, run_result_obstacle(run->verdict));
+        plain_append_line(out, "%s%s", indent, run_result_obstacle(run->verdict));
     if (*string_of(run->verdict, "again"))
-        append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
+        plain_append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
 }
 
 /* Explains a test that did not pass, with the first of the runs that decided its result. */
@@ -145,24 +132,27 @@ static void append_details(const struct suite_test *test, const char *indent, st
         if (suite_run_result(test, &test->runs[i]) == result && count++ == 0)
             first = &test->runs[i];
     if (test->reason)
-        append_line(out, "%s%s", indent, test->reason);
+        plain_append_line(out, "%s%s", indent, test->reason);
     if (result == SUITE_UNEXPECTED_PASS)
-        append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
-                    test->random_faults ? ": its faults are random, so try more --seeds" : "");
+        plain_append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
+                          test->random_faults ? ": its faults are random, so try more --seeds"
+                                              : "");
     if (result == SUITE_FAIL && test->expected_failure)
-        append_line(out, "%sthe file expects '%s' to fail, but another expectation failed instead",
-                    indent, test->expected_failure);
+        plain_append_line(out,
+                          "%sthe file expects '%s' to fail, but another expectation failed instead",
+                          indent, test->expected_failure);
     if (result == SUITE_PASS && count_untested(test))
-        append_line(out, "%s%zu of %zu seeds did not exercise every expectation", indent,
-                    count_untested(test), test->run_count);
+        plain_append_line(out, "%s%zu of %zu seeds did not exercise every expectation", indent,
+                          count_untested(test), test->run_count);
     if (!first || result == SUITE_PASS)
         return;
     if (test->run_count > 1)
-        append_line(out, "%s%zu of %zu seeds had this result", indent, count, test->run_count);
+        plain_append_line(out, "%s%zu of %zu seeds had this result", indent, count,
+                          test->run_count);
     if (is_complete(first))
         append_run(&first->result, indent, out);
     else
-        append_line(out, "%sthe suite was interrupted", indent);
+        plain_append_line(out, "%sthe suite was interrupted", indent);
 }
 
 static double seconds_of(const struct suite_test *test)
@@ -177,7 +167,7 @@ static void append_summary(const struct suite *suite, struct text *out)
 {
     size_t listed = 0;
     if (find_obstacle(suite))
-        append_line(out, "CANNOT RUN  %s", find_obstacle(suite));
+        plain_append_line(out, "CANNOT RUN  %s", find_obstacle(suite));
     text_append(out, "verdict: %s", report_outcome_name(suite_decide(suite)));
     for (enum suite_result result = SUITE_RESULTS; result-- > 0;)
         if (count_result(suite, result))
@@ -188,21 +178,21 @@ static void append_summary(const struct suite *suite, struct text *out)
 
 void suite_append_table(const struct suite *suite, struct text *out)
 {
-    append_line(out, "%-15s %5s %8s  experiment", "result", "seeds", "time");
+    plain_append_line(out, "%-15s %5s %8s  experiment", "result", "seeds", "time");
     for (size_t i = 0; i < suite->count; i++) {
         const struct suite_test *test = &suite->tests[i];
         enum suite_result result = test_result(test);
         for (const char *at = results[result].name; *at; at++)
             text_append(out, "%c", toupper((unsigned char)*at));
-        append_line(out, "%*zu %7.1fs  %s", 21 - (int)strlen(results[result].name), test->run_count,
-                    seconds_of(test), test->label);
+        plain_append_line(out, "%*zu %7.1fs  %s", 21 - (int)strlen(results[result].name),
+                          test->run_count, seconds_of(test), test->label);
         append_details(test, "    ", out);
     }
     text_append(out, "\n");
     append_summary(suite, out);
-    append_line(out, "files:   %s", suite->directory);
+    plain_append_line(out, "files:   %s", suite->directory);
     if (!suite->error[0])
-        append_line(out, "page:    %s/index.html", suite->directory);
+        plain_append_line(out, "page:    %s/index.html", suite->directory);
 }
 
 /* ---- files ----------------------------------------------------------------------------------- */

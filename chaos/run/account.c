@@ -92,8 +92,8 @@ static int omit_invariants(struct account *account, struct error *error)
 static int read_text(struct account *account, struct error *error)
 {
     struct run_options *options = &account->options;
-    if (options->pod) {
-        account->text = memory_copy_text(options->pod->text);
+    if (options->text) {
+        account->text = memory_copy_text(options->text);
         account->length = strlen(account->text);
         return 0;
     }

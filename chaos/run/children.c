@@ -44,9 +44,11 @@ struct pool {
 };
 
 /* Real runs leave half of the cores free, because their results depend on timing. */
-unsigned children_default_jobs(bool simulated)
+unsigned children_choose_jobs(const struct experiment *experiment, unsigned wanted, bool simulated)
 {
-    return simulated ? workers_count() : (workers_count() + 1) / 2;
+    if (experiment && experiment->cluster.network == EXPERIMENT_ADOPT)
+        return 1;
+    return wanted ? wanted : simulated ? workers_count() : (workers_count() + 1) / 2;
 }
 
 uint64_t children_timeout_ns(const struct experiment *experiment, const struct run_options *options)

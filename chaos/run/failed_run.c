@@ -14,14 +14,10 @@
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
-enum { JOURNAL_MAX = 1 << 30 };
-
 /* The directory must be the user's own, because replay.yaml has commands that will be run. */
 static int read_journal(const char *path, struct failed_run *run, json_t **journal,
                         struct error *error)
 {
-    struct text text = {0};
-    json_error_t cause;
     int found = safe_path_find_directory(path, error);
     if (found < 0)
         return found;
@@ -31,26 +27,20 @@ static int read_journal(const char *path, struct failed_run *run, json_t **journ
         snprintf(error->place, sizeof(error->place), "%s", path);
         return directory;
     }
-    int code = text_file_read_beneath(directory, path, "journal.json", JOURNAL_MAX, &text, error);
+    int code = report_read_journal(directory, path, journal, error);
     if (code == -ENOENT)
         return error_set_at(error, code, path,
                             "this is not the directory of a run, because it has no journal.json: "
                             "after a search with real processes, name one of its seed-N");
-    if (code < 0)
-        return code;
-    *journal = json_loadb(text_get(&text), text.length, 0, &cause);
-    text_free(&text);
-    return *journal
-               ? 0
-               : error_set_at(error, -EINVAL, path, "journal.json:%d: %s", cause.line, cause.text);
+    return code;
 }
 
 static int read_replay(const char *path, const char *failed, struct failed_run *run,
                        struct error *error)
 {
-    char file[ERROR_PLACE_MAX];
+    const char *file = run->options.file = run->file;
     struct experiment *experiment = &run->experiment;
-    snprintf(file, sizeof(file), "%s/replay.yaml", path);
+    snprintf(run->file, sizeof(run->file), "%s/replay.yaml", path);
     int code = text_file_read_beneath(run->directory_fd, path, "replay.yaml", EXPERIMENT_TEXT_MAX,
                                       &run->replay, error);
     if (code == -ENOENT)

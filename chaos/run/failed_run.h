@@ -2,13 +2,16 @@
 #ifndef SEVER_CHAOS_RUN_FAILED_RUN_H
 #define SEVER_CHAOS_RUN_FAILED_RUN_H
 
+#include <limits.h>
+
 #include "chaos/run/run.h"
 
 struct failed_run {
     int directory_fd;
-    struct text replay;           /* the text of replay.yaml */
+    char file[PATH_MAX];          /* the path of replay.yaml */
+    struct text replay;           /* its text */
     struct experiment experiment; /* The expectation that was asked for is its first one. */
-    struct run_options options;   /* Only `simulated` and the extra arguments are set. */
+    struct run_options options;   /* Only `file`, `simulated` and the extra arguments are set. */
     struct check_role *roles;     /* Their times count from the start of the workload. */
     size_t role_count;
 };

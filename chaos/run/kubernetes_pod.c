@@ -25,8 +25,7 @@ enum { ATTACH_PATIENCE_MS = 60000, POLL_MS = 50 };
 
 static _Noreturn void become_run(json_t *request)
 {
-    const struct run_pod pod = {.text = kube_text(request, "text"),
-                                .namespace = kube_text(request, "namespace"),
+    const struct run_pod pod = {.namespace = kube_text(request, "namespace"),
                                 .ruleset = kube_text(request, "ruleset"),
                                 .directory = kube_text(request, "directories.out"),
                                 .file_directory = kube_text(request, "directories.files"),
@@ -35,6 +34,7 @@ static _Noreturn void become_run(json_t *request)
     struct run_options options = {
         .pod = &pod,
         .file = kube_text(request, "file"),
+        .text = kube_text(request, "text"),
         .out = "../out",
         .has_seed = true,
         .seed = (uint64_t)kube_number(request, "seed"),

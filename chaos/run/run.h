@@ -7,7 +7,6 @@
 
 /* A run in a pod gets this from the process that has started the pod (kubernetes.h). */
 struct run_pod {
-    const char *text;                /* of the experiment */
     const char *namespace, *ruleset; /* These name the Ruleset resource. */
     /* Reports name these directories of the user's machine instead of those in the pod. */
     const char *directory, *file_directory, *program_directory;
@@ -16,7 +15,8 @@ struct run_pod {
 
 struct run_options { /* The strings are borrowed. */
     const char *file;
-    const char *out; /* NULL selects the default */
+    const char *text; /* This takes the place of the file's contents, unless it is NULL. */
+    const char *out;  /* NULL selects the default */
     bool has_seed;
     uint64_t seed;
     bool simulated; /* true for run_simulation */

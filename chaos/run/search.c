@@ -51,14 +51,6 @@ int search_check(const struct account *account, struct error *error)
 
 /* ---- running the seeds ----------------------------------------------------------------------- */
 
-static unsigned choose_jobs(const struct account *account)
-{
-    if (account->options.jobs)
-        return account->options.jobs;
-    bool adopts = account->experiment.cluster.network == EXPERIMENT_ADOPT;
-    return adopts ? 1 : children_default_jobs(account->options.simulated);
-}
-
 /* Seeds that are running when the time is up may finish, and the first seed always runs. */
 static uint64_t next_seed(void *context, uint64_t number, size_t running)
 {
@@ -81,6 +73,7 @@ static json_t *run_seed(void *context, uint64_t number)
         return search->simulate(search->context, options.seed);
     text_append(&out, "%s/seed-%" PRIu64, search->account->directory, options.seed);
     options.out = text_get(&out);
+    options.text = search->account->text; /* The file may be edited during a long search. */
     options.has_seed = options.is_seed_of_search = true;
     options.search = options.time_ns = 0;
     children_become_run(&options);
@@ -283,12 +276,13 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
         .progress_ns = monotonic_now_ns() + ACCOUNT_PROGRESS_NS,
         .totals = {.random_faults = experiment->random_faults},
     };
-    struct planner planner = {.context = &search,
-                              .next = next_seed,
-                              .work = run_seed,
-                              .take = take_seed,
-                              .show_progress = show_progress,
-                              .jobs = choose_jobs(account)};
+    struct planner planner = {
+        .context = &search,
+        .next = next_seed,
+        .work = run_seed,
+        .take = take_seed,
+        .show_progress = show_progress,
+        .jobs = children_choose_jobs(experiment, options->jobs, options->simulated)};
     if (!simulate)
         event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,
                       "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",

@@ -23,10 +23,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
-enum {
-    SIMULATED_BUDGET = 500, /* in durations of the original run */
-    SIMULATED_REPETITIONS = 50,
-};
+enum { SIMULATED_BUDGET = 500 }; /* in durations of the original run */
 #define REAL_TIME_NS (600 * NS_PER_S)
 /* A shorter fault saves little time, and would race with the timeouts of a real system. */
 #define REAL_FAULT_MIN_NS (10 * NS_PER_S)
@@ -38,89 +35,67 @@ struct shrink {
     struct shrink_setup setup;
     struct failed_run run;
     struct minimizer minimizer;
-    const struct experiment *best; /* It belongs to the shrinker. */
+    const struct experiment *best;       /* It belongs to the shrinker. */
+    const struct experiment_step *saved; /* the steps of the version that is in shrunk.yaml */
     uint64_t began_ns, cancel_ns, kill_ns, printed_ns;
-    bool simulated, improved, is_news;
+    bool is_news;
     char obstacle[ERROR_MESSAGE_MAX]; /* why the last candidate that could not run did not */
+    struct error error;               /* It ends the work. */
     char *scratch, *scratch_absolute; /* the directory for real runs */
     int scratch_fd;
 };
 
-/* ---- one attempt ----------------------------------------------------------------------------- */
+/* ---- writing experiments --------------------------------------------------------------------- */
 
-static int write_candidate(const struct shrink *shrink, size_t index, uint64_t seed,
-                           struct text *out, struct error *error)
+static int write_candidate(struct shrink *shrink, const struct experiment *candidate,
+                           struct text *out)
 {
-    struct experiment candidate = index == MINIMIZER_BEST
-                                      ? *shrink->best
-                                      : shrinker_candidate(shrink->minimizer.shrinker, index);
     const struct experiment_workload *a = &shrink->run.experiment.workload,
-                                     *b = &candidate.workload;
+                                     *b = &candidate->workload;
     const char *const keys[] = {"rate", "clients", "keys"};
     const unsigned before[] = {a->rate_per_s, a->clients - a->readers, a->keys};
     const unsigned after[] = {b->rate_per_s, b->clients - b->readers, b->keys};
     char numbers[3][TEXT_DECIMAL_MAX];
     struct experiment_edit edits[3];
     size_t count = 0;
-    candidate.seed = seed;
     for (size_t i = 0; i < 3; i++) {
         text_format_decimal(after[i], numbers[i]);
         if (after[i] != before[i])
             edits[count++] = (struct experiment_edit){"workload", keys[i], numbers[i]};
     }
-    int code = experiment_write(text_get(&shrink->run.replay), shrink->run.replay.length,
-                                &candidate, edits, count, out, error);
-    if (index != MINIMIZER_BEST)
-        free(candidate.steps);
-    return code;
+    return experiment_write(text_get(&shrink->run.replay), shrink->run.replay.length, candidate,
+                            edits, count, out, &shrink->error);
 }
 
-/* Returns the verdict, or NULL with an error. */
-static json_t *simulate(const struct shrink *shrink, const struct text *text, uint64_t seed,
-                        struct error *error)
+static void append_command(const struct shrink *shrink, const char *file, struct text *out)
 {
-    struct experiment experiment;
-    struct sim_result result = {0};
-    struct report report = {.file = "shrunk.yaml"};
-    struct sim_setup setup = {.experiment = &experiment,
-                              .seed = seed,
-                              .arguments = shrink->run.options.extra,
-                              .argument_count = shrink->run.options.extra_count};
-    if (experiment_parse(text_get(text), text->length, report.file, &experiment, error) < 0 ||
-        sim_check(&setup, error) < 0)
-        return NULL;
-    sim_report_check(&setup, &result, &report);
-    return report_verdict_json(&report);
+    report_append_command(&(struct report){.experiment = shrink->best,
+                                           .file = file,
+                                           .seed = shrink->best->seed,
+                                           .simulated = shrink->minimizer.simulated,
+                                           .extra_arguments = shrink->run.options.extra,
+                                           .extra_count = shrink->run.options.extra_count},
+                          out);
 }
 
-/* Returns only if the candidate's file can't be written. */
-static void run_for_real(const struct shrink *shrink, const struct text *text, uint64_t number,
-                         struct error *error)
+/* Brings shrunk.yaml up to date. Returns false after an error. */
+static bool save(struct shrink *shrink)
 {
-    struct run_options options = shrink->run.options;
-    struct report scratch = {.directory = shrink->scratch, .directory_fd = shrink->scratch_fd};
-    struct text file = {0}, out = {0};
-    text_append(&out, "%s/%" PRIu64, shrink->scratch, number);
-    text_append(&file, "%s.yaml", text_get(&out));
-    options.file = text_get(&file);
-    options.out = text_get(&out);
-    if (report_write_file(&scratch, strrchr(options.file, '/') + 1, text, error) == 0)
-        children_become_run(&options);
-}
-
-static json_t *run_attempt(void *context, uint64_t number)
-{
-    const struct shrink *shrink = context;
-    const struct minimizer_attempt *attempt = &shrink->minimizer.batch.attempts[number];
+    struct report run = {.directory = shrink->setup.directory,
+                         .directory_fd = shrink->run.directory_fd};
     struct text text = {0};
-    struct error error = {0};
-    json_t *verdict = NULL;
-    int code = write_candidate(shrink, attempt->candidate, attempt->seed, &text, &error);
-    if (code == 0 && shrink->simulated)
-        verdict = simulate(shrink, &text, attempt->seed, &error);
-    else if (code == 0)
-        run_for_real(shrink, &text, number, &error);
-    return verdict ? verdict : json_pack("{s:s?}", "obstacle", error.message);
+    if (shrink->minimizer.reproduced && shrink->saved != shrink->best->steps) {
+        shrink->saved = shrink->best->steps;
+        shrink->is_news = true;
+        text_append(&text,
+                    "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
+        append_command(shrink, "shrunk.yaml", &text);
+        text_append(&text, "\n");
+        if (write_candidate(shrink, shrink->best, &text) == 0)
+            report_write_file(&run, "shrunk.yaml", &text, &shrink->error);
+    }
+    text_free(&text);
+    return !shrink->error.code;
 }
 
 /* ---- a batch of attempts --------------------------------------------------------------------- */
@@ -166,12 +141,48 @@ static uint64_t next_attempt(void *context, uint64_t number, size_t running)
 {
     const struct shrink *shrink = context;
     /* A real repetition is not begun if the time limit would certainly cut it off. */
-    bool fits = shrink->minimizer.batch.enough != SIZE_MAX || shrink->simulated ||
+    bool fits = shrink->minimizer.enough != SIZE_MAX || shrink->minimizer.simulated ||
                 monotonic_now_ns() + shrink->best->duration_ns < shrink->cancel_ns;
     (void)running;
-    if (number == shrink->minimizer.batch.count || !fits)
+    if (number == shrink->minimizer.count || !fits)
         return 0;
     return children_timeout_ns(shrink->best, &shrink->run.options);
+}
+
+/* This takes a fifth less time than an ordinary run, which keeps logs and explains its verdict. */
+static json_t *simulate(struct shrink *shrink, const struct text *text)
+{
+    struct experiment experiment;
+    struct sim_result result = {0};
+    struct report report = {.file = "shrunk.yaml"};
+    struct sim_setup setup = {.experiment = &experiment,
+                              .arguments = shrink->run.options.extra,
+                              .argument_count = shrink->run.options.extra_count};
+    if (experiment_parse(text_get(text), text->length, report.file, &experiment, &shrink->error) <
+            0 ||
+        sim_check(&setup, &shrink->error) < 0)
+        return NULL;
+    setup.seed = experiment.seed;
+    sim_report_check(&setup, &result, &report);
+    return report_verdict_json(&report);
+}
+
+static json_t *run_attempt(void *context, uint64_t number)
+{
+    struct shrink *shrink = context;
+    struct experiment candidate = minimizer_experiment(&shrink->minimizer, number);
+    struct run_options options = shrink->run.options;
+    struct text text = {0}, out = {0};
+    int code = write_candidate(shrink, &candidate, &text);
+    free(candidate.steps);
+    if (code < 0 || options.simulated) {
+        json_t *verdict = code < 0 ? NULL : simulate(shrink, &text);
+        return verdict ? verdict : json_pack("{s:s?}", "obstacle", shrink->error.message);
+    }
+    text_append(&out, "%s/%" PRIu64, shrink->scratch, number);
+    options.text = text_get(&text);
+    options.out = text_get(&out);
+    children_become_run(&options);
 }
 
 static bool take_attempt(void *context, struct run_result *result)
@@ -183,12 +194,14 @@ static bool take_attempt(void *context, struct run_result *result)
     bool failed = run_result_find_failure(result->verdict, shrink->best->expectations->text);
     if (!failed && *obstacle)
         snprintf(shrink->obstacle, sizeof(shrink->obstacle), "%s", obstacle);
-    return minimizer_take(&shrink->minimizer, failed);
+    return minimizer_take(&shrink->minimizer, result->number, failed);
 }
 
 static bool run_batch(void *context)
 {
     struct shrink *shrink = context;
+    if (!save(shrink))
+        return false;
     children_run(&(struct planner){.context = shrink,
                                    .next = next_attempt,
                                    .work = run_attempt,
@@ -202,64 +215,34 @@ static bool run_batch(void *context)
     return !signals_count() && monotonic_now_ns() < shrink->cancel_ns;
 }
 
-/* ---- the result ------------------------------------------------------------------------------ */
-
-static void append_command(const struct shrink *shrink, const char *file, struct text *out)
-{
-    report_append_command(&(struct report){.experiment = shrink->best,
-                                           .file = file,
-                                           .seed = shrink->best->seed,
-                                           .simulated = shrink->simulated,
-                                           .extra_arguments = shrink->run.options.extra,
-                                           .extra_count = shrink->run.options.extra_count},
-                          out);
-}
-
-static int save(void *context, struct error *error)
-{
-    struct shrink *shrink = context;
-    struct report run = {.directory = shrink->setup.directory,
-                         .directory_fd = shrink->run.directory_fd};
-    struct text text = {0};
-    shrink->improved = shrink->is_news = true;
-    text_append(&text, "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
-    append_command(shrink, "shrunk.yaml", &text);
-    text_append(&text, "\n");
-    int code = write_candidate(shrink, MINIMIZER_BEST, shrink->best->seed, &text, error);
-    code = code < 0 ? code : report_write_file(&run, "shrunk.yaml", &text, error);
-    text_free(&text);
-    return code;
-}
-
 /* ---- the beginning and the end --------------------------------------------------------------- */
 
-static int prepare(struct shrink *shrink, struct error *error)
+static int prepare(struct shrink *shrink)
 {
     struct shrink_setup *setup = &shrink->setup;
     struct failed_run *run = &shrink->run;
     struct text path = {0};
-    int code = failed_run_read(setup->directory, setup->expectation, run, error);
+    int code = failed_run_read(setup->directory, setup->expectation, run, &shrink->error);
     if (code < 0)
         return code;
+    bool simulated = run->options.simulated;
     struct experiment experiment = run->experiment;
     experiment.expectation_count = 1;
-    shrink->minimizer.shrinker = shrinker_create(&experiment, run->roles, run->role_count,
-                                                 run->options.simulated ? 0 : REAL_FAULT_MIN_NS);
-    shrink->minimizer.simulated = run->options.simulated;
-    shrink->best = shrinker_best(shrink->minimizer.shrinker);
-    shrink->simulated = run->options.simulated;
-    if (experiment.cluster.network == EXPERIMENT_ADOPT)
-        setup->jobs = 1; /* All runs would share the adopted nodes. */
-    else if (!setup->jobs)
-        setup->jobs = children_default_jobs(shrink->simulated);
-    setup->time_ns = setup->time_ns || shrink->simulated ? setup->time_ns : REAL_TIME_NS;
-    shrink->minimizer.budget_ns =
-        setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * experiment.duration_ns;
-    if (shrink->simulated)
+    setup->jobs = children_choose_jobs(&experiment, setup->jobs, simulated);
+    setup->time_ns = setup->time_ns || simulated ? setup->time_ns : REAL_TIME_NS;
+    shrink->minimizer = (struct minimizer){
+        .shrinker = shrinker_create(&experiment, run->roles, run->role_count,
+                                    simulated ? 0 : REAL_FAULT_MIN_NS),
+        .simulated = simulated,
+        .budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * experiment.duration_ns,
+        .context = shrink,
+        .run = run_batch};
+    shrink->best = &shrink->minimizer.shrinker.best;
+    if (simulated)
         return 0;
     text_append(&path, "%s/try-%d", setup->directory, (int)getpid());
-    shrink->scratch_fd =
-        directory_make(text_get(&path), NULL, &shrink->scratch, &shrink->scratch_absolute, error);
+    shrink->scratch_fd = directory_make(text_get(&path), NULL, &shrink->scratch,
+                                        &shrink->scratch_absolute, &shrink->error);
     text_free(&path);
     return shrink->scratch_fd < 0 ? shrink->scratch_fd : 0;
 }
@@ -274,24 +257,25 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
         step_format(&shrink->best->steps[i], &step);
         json_array_append_new(timeline, json_string(text_get(&step)));
     }
-    if (!shrink->simulated)
+    if (!shrink->minimizer.simulated)
         json_object_update_new(json_object_get(summary, "before"),
                                json_pack("{s:I, s:I}", "repetitions", (json_int_t)original->runs,
                                          "failures", (json_int_t)original->failures));
-    if (shrink->improved) {
+    if (shrink->minimizer.reproduced) {
         text_append(&file, "%s/shrunk.yaml", shrink->setup.directory);
         append_command(shrink, text_get(&file), &again);
     }
     json_object_update_new(
         summary,
         json_pack("{s:s, s:b, s:b, s:o, s:I, s:o, s:I, s:I, s:I, s:o?, s:o?, s:o?}", "expectation",
-                  shrink->best->expectations->text, "simulated", shrink->simulated, "reproduced",
-                  shrink->improved, "after", describe(shrink->best), "seed",
-                  (json_int_t)shrink->best->seed, "timeline", timeline, "runs",
+                  shrink->best->expectations->text, "simulated", shrink->minimizer.simulated,
+                  "reproduced", shrink->minimizer.reproduced, "after", describe(shrink->best),
+                  "seed", (json_int_t)shrink->best->seed, "timeline", timeline, "runs",
                   (json_int_t)shrink->minimizer.runs, "repetitions", (json_int_t)tally->runs,
                   "failures", (json_int_t)tally->failures, "file", json_string(file.data), "again",
                   json_string(again.data), "obstacle",
-                  !shrink->improved && *shrink->obstacle ? json_string(shrink->obstacle) : NULL));
+                  !shrink->minimizer.reproduced && *shrink->obstacle ? json_string(shrink->obstacle)
+                                                                     : NULL));
     text_free(&file);
     text_free(&again);
     text_free(&step);
@@ -311,68 +295,47 @@ static void allow_time(struct shrink *shrink, uint64_t share_ns)
 }
 
 /* Real processes get up to half of the time limit for trying single faults, and then up to a
- * quarter for measuring how often the original fails. */
-static int find_starting_point(struct shrink *shrink, struct error *error)
-{
-    allow_time(shrink, shrink->setup.time_ns / 2);
-    int code = minimizer_try_single_faults(&shrink->minimizer, error);
-    if (code != 0)
-        return code < 0 ? code : 0;
-    allow_time(shrink, monotonic_now_ns() - shrink->began_ns + shrink->setup.time_ns / 4);
-    minimizer_measure(&shrink->minimizer);
-    return shrink->minimizer.original.failures ? save(shrink, error) : 0;
-}
-
-/* The last quarter of the time limit is left for measuring how often the result fails. */
-static int perform(struct shrink *shrink, json_t **summary, struct error *error)
+ * quarter for measuring how often the original fails. The last quarter is left for measuring how
+ * often the result fails. */
+static json_t *perform(struct shrink *shrink)
 {
     struct minimizer *minimizer = &shrink->minimizer;
-    bool simulated = shrink->simulated;
-    struct minimizer_tally tally = {0};
-    *summary = json_pack("{s:o}", "before", describe(shrink->best));
-    int code = simulated ? 0 : find_starting_point(shrink, error);
-    allow_time(shrink, shrink->setup.time_ns / 4 * 3);
-    code = code < 0 ? code : minimizer_reduce(minimizer, error);
-    json_object_set_new(*summary, "complete", json_boolean(!minimizer->cut_short));
-    allow_time(shrink, shrink->setup.time_ns);
-    /* If no candidate has failed, the result is the original, provided that it fails again. */
-    if (code == 0 && !simulated)
-        code = minimizer_confirm(minimizer, &tally, error);
-    else if (code == 0 && !shrink->improved)
-        tally = minimizer_repeat(minimizer, 0, 1);
-    if (code == 0 && !shrink->improved && tally.failures)
-        code = save(shrink, error);
-    if (code == 0 && simulated && shrink->improved)
-        tally = minimizer_repeat(minimizer, 1, SIMULATED_REPETITIONS);
-    summarize(shrink, &tally, *summary);
-    return code;
+    uint64_t time_ns = shrink->setup.time_ns;
+    json_t *summary = json_pack("{s:o}", "before", describe(shrink->best));
+    allow_time(shrink, time_ns / 2);
+    if (!minimizer->simulated && !minimizer_try_single_faults(minimizer)) {
+        allow_time(shrink, monotonic_now_ns() - shrink->began_ns + time_ns / 4);
+        minimizer_measure(minimizer);
+    }
+    allow_time(shrink, time_ns / 4 * 3);
+    minimizer_reduce(minimizer);
+    json_object_set_new(summary, "complete", json_boolean(!minimizer->cut_short));
+    allow_time(shrink, time_ns);
+    struct minimizer_tally tally = minimizer_confirm(minimizer);
+    summarize(shrink, &tally, summary);
+    save(shrink);
+    return summary;
 }
 
 json_t *shrink_run(const struct shrink_setup *setup)
 {
-    struct error error = {0};
     struct shrink shrink = {.setup = *setup, .scratch_fd = -1};
-    shrink.minimizer = (struct minimizer){.context = &shrink, .run = run_batch, .save = save};
-    json_t *summary = NULL;
     shrink.began_ns = shrink.printed_ns = monotonic_now_ns();
-    int code = prepare(&shrink, &error);
+    int code = prepare(&shrink);
     signals_catch(true);
-    if (code == 0)
-        code = perform(&shrink, &summary, &error);
+    json_t *summary = code == 0 ? perform(&shrink) : NULL;
     if (shrink.scratch_fd >= 0) {
         directory_discard(shrink.scratch_fd, shrink.scratch_absolute, false);
         close(shrink.scratch_fd);
     }
     signals_catch(false);
-    if (shrink.minimizer.shrinker)
-        shrinker_destroy(shrink.minimizer.shrinker);
+    minimizer_free(&shrink.minimizer);
     failed_run_free(&shrink.run);
-    free(shrink.minimizer.batch.attempts);
     free(shrink.scratch);
     free(shrink.scratch_absolute);
-    if (code == 0)
+    if (summary && !shrink.error.code)
         return summary;
-    command_print_error(&error);
+    command_print_error(&shrink.error);
     json_decref(summary);
     return NULL;
 }

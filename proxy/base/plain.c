@@ -39,6 +39,18 @@ void plain_append(struct text *out, const char *bytes, size_t length, enum plain
     text_append_bytes(out, bytes + begin, at - begin);
 }
 
+void plain_append_line(struct text *out, const char *format, ...)
+{
+    struct text line = {0};
+    va_list args;
+    va_start(args, format);
+    text_append_va(&line, format, args);
+    va_end(args);
+    plain_append(out, text_get(&line), line.length, PLAIN_LINE);
+    text_append(out, "\n");
+    text_free(&line);
+}
+
 char *plain_copy(const char *text, enum plain_kind kind)
 {
     struct text plain = {0};

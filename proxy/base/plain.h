@@ -15,6 +15,9 @@ enum plain_kind { PLAIN_LINE, PLAIN_LINES };
  * character are spelled out: \x1b, \u202e. What is appended is valid UTF-8, fit for a terminal and
  * for XML 1.0; a JSON text stays the same JSON. */
 void plain_append(struct text *out, const char *bytes, size_t length, enum plain_kind kind);
+/* Formats one line, and appends it sanitized and with its newline. */
+void plain_append_line(struct text *out, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Returns a sanitized copy of a string, which the caller frees. */
 char *plain_copy(const char *text, enum plain_kind kind);
 

@@ -43,25 +43,13 @@ static bool run(void *context)
     struct world *world = context;
     struct minimizer *minimizer = &world->minimizer;
     bool wants_more = true;
-    for (size_t i = 0; wants_more && i < minimizer->batch.count; i++) {
-        size_t index = minimizer->batch.attempts[i].candidate;
-        unsigned percent = percent_of(world, shrinker_best(minimizer->shrinker));
-        if (index != MINIMIZER_BEST) {
-            struct experiment candidate = shrinker_candidate(minimizer->shrinker, index);
-            percent = percent_of(world, &candidate);
-            free(candidate.steps);
-        }
-        wants_more =
-            minimizer_take(minimizer, random_below(random_next(&world->random), 100) < percent);
+    for (size_t i = 0; wants_more && i < minimizer->count; i++) {
+        struct experiment tried = minimizer_experiment(minimizer, i);
+        bool failed = random_below(random_next(&world->random), 100) < percent_of(world, &tried);
+        wants_more = minimizer_take(minimizer, i, failed);
+        free(tried.steps);
     }
     return true;
-}
-
-static int save(void *context, struct error *error)
-{
-    (void)context;
-    (void)error;
-    return 0;
 }
 
 static void parse_original(struct experiment *experiment)
@@ -87,26 +75,23 @@ static struct results shrink_many_times(unsigned percent, bool measures, bool ki
     struct results results = {0};
     parse_original(&original);
     for (uint64_t seed = 0; seed < TRIALS; seed++) {
-        struct world world = {{.context = &world, .run = run, .save = save},
+        struct world world = {{.context = &world, .run = run},
                               {.key = random_key_fold(seed, percent)},
                               percent,
                               kill_suffices};
         struct minimizer *minimizer = &world.minimizer;
-        struct minimizer_tally tally = {0};
-        struct error error = {0};
         minimizer->shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
-        if (measures && minimizer_try_single_faults(minimizer, &error) == 0)
+        if (measures && !minimizer_try_single_faults(minimizer))
             minimizer_measure(minimizer);
-        assert_int_equal(minimizer_reduce(minimizer, &error), 0);
-        assert_int_equal(minimizer_confirm(minimizer, &tally, &error), 0);
-        const struct experiment *best = shrinker_best(minimizer->shrinker);
+        minimizer_reduce(minimizer);
+        minimizer_confirm(minimizer);
+        const struct experiment *best = &minimizer->shrinker.best;
         bool is_reliable = percent_of(&world, best) == percent;
         results.reliable += is_reliable;
         results.reduced += is_reliable && best->step_count == 2u - kill_suffices &&
                            best->duration_ns <= 5 * NS_PER_S;
         results.runs += minimizer->runs;
-        shrinker_destroy(minimizer->shrinker);
-        free(minimizer->batch.attempts);
+        minimizer_free(minimizer);
     }
     experiment_free(&original);
     return results;
@@ -134,20 +119,18 @@ static void a_fault_that_suffices_alone_is_found_first(void **state)
 {
     (void)state;
     struct experiment original;
-    struct error error = {0};
-    struct world world = {{.context = &world, .run = run, .save = save}, {0}, 100, true};
+    struct world world = {{.context = &world, .run = run}, {0}, 100, true};
     parse_original(&original);
     original.steps[9].for_ns *= 2; /* The longest fault is tried first, and the kill is sixth. */
     world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
-    assert_int_equal(minimizer_try_single_faults(&world.minimizer, &error), 1);
-    const struct experiment *best = shrinker_best(world.minimizer.shrinker);
+    assert_true(minimizer_try_single_faults(&world.minimizer));
+    const struct experiment *best = &world.minimizer.shrinker.best;
     assert_int_equal(world.minimizer.runs, 6 + 2);
     assert_int_equal(best->step_count, 1);
     assert_int_equal(best->steps->action, EXPERIMENT_KILL);
     assert_int_equal(best->steps->at_ns, 2 * NS_PER_S);
     assert_int_equal(best->duration_ns, 13 * NS_PER_S);
-    shrinker_destroy(world.minimizer.shrinker);
-    free(world.minimizer.batch.attempts);
+    minimizer_free(&world.minimizer);
     experiment_free(&original);
     assert_compare(shrink_many_times(70, true, true).reduced, >=, 90);
 }
@@ -158,17 +141,13 @@ static bool run_torn(void *context)
     struct world *world = context;
     struct minimizer *minimizer = &world->minimizer;
     bool wants_more = true;
-    for (size_t i = 0; wants_more && i < minimizer->batch.count; i++) {
-        struct minimizer_attempt attempt = minimizer->batch.attempts[i];
-        struct experiment tried = attempt.candidate == MINIMIZER_BEST
-                                      ? *shrinker_best(minimizer->shrinker)
-                                      : shrinker_candidate(minimizer->shrinker, attempt.candidate);
+    for (size_t i = 0; wants_more && i < minimizer->count; i++) {
+        struct experiment tried = minimizer_experiment(minimizer, i);
         bool is_lucky = random_below(random_next(&world->random), 100) < world->percent;
-        wants_more = minimizer_take(
-            minimizer,
-            tried.step_count && (tried.steps->disk.seed ? is_lucky : attempt.seed % 2 == 0));
-        if (attempt.candidate != MINIMIZER_BEST)
-            free(tried.steps);
+        wants_more = minimizer_take(minimizer, i,
+                                    tried.step_count &&
+                                        (tried.steps->disk.seed ? is_lucky : tried.seed % 2 == 0));
+        free(tried.steps);
     }
     return true;
 }
@@ -183,18 +162,40 @@ static void a_better_seed_replaces_that_of_a_torn_write(void **state)
         "timeline: [{at: 1s, power-off: {node: n1, torn: true, seed: 5}, for: 1s}]\n";
     struct experiment original;
     struct error error = {0};
-    struct minimizer_tally tally = {0};
-    struct world world = {{.context = &world, .run = run_torn, .save = save}, {0}, 20, false};
+    struct world world = {{.context = &world, .run = run_torn}, {0}, 20, false};
     if (experiment_parse(text, sizeof(text) - 1, "test", &original, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
     world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
     minimizer_measure(&world.minimizer);
-    assert_int_equal(minimizer_reduce(&world.minimizer, &error), 0);
-    assert_int_equal(minimizer_confirm(&world.minimizer, &tally, &error), 0);
+    minimizer_reduce(&world.minimizer);
+    struct minimizer_tally tally = minimizer_confirm(&world.minimizer);
     assert_compare(tally.runs, >=, 10);
     assert_int_equal(tally.failures, tally.runs);
-    shrinker_destroy(world.minimizer.shrinker);
-    free(world.minimizer.batch.attempts);
+    minimizer_free(&world.minimizer);
+    experiment_free(&original);
+}
+
+/* The time runs out while the first attempt runs. The second has already failed by then. */
+static bool run_out_of_time(void *context)
+{
+    struct world *world = context;
+    minimizer_take(&world->minimizer, 1, true);
+    return false;
+}
+
+static void a_cancelled_attempt_does_not_inherit_the_failure_of_the_next(void **state)
+{
+    (void)state;
+    struct experiment original;
+    struct world world = {
+        .minimizer = {
+            .simulated = true, .budget_ns = UINT64_MAX, .context = &world, .run = run_out_of_time}};
+    parse_original(&original);
+    world.minimizer.shrinker = shrinker_create(&original, NULL, 0, 0);
+    minimizer_reduce(&world.minimizer);
+    assert_false(world.minimizer.reproduced);
+    assert_int_equal(world.minimizer.shrinker.version_count, 1);
+    minimizer_free(&world.minimizer);
     experiment_free(&original);
 }
 
@@ -205,6 +206,7 @@ int main(void)
         cmocka_unit_test(a_reliable_failure_needs_few_runs),
         cmocka_unit_test(a_fault_that_suffices_alone_is_found_first),
         cmocka_unit_test(a_better_seed_replaces_that_of_a_torn_write),
+        cmocka_unit_test(a_cancelled_attempt_does_not_inherit_the_failure_of_the_next),
     };
     return cmocka_run_group_tests_name("minimizer", tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ static const char head[] = "name: test\n"
 
 struct fixture {
     struct experiment experiment;
-    struct shrinker *shrinker;
+    struct shrinker shrinker;
 };
 
 static struct fixture create(const char *timeline, const struct check_role *roles, size_t count)
@@ -38,7 +38,7 @@ static struct fixture create(const char *timeline, const struct check_role *role
 /* Compares the best timeline with the expected one, and frees the fixture. */
 static void expect_timeline(struct fixture *fixture, const char *expected)
 {
-    const struct experiment *best = shrinker_best(fixture->shrinker);
+    const struct experiment *best = &fixture->shrinker.best;
     struct text text = {0};
     for (size_t i = 0; i < best->step_count; i++) {
         step_format(&best->steps[i], &text);
@@ -46,7 +46,7 @@ static void expect_timeline(struct fixture *fixture, const char *expected)
     }
     assert_string_equal(text_get(&text), expected);
     text_free(&text);
-    shrinker_destroy(fixture->shrinker);
+    shrinker_free(&fixture->shrinker);
     experiment_free(&fixture->experiment);
 }
 
@@ -66,8 +66,8 @@ static size_t minimize(struct shrinker *shrinker, bool (*fails)(const struct exp
     for (bool progress = true; progress;) {
         progress = false;
         shrinker_begin_sweep(shrinker);
-        for (size_t i = 0; i < shrinker_count(shrinker); tried++) {
-            struct experiment candidate = shrinker_candidate(shrinker, i);
+        for (size_t i = 0; i < shrinker->count; tried++) {
+            struct experiment candidate = shrinker_apply(shrinker, &shrinker->changes[i]);
             check_times(&candidate);
             bool failed = fails(&candidate);
             free(candidate.steps);
@@ -147,8 +147,8 @@ static void two_faults_remain_of_a_hundred(void **state)
                     : i == 77 ? "pause"
                               : "isolate");
     struct fixture fixture = create(text_get(&timeline), NULL, 0);
-    assert_compare(minimize(fixture.shrinker, needs_kill_and_pause), <, 200);
-    const struct experiment *best = shrinker_best(fixture.shrinker);
+    assert_compare(minimize(&fixture.shrinker, needs_kill_and_pause), <, 200);
+    const struct experiment *best = &fixture.shrinker.best;
     assert_int_equal(best->step_count, 2);
     assert_int_equal(best->seed, 7);
     assert_compare(best->duration_ns, <=, 1500 * NS_PER_MS);
@@ -156,7 +156,7 @@ static void two_faults_remain_of_a_hundred(void **state)
     assert_int_equal(best->workload.rate_per_s, 50);
     assert_int_equal(best->workload.clients, 5);
     assert_int_equal(best->workload.keys, 1);
-    shrinker_destroy(fixture.shrinker);
+    shrinker_free(&fixture.shrinker);
     experiment_free(&fixture.experiment);
     text_free(&timeline);
 }
@@ -171,8 +171,8 @@ static void a_failure_may_need_no_fault(void **state)
 {
     (void)state;
     struct fixture fixture = create("- {at: 0s, kill: n1}\n- {at: 0s, isolate: n2}\n", NULL, 0);
-    minimize(fixture.shrinker, always);
-    assert_int_equal(shrinker_best(fixture.shrinker)->duration_ns, 100 * NS_PER_MS);
+    minimize(&fixture.shrinker, always);
+    assert_int_equal(fixture.shrinker.best.duration_ns, 100 * NS_PER_MS);
     expect_timeline(&fixture, "");
 }
 
@@ -190,15 +190,13 @@ static void roles_replace_names(void **state)
                                     "- {at: 4s, kill: [n4, n5]}\n"
                                     "- {at: 7s, kill: n3}\n",
                                     roles, 4);
-    shrinker_begin_sweep(fixture.shrinker);
-    assert_true(shrinker_changes_faults(fixture.shrinker, 0));
-    assert_true(shrinker_names_roles(fixture.shrinker, 0));
-    assert_false(shrinker_names_roles(fixture.shrinker, 1));
-    shrinker_accept(fixture.shrinker, 0, 1);
-    assert_false(shrinker_go_back(fixture.shrinker, 2));
-    assert_true(shrinker_go_back(fixture.shrinker, 1));
-    assert_string_equal(shrinker_best(fixture.shrinker)->steps[1].groups->members->name, "n2");
-    assert_true(shrinker_go_back(fixture.shrinker, 0));
+    shrinker_begin_sweep(&fixture.shrinker);
+    assert_true(fixture.shrinker.changes[0].changes_faults);
+    assert_int_equal(fixture.shrinker.changes[0].kind, SHRINKER_ALL_ROLES);
+    assert_int_not_equal(fixture.shrinker.changes[1].kind, SHRINKER_ALL_ROLES);
+    shrinker_accept(&fixture.shrinker, 0, 1);
+    assert_int_equal(fixture.shrinker.version_count, 2);
+    assert_string_equal(fixture.shrinker.versions[0].steps[1].groups->members->name, "n2");
     expect_timeline(&fixture, "{at: 1s, split: \"leader,+1 / rest\", name: \"a\"}\n"
                               "{at: 2s, pause: \"follower\"}\n"
                               "{at: 3s, cut: \"+1->leader\", name: \"b\"}\n"
@@ -210,12 +208,12 @@ static void a_single_node_keeps_its_name(void **state)
 {
     (void)state;
     struct fixture fixture = create("- {at: 1s, kill: n1}\n", NULL, 0);
-    shrinker_destroy(fixture.shrinker);
+    shrinker_free(&fixture.shrinker);
     struct experiment single = fixture.experiment;
     single.cluster.node_count = 1;
     fixture.shrinker = shrinker_create(&single, &(struct check_role){0, 0, true, 1}, 1, 0);
-    shrinker_begin_sweep(fixture.shrinker);
-    assert_false(shrinker_names_roles(fixture.shrinker, 0));
+    shrinker_begin_sweep(&fixture.shrinker);
+    assert_int_not_equal(fixture.shrinker.changes[0].kind, SHRINKER_ALL_ROLES);
     expect_timeline(&fixture, "{at: 1s, kill: \"n1\"}\n");
 }
 
@@ -232,13 +230,13 @@ static void a_fault_keeps_its_minimum_length(void **state)
         char timeline[64];
         snprintf(timeline, sizeof(timeline), "- {at: 3s, pause: n1, for: %us}\n", lengths_s[i][0]);
         struct fixture fixture = create(timeline, NULL, 0);
-        shrinker_destroy(fixture.shrinker);
+        shrinker_free(&fixture.shrinker);
         fixture.shrinker = shrinker_create(&fixture.experiment, NULL, 0, 10 * NS_PER_S);
-        minimize(fixture.shrinker, needs_a_fault);
-        const struct experiment *best = shrinker_best(fixture.shrinker);
+        minimize(&fixture.shrinker, needs_a_fault);
+        const struct experiment *best = &fixture.shrinker.best;
         assert_compare(best->steps[0].for_ns, >=, lengths_s[i][1] * NS_PER_S);
         assert_compare(best->duration_ns, <, (lengths_s[i][1] + 2) * NS_PER_S);
-        shrinker_destroy(fixture.shrinker);
+        shrinker_free(&fixture.shrinker);
         experiment_free(&fixture.experiment);
     }
 }
