@@ -61,6 +61,16 @@ bool variables_declare(const struct document *document, const char *assignment)
     return false;
 }
 
+size_t variables_count_combinations(const struct document *document)
+{
+    const struct document_node *matrix =
+        document->root ? document_get(document->root, "matrix") : NULL;
+    size_t count = matrix && matrix->kind == DOCUMENT_LIST ? matrix->count : 1;
+    for (size_t i = 1; matrix && matrix->kind == DOCUMENT_MAP && i < matrix->count; i += 2)
+        count *= count <= EXPERIMENT_COMBINATIONS_MAX ? matrix->items[i]->count : 1;
+    return count && count <= EXPERIMENT_COMBINATIONS_MAX ? count : 1;
+}
+
 static struct variable *find(struct substitution *all, const char *name, size_t length)
 {
     for (size_t i = 0; i < all->count; i++)
@@ -130,7 +140,7 @@ static int read_vars(struct substitution *all, const struct document_node *vars)
 /* Reads a matrix that is a map of lists. The first variable changes fastest. */
 static int read_product(struct substitution *all, const struct document_node *matrix, size_t chosen)
 {
-    size_t *count = &all->reader->experiment->combination_count;
+    size_t count = 1;
     int result = 0;
     for (size_t i = 0; i < matrix->count && !result; i += 2) {
         const struct document_node *values = matrix->items[i + 1];
@@ -142,9 +152,9 @@ static int read_product(struct substitution *all, const struct document_node *ma
             return result;
         assert(values->count > 0);
         result =
-            declare(all, matrix->items[i], values->items[chosen / *count % values->count], true);
-        *count *= values->count;
-        if (*count > EXPERIMENT_COMBINATIONS_MAX)
+            declare(all, matrix->items[i], values->items[chosen / count % values->count], true);
+        count *= values->count;
+        if (count > EXPERIMENT_COMBINATIONS_MAX)
             return reader_refuse(all->reader, matrix, "the matrix has more than %d combinations",
                                  EXPERIMENT_COMBINATIONS_MAX);
     }
@@ -180,7 +190,6 @@ static int read_matrix(struct substitution *all, const struct document_node *mat
     int result = reader_check_list(all->reader, matrix, "matrix", 1, EXPERIMENT_COMBINATIONS_MAX);
     for (size_t i = 0; i < matrix->count && !result; i++)
         result = read_combination(all, matrix->items[i], i == chosen);
-    all->reader->experiment->combination_count = matrix->count;
     return result;
 }
 
@@ -367,7 +376,7 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
         return 0;
     const struct document_node *vars = document_get(root, "vars");
     const struct document_node *matrix = document_get(root, "matrix");
-    reader->experiment->combination_count = 1;
+    reader->experiment->combination_count = variables_count_combinations(document);
     int result = vars ? read_vars(&all, vars) : 0;
     if (!result && matrix)
         result = read_matrix(&all, matrix, overrides->combination);

@@ -18,6 +18,8 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
 int variables_restore(const struct experiment *experiment, struct document *document,
                       struct error *error);
 
+/* Returns the number of combinations of the document's matrix. It is 1 if there is no valid one. */
+size_t variables_count_combinations(const struct document *document);
 /* Returns true if the document has a variable for this "NAME=VALUE". */
 bool variables_declare(const struct document *document, const char *assignment);
 

@@ -43,6 +43,13 @@ static void add_unrun(struct plan *plan, struct suite_test test, enum suite_resu
 static void add_path_result(struct plan *plan, const char *path, enum suite_result result,
                             const struct error *why)
 {
+    char reason[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    error_text(why, reason, sizeof(reason));
+    for (size_t i = 0; i < plan->suite->count; i++) { /* All combinations may have this mistake. */
+        const struct suite_test *other = &plan->suite->tests[i];
+        if (other->reason && !strcmp(other->label, path) && !strcmp(other->reason, reason))
+            return;
+    }
     struct suite_test test = {.file = memory_copy_text(path), .label = memory_copy_text(path)};
     add_unrun(plan, test, result, why);
 }
@@ -138,15 +145,14 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
         own->assignments[own->assignment_count++] = given->assignments[i];
         plan->declared[i] = true;
     }
-    for (size_t count = 1, first = plan->suite->count; own->combination < count;
-         own->combination++) {
+    size_t count = variables_count_combinations(document), first = plan->suite->count;
+    for (; own->combination < count; own->combination++) {
         struct error error = {0};
         if (experiment_parse_with(text_get(text), text->length, path, own, NULL,
                                   &account.experiment, &error) < 0) {
             add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
             continue;
         }
-        count = account.experiment.combination_count;
         if (account.options.has_seed)
             account.experiment.seed = account.options.seed;
         add_test(plan, &account, first);

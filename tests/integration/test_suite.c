@@ -171,6 +171,10 @@ static void a_mistake_is_never_skipped(void **state)
         "echo 'nodes: 3' >d/experiment.yaml; echo 'a: 1' >named.yaml\n"
         "sever test d named.yaml absent --sim",
         CANNOT_RUN, "d/b.yaml:1\nd/c.yaml:15:1\nverdict: cannot run (5 cannot run, 1 pass)");
+    expect_script("experiment a.yaml 'matrix: [{expect: nonsense}, {}, {expect: linearizable}]'\n"
+                  "experiment b.yaml 'matrix: [{}, {expect: linearizable}]\nsead: 1'\n"
+                  "sever test a.yaml b.yaml --sim",
+                  FAIL, "nonsense\nverdict: fail (1 fail, 2 cannot run, 1 pass)");
     expect_script("experiment a.yaml; sever test a.yaml --sim --set sise=1", CANNOT_RUN,
                   "--set: \nsise=1");
 }

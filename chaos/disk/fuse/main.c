@@ -61,8 +61,8 @@ static bool examine(const struct fuse_in_header *header)
 }
 
 /* Polls briefly for the next request. If that comes at once, this takes less CPU time than ppoll
- * and a wakeup. Whether it does is learned separately for the time after a write, which a sync often
- * follows. Returns the size of the request, which is not positive if none has come. */
+ * and a wakeup. Whether it does is learned separately for the time after a write, which a sync
+ * often follows. Returns the size of the request, which is not positive if none has come. */
 static ssize_t poll_for_request(void *buffer, size_t room, bool after_write)
 {
     static struct linger_state lingers[2];
