@@ -181,8 +181,7 @@ void generator_end(struct generator *generator, const struct experiment_step *st
 
 /* ---- faults at random times ------------------------------------------------------------------ */
 
-/* Returns the required kinds that have had no effect, and are worth another attempt. */
-static unsigned find_owed_kinds(const struct generator *generator)
+unsigned generator_find_owed_kinds(const struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     struct nemesis_tally tally =
@@ -191,6 +190,16 @@ static unsigned find_owed_kinds(const struct generator *generator)
         if (tally.injected[kind] >= PROOF_ATTEMPTS)
             tally.missing &= ~(1U << kind);
     return tally.missing;
+}
+
+/* A request has an effect only while the cluster works. Those that are owed therefore come before
+ * all faults, unless they have not succeeded in the first half of the time. */
+static unsigned find_urgent_requests(const struct generator *generator)
+{
+    unsigned requests = 1U << NEMESIS_MEMBERSHIP | 1U << NEMESIS_SNAPSHOT | 1U << NEMESIS_TRANSFER;
+    return generator->now_ns < generator->end_ns / 2
+               ? generator_find_owed_kinds(generator) & requests
+               : 0;
 }
 
 /* Draws one of the timer's patterns for these kinds. `extra` is added to every weight. */
@@ -209,6 +218,15 @@ static const struct pattern *draw_pattern(struct generator *generator, unsigned 
     return drawn;
 }
 
+void generator_disturb(struct generator *generator, size_t node)
+{
+    unsigned kinds =
+        1U << NEMESIS_PARTITION | 1U << NEMESIS_KILL | 1U << NEMESIS_PAUSE | 1U << NEMESIS_DELAY;
+    const struct pattern *pattern = draw_pattern(generator, kinds & generator->options->kinds, 0);
+    if (pattern)
+        pattern->inject(generator, node);
+}
+
 /* Returns the time until the next fault. A long run spreads its limited number of steps evenly. */
 static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
 {
@@ -224,7 +242,7 @@ static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
 
 static void inject_on_timer(struct generator *generator)
 {
-    unsigned owed = find_owed_kinds(generator);
+    unsigned owed = generator_find_owed_kinds(generator);
     if (!owed && lull_play(generator))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
@@ -238,6 +256,10 @@ static void inject_on_timer(struct generator *generator)
     if (owed >> NEMESIS_SLOW_DISK & 1 && generator->node_count == 1 &&
         left_ns < 10 * generator->options->interval_ns && !generator->nemesis->nodes[0].disk) {
         kinds = 1U << NEMESIS_SLOW_DISK;
+        insists = true;
+    }
+    if (find_urgent_requests(generator)) {
+        kinds = find_urgent_requests(generator);
         insists = true;
     }
     int leader = nemesis_find_leader(generator->nemesis);
@@ -271,7 +293,7 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
-        find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
+        generator_find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
         return;
     if (trigger == PATTERN_ELECTED && generator->now_ns < generator->on_election_until_ns) {
         subject->plan = generator->on_election;
@@ -422,9 +444,13 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
         begin_turn(generator); /* Time has passed. */
     bool is_active = generator->now_ns < generator->end_ns;
     note_exits(generator);
-    for (size_t i = 0; i < generator->pattern_count && !generator->has_started; i++)
-        if (patterns[i].trigger == PATTERN_START && generator->weights[i])
-            patterns[i].inject(generator, 0);
+    for (size_t i = 0; i < generator->pattern_count; i++) {
+        if (patterns[i].trigger != PATTERN_START || !generator->weights[i] ||
+            find_urgent_requests(generator))
+            continue;
+        patterns[i].inject(generator, 0);
+        generator->weights[i] = 0;
+    }
     generator->has_started = true;
     uint64_t due_ns = UINT64_MAX;
     for (size_t i = 0; i < generator->node_count; i++) {

@@ -5,7 +5,7 @@
 #include "chaos/nemesis/internal.h"
 
 enum pattern_trigger {
-    PATTERN_START,   /* once, when the run begins */
+    PATTERN_START,   /* once, before the other faults */
     PATTERN_TIMER,   /* at random times */
     PATTERN_ELECTED, /* when a node has become the leader */
     PATTERN_VOTED,   /* when a node has voted or moved to a new term */
@@ -91,6 +91,8 @@ node_set generator_draw_one(struct generator *generator, node_set nodes);
 /* Returns the nodes that may be members, and that are unhealthy or the target of an active
  * fault. */
 node_set generator_find_faulty(const struct generator *generator);
+/* Returns the required kinds that have had no effect, and are worth another attempt. */
+unsigned generator_find_owed_kinds(const struct generator *generator);
 /* Draws up to `count` of the candidates that `spare` allows, beginning with `first` if it can.
  * It draws only nodes that may be members, unless `count` is the number of all nodes. */
 node_set generator_victims(struct generator *generator, size_t first, size_t count,
@@ -100,13 +102,15 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
 const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second);
+/* Injects one of the timer's partitions, crashes, pauses or delays on or around the node. */
+void generator_disturb(struct generator *generator, size_t node);
 /* Ends the fault of a step before its time. */
 void generator_end(struct generator *generator, const struct experiment_step *step);
 
 /* The first of these is in patterns.c, and the others are in membership_patterns.c. */
 typedef void pattern_fn(struct generator *generator, size_t node);
 pattern_fn pattern_delay_links, pattern_change_members, pattern_change_twice,
-    pattern_strand_learner, pattern_interrupt_change, pattern_snapshot, pattern_lag_past_snapshot,
-    pattern_mute_past_snapshot, pattern_transfer;
+    pattern_strand_learner, pattern_keep_few_voters, pattern_interrupt_change, pattern_snapshot,
+    pattern_lag_past_snapshot, pattern_mute_past_snapshot, pattern_transfer;
 
 #endif

@@ -33,13 +33,35 @@ static bool request(struct generator *generator, enum experiment_action action, 
                                    .within_ns = is_brief ? interval_ns / 5 : 3 * interval_ns};
     if (action == EXPERIMENT_REMOVE)
         subjects &= ~(node_set)generator->options->spared;
-    if (generator->needs_proof && !find_leader(generator))
+    if (generator->needs_proof &&
+        (!find_leader(generator) || generator->nemesis->membership->is_changing))
         return false; /* The attempts of a required kind are limited. */
     /* A change moves the majority, which the faults that are active were chosen to spare. */
     if (generator->options->spares_majority && action < EXPERIMENT_TRANSFER &&
         (generator_find_faulty(generator) || select_size(subjects) > 1))
         return false;
     return generator_add(generator, step, subjects, subjects, 0) != NULL;
+}
+
+/* Sends a request about one node. That node or the leader often gets a fault at the same moment, or
+ * shortly afterwards, so that the request is half done when it meets the fault. */
+static bool request_one(struct generator *generator, enum experiment_action action, node_set one,
+                        bool is_brief)
+{
+    node_set target = generator_chance(generator, 60) ? one : find_leader(generator);
+    if (!request(generator, action, one, is_brief))
+        return false;
+    if (!target || generator_find_owed_kinds(generator) || generator_chance(generator, 50))
+        return true;
+    struct generator_node *node = &generator->nodes[index_of(target)];
+    if (node->plan || generator_chance(generator, 60)) {
+        generator_disturb(generator, index_of(target));
+    } else {
+        node->plan = generator_disturb;
+        node->plan_ns = generator->now_ns +
+                        generator_duration(generator, 0, generator->options->interval_ns / 5);
+    }
+    return true;
 }
 
 /* Adds a node that is not a voter. It sometimes wipes it first, if it is certainly not a member. */
@@ -51,9 +73,10 @@ static bool add_one(struct generator *generator)
         generator->healthy & ~(node_set)generator->nemesis->membership->committed.voters);
     node_set wiped = one & generator->outsiders & ~(node_set)generator->options->spared;
     if (generator->nemesis->setup.experiment->cluster.membership.can_wipe &&
-        !generator->options->spares_majority && generator_chance(generator, 30))
+        !generator->options->spares_majority && !generator->needs_proof &&
+        generator_chance(generator, 30))
         generator_add(generator, wipe, wiped, wiped, 0);
-    return request(generator, EXPERIMENT_ADD, one, false);
+    return request_one(generator, EXPERIMENT_ADD, one, false);
 }
 
 static bool may_cut(struct generator *generator, node_set nodes)
@@ -88,7 +111,38 @@ void pattern_change_members(struct generator *generator, size_t node)
         return;
     if (select_has(members, node) && generator_chance(generator, 60))
         members = select_bit(node);
-    request(generator, EXPERIMENT_REMOVE, generator_draw_one(generator, members), false);
+    request_one(generator, EXPERIMENT_REMOVE, generator_draw_one(generator, members), false);
+}
+
+/* The removal of the last voter has to be refused, even if there is a learner. */
+static void remove_leader(struct generator *generator, size_t node)
+{
+    node_set leader = find_leader(generator);
+    (void)node;
+    if (select_size(generator->voters) == 1)
+        add_one(generator);
+    if (generator_chance(generator, 60))
+        cut_off(generator, leader, 1 + generator_below(generator, 2));
+    request(generator, EXPERIMENT_REMOVE, leader, false);
+}
+
+/* Every vote is needed in a cluster of one or two voters (4.2.2). This reduces the cluster to that,
+ * and then asks its leader to remove itself. So few voters would leave no room for the kinds that
+ * are still owed, and could not make up for a damaged file. */
+void pattern_keep_few_voters(struct generator *generator, size_t node)
+{
+    node_set kept = draw_some(generator, generator->voters, 1 + generator_chance(generator, 60));
+    if (!kept || generator_find_owed_kinds(generator) || generator->options->spares_majority ||
+        generator->options->kinds >> NEMESIS_CORRUPTION & 1) {
+        pattern_change_members(generator, node);
+        return;
+    }
+    request(generator, EXPERIMENT_REMOVE, generator->voters & ~kept, false);
+    struct generator_node *last = &generator->nodes[index_of(kept & -kept)];
+    last->plan = remove_leader;
+    last->plan_ns =
+        generator->now_ns + generator_duration(generator, generator->options->interval_ns,
+                                               3 * generator->options->interval_ns);
 }
 
 /* Leaves the leader with a minority, and asks for as many removals as would make that a majority.
@@ -218,6 +272,6 @@ void pattern_transfer(struct generator *generator, size_t node)
 {
     node_set followers = generator->voters & ~find_leader(generator);
     (void)node;
-    request(generator, EXPERIMENT_TRANSFER, generator_draw_one(generator, followers),
-            !generator->needs_proof && generator_chance(generator, 50));
+    request_one(generator, EXPERIMENT_TRANSFER, generator_draw_one(generator, followers),
+                !generator->needs_proof && generator_chance(generator, 50));
 }

@@ -405,6 +405,7 @@ const struct pattern patterns[] = {
     {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_change_twice},
     {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_strand_learner},
     {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 30, pattern_interrupt_change},
+    {NEMESIS_MEMBERSHIP, PATTERN_TIMER, 15, pattern_keep_few_voters},
     {NEMESIS_MEMBERSHIP, PATTERN_ELECTED, 20, pattern_change_members},
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_snapshot},
     {NEMESIS_SNAPSHOT, PATTERN_TIMER, 40, pattern_lag_past_snapshot},

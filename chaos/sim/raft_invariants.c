@@ -222,8 +222,10 @@ static void check_new_leader(struct raft_monitor *monitor, const struct raft_sta
         branch.base--;
     branch.base_term = term_at(monitor, branch.base);
     ARRAY_APPEND(tree->branches, tree->branch_count, branch);
+    tree->unsynced_terms[monitor->self] = now->term;
+    monitor->round = 0;
     for (size_t i = 0; i < TREE_PLACES; i++) {
-        monitor->acknowledged[i] = 0;
+        monitor->acknowledged[i] = monitor->confirmed_ns[i] = 0;
         monitor->responded_ns[i] = monitor->node->now_ns;
     }
 }
@@ -250,7 +252,7 @@ static void check_role(struct raft_monitor *monitor, const struct raft_status *n
                 name_of(monitor, now->leader), now->term);
 }
 
-/* Checks a response that grants a vote or a pre-vote. */
+/* Checks a response to a request for a vote or a pre-vote. */
 static void check_consent(struct raft_monitor *monitor, const struct raft_status *now,
                           const struct raft_message *request, const struct raft_message *response)
 {
@@ -259,7 +261,13 @@ static void check_consent(struct raft_monitor *monitor, const struct raft_status
     bool older = request->log_term != now->last_term ? request->log_term < now->last_term
                                                      : request->index < now->last_index;
     uint64_t promised_ns = monitor->tree->promised_ns[monitor->self];
-    if (older)
+    bool is_free =
+        now->role == RAFT_FOLLOWER && (monitor->vote == RAFT_NONE || monitor->vote == response->to);
+    if (!response->success && vote && is_free && !older && request->term == now->term)
+        VIOLATE(monitor, "willing voters", "refuses %s its vote without a reason", peer);
+    else if (!response->success)
+        return;
+    else if (older)
         VIOLATE(monitor, "election restriction", "supports %s, whose log is older", peer);
     else if (vote && (monitor->vote != response->to || request->term != response->term))
         VIOLATE(monitor, "one vote per term",
@@ -314,11 +322,13 @@ static void check_messages(struct raft_monitor *monitor, const struct raft_statu
         const struct raft_message *message = &node->actions.messages[monitor->messages];
         bool is_vote = message->type == RAFT_MESSAGE_VOTE_REPLY ||
                        message->type == RAFT_MESSAGE_PRE_VOTE_REPLY;
+        for (; is_heartbeat(message) && monitor->round < message->round; monitor->round++)
+            monitor->round_ns[(monitor->round + 1) % MONITOR_ROUNDS] = node->now_ns;
         if (is_heartbeat(message))
             monitor->contacted_ns[raft_monitor_place(monitor, message->to)] = node->now_ns;
         else if (answers_heartbeat(message) && message->request)
             *promised_ns = node->raft->wall_ns;
-        else if (is_vote && received && message->success)
+        else if (is_vote && received)
             check_consent(monitor, now, received, message);
         check_claim(monitor, now, received, message);
     }
@@ -438,8 +448,8 @@ static void check_stored_log(struct raft_monitor *monitor, uint64_t index)
 static void check_disk(struct raft_monitor *monitor, const char *property, const char *problem)
 {
     const char *part = sim_raft_disk_compare(monitor->disk, &monitor->before);
-    if (part)
-        VIOLATE(monitor, property, "%s its %s", problem, part);
+    if (part || (monitor->vote != RAFT_NONE && monitor->disk->vote == RAFT_NONE))
+        VIOLATE(monitor, property, "%s its %s", problem, part ? part : "vote");
 }
 
 static void check_read(struct raft_monitor *monitor, const struct raft_read *read)
@@ -456,7 +466,7 @@ static void check_read(struct raft_monitor *monitor, const struct raft_read *rea
             VIOLATE(monitor, "read index",
                     "reads at index %" PRIu64 ", but a later entry was committed before the read",
                     read->index);
-        else if (confirms && !had_majority(monitor, monitor->responded_ns, request->arrived_ns))
+        else if (confirms && !had_majority(monitor, monitor->confirmed_ns, request->arrived_ns))
             VIOLATE(monitor, "read quorum", "serves a read without confirming that it still leads");
     }
 }
@@ -545,8 +555,10 @@ void raft_monitor_start(struct raft_monitor *monitor)
     if (!sim_raft_disk_attempted(monitor->disk, &monitor->before))
         check_disk(monitor, "recovery", "restarts without");
     /* The only voter is elected within one turn. If that turn was lost, nobody has heard of it. */
-    if (monitor->disk->attempted.term > monitor->before.term)
-        raft_tree_forget_term(monitor->tree, monitor->disk->attempted.term, monitor->self);
+    if (monitor->tree->unsynced_terms[monitor->self] > monitor->before.term)
+        raft_tree_forget_term(monitor->tree, monitor->tree->unsynced_terms[monitor->self],
+                              monitor->self);
+    monitor->tree->unsynced_terms[monitor->self] = 0;
     follow_membership(monitor, &monitor->before);
     monitor->first_membership = monitor->membership;
     check_stored_log(monitor, 1);
@@ -569,6 +581,9 @@ static void note_response(struct raft_monitor *monitor, const struct raft_messag
             monitor->acknowledged[from] = 0;
         monitor->incarnations[from] = message->incarnation;
         monitor->responded_ns[from] = monitor->node->now_ns;
+        uint64_t sent_ns = monitor->round_ns[message->round % MONITOR_ROUNDS];
+        if (message->round && sent_ns > monitor->confirmed_ns[from])
+            monitor->confirmed_ns[from] = sent_ns;
         highest = message->type == RAFT_MESSAGE_APPEND_REPLY ? &monitor->acknowledged[from] : NULL;
         value = message->index;
     }
@@ -609,6 +624,7 @@ void raft_monitor_sync(struct raft_monitor *monitor)
     const struct raft_actions *actions = &monitor->node->actions;
     uint64_t first = actions->entries_first;
     monitor->messages = 0;
+    monitor->tree->unsynced_terms[monitor->self] = 0;
     record_commits(monitor, &monitor->before);
     check_stored_log(monitor, first && first <= monitor->stored ? first : monitor->stored + 1);
     check_disk(monitor, "durability", "ends a turn without storing");

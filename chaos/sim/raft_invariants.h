@@ -7,6 +7,8 @@
 #include "chaos/sim/raft_tree.h"
 #include "examples/raftkv/node/node.h"
 
+enum { MONITOR_ROUNDS = 256 };
+
 /* What the monitor has seen of one process. The caller zeroes it and sets the first six fields. */
 struct raft_monitor {
     struct sim_invariants *invariants;
@@ -33,6 +35,10 @@ struct raft_monitor {
     uint64_t acknowledged[TREE_PLACES], responded_ns[TREE_PLACES];
     uint64_t incarnations[TREE_PLACES]; /* The acknowledgements came from these. */
     uint64_t contacted_ns[TREE_PLACES]; /* This is when it last sent a heartbeat to each place. */
+    /* Heartbeats have numbered rounds, which the responses repeat. These are the latest round, the
+     * times at which the recent ones began, and that of the latest which each place has answered. A
+     * round that is too old gets a later time, which can hide a violation but not invent one. */
+    uint64_t round, round_ns[MONITOR_ROUNDS], confirmed_ns[TREE_PLACES];
 };
 
 /* Returns the place of the node that has this number in the Raft core, or TREE_STRANGER. It is

@@ -37,8 +37,9 @@ struct raft_tree {
     struct tree_commit *commits;         /* commits[i] has the index i + 1. */
     struct tree_membership *memberships; /* They are in the order in which they were appended. */
     size_t branch_count, commit_count, membership_count;
-    struct hash_table states;          /* It maps an index to the digest of the state machine. */
-    uint64_t promised_ns[TREE_PLACES]; /* This is when each node last granted a lease, or 0. */
+    struct hash_table states;             /* It maps an index to the digest of the state machine. */
+    uint64_t promised_ns[TREE_PLACES];    /* This is when each node last granted a lease, or 0. */
+    uint64_t unsynced_terms[TREE_PLACES]; /* It won this term in a turn that has not ended. */
 };
 
 void raft_tree_free(struct raft_tree *tree);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "chaos/experiment/step.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
 
@@ -130,6 +131,65 @@ static void changes_of_the_membership_replay_and_leave_a_cluster_that_serves(voi
     }
     assert_int_equal(proved >> EXPERIMENT_ADD, (1U << EXPERIMENT_ADMIN_REQUESTS) - 1);
     assert_compare(wipes, >, 0u);
+}
+
+static void listed_requests_have_an_effect_before_the_other_faults_begin(void **state)
+{
+    (void)state;
+    for (uint64_t seed = 1; seed <= 40; seed++) {
+        struct played played;
+        play(CLUSTER("5") MEMBERSHIP LIGHT "nemesis: {quiet: 1s, faults: [partition, kill, pause, "
+                                           "delay, membership, snapshot, transfer]}\n",
+             seed, &played);
+        const struct sim_result *result = &played.result;
+        assert_true(step_sends_request(result->records[0].step->action));
+        unsigned missing =
+            nemesis_count_kinds(&played.experiment.nemesis, result->records, result->record_count)
+                .missing;
+        assert_int_equal(missing >> NEMESIS_MEMBERSHIP, 0);
+        forget(&played);
+    }
+}
+
+static void some_seeds_leave_a_single_voter_and_keep_the_invariants(void **state)
+{
+    (void)state;
+    size_t single = 0;
+    for (uint64_t seed = 1; seed <= 150; seed++) {
+        struct played played;
+        play(CLUSTER("4") MEMBERSHIP LIGHT "nemesis: {quiet: 1s, interval: 200ms, faults: [kill, "
+                                           "membership]}\nexpect: [invariants hold]\n",
+             seed, &played);
+        assert_string_equal(played.result.invariants.violation, "");
+        for (size_t i = 0; i < played.result.periods.count; i++) {
+            size_t outsiders = 0;
+            for (size_t node = 0; node < 4; node++)
+                outsiders += played.result.periods.items[i].membership[node] == CHECK_NO_MEMBER;
+            single += outsiders == 3;
+        }
+        forget(&played);
+    }
+    assert_compare(single, >, 0u);
+}
+
+/* The last voter wins its election in one turn. Some of these kills come before that turn ends. */
+static void an_election_that_was_lost_in_a_crash_may_be_repeated(void **state)
+{
+    (void)state;
+    for (unsigned delay_us = 0; delay_us < 3000; delay_us += 20) {
+        struct played played;
+        struct text text = {0};
+        text_append(&text,
+                    "name: t\n" CLUSTER("3") MEMBERSHIP
+                    "duration: 1200ms\nworkload: {kind: register, clients: 1, rate: 1}\n"
+                    "timeline: [{at: 200ms, remove: leader}, {at: %uus, kill: 'n1,n2', for: 1ms}]\n"
+                    "expect: [invariants hold]\n",
+                    200000 + delay_us);
+        play(text_get(&text), 1, &played);
+        assert_string_equal(played.result.invariants.violation, "");
+        forget(&played);
+        text_free(&text);
+    }
 }
 
 static void a_run_of_partitions_begins_with_a_long_and_complete_one(void **state)
@@ -278,6 +338,9 @@ int main(void)
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
         cmocka_unit_test(changes_of_the_membership_replay_and_leave_a_cluster_that_serves),
+        cmocka_unit_test(listed_requests_have_an_effect_before_the_other_faults_begin),
+        cmocka_unit_test(some_seeds_leave_a_single_voter_and_keep_the_invariants),
+        cmocka_unit_test(an_election_that_was_lost_in_a_crash_may_be_repeated),
         cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
         cmocka_unit_test(a_spared_leader_does_not_keep_a_required_kind_away),
