@@ -345,24 +345,40 @@ static bool poll_roles(struct generator *generator)
 }
 
 /* A node may shut down when it has no majority. Like an operator, the generator starts it again. */
-static void restart_node(struct generator *generator, size_t node)
-{
-    if (generator->nemesis->state.exit[node] != CHECK_EXIT_NONE)
-        generator_add(generator, (struct experiment_step){.action = EXPERIMENT_RESTART},
-                      select_bit(node), select_bit(node), 0);
-}
-
 static void note_exits(struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     for (; generator->exit_count < nemesis->exit_count; generator->exit_count++) {
         const struct nemesis_exit *exit = &nemesis->exits[generator->exit_count];
         struct generator_node *node = &generator->nodes[exit->node];
-        /* A node that has found a damaged file would only exit again. */
-        node->plan = exit->excused && !nemesis->nodes[exit->node].is_damaged ? restart_node : NULL;
         uint64_t later_ns = generator->now_ns + generator->options->interval_ns;
-        node->plan_ns = later_ns < generator->end_ns ? later_ns : generator->end_ns;
+        node->plan = NULL;
+        /* A node that has found a damaged file would only exit again. */
+        node->restarts = exit->excused && !nemesis->nodes[exit->node].is_damaged;
+        node->restart_ns = later_ns < generator->end_ns ? later_ns : generator->end_ns;
     }
+}
+
+/* Does what is due for a node, and returns the time of what is left. Only a restart may fall into
+ * the quiet time. */
+static uint64_t follow_plans(struct generator *generator, size_t index)
+{
+    struct generator_node *node = &generator->nodes[index];
+    node_set one = select_bit(index);
+    if (node->restarts && node->restart_ns <= generator->now_ns) {
+        node->restarts = false;
+        if (generator->nemesis->state.exit[index] != CHECK_EXIT_NONE)
+            generator_add(generator, (struct experiment_step){.action = EXPERIMENT_RESTART}, one,
+                          one, 0);
+    }
+    if (node->plan && node->plan_ns <= generator->now_ns) {
+        pattern_fn *plan = node->plan;
+        node->plan = NULL;
+        if (generator->now_ns < generator->end_ns && generator_victims(generator, index, 1, one))
+            plan(generator, index);
+    }
+    uint64_t due_ns = node->plan ? node->plan_ns : UINT64_MAX;
+    return node->restarts && node->restart_ns < due_ns ? node->restart_ns : due_ns;
 }
 
 /* ---- turns ----------------------------------------------------------------------------------- */
@@ -454,13 +470,8 @@ void generator_turn(struct generator *generator, uint64_t *next_ns)
     generator->has_started = true;
     uint64_t due_ns = UINT64_MAX;
     for (size_t i = 0; i < generator->node_count; i++) {
-        struct generator_node *node = &generator->nodes[i];
-        if (node->plan && node->plan_ns <= generator->now_ns) {
-            if (node->plan == restart_node || generator_victims(generator, i, 1, select_bit(i)))
-                node->plan(generator, i);
-            node->plan = NULL;
-        }
-        due_ns = node->plan && node->plan_ns < due_ns ? node->plan_ns : due_ns;
+        uint64_t node_ns = follow_plans(generator, i);
+        due_ns = node_ns < due_ns ? node_ns : due_ns;
     }
     if (is_active && generator->next_fault_ns <= generator->now_ns)
         inject_on_timer(generator);

@@ -65,6 +65,8 @@ struct generator {
         uint64_t term;
         void (*plan)(struct generator *generator, size_t node); /* what happens to it next */
         uint64_t plan_ns;
+        bool restarts; /* It has shut down, and will be started again. */
+        uint64_t restart_ns;
     } nodes[RULESET_NODES_MAX];
 };
 

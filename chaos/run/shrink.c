@@ -200,7 +200,10 @@ static bool take_attempt(void *context, struct run_result *result)
 static bool run_batch(void *context)
 {
     struct shrink *shrink = context;
-    if (!save(shrink))
+    const struct shrinker *shrinker = &shrink->minimizer.shrinker;
+    /* An earlier version is only on trial until the end. */
+    bool is_latest = shrink->best->steps == shrinker->versions[shrinker->version_count - 1].steps;
+    if (is_latest && !save(shrink))
         return false;
     children_run(&(struct planner){.context = shrink,
                                    .next = next_attempt,

@@ -480,6 +480,10 @@ static void check_leader(struct raft_monitor *monitor)
         VIOLATE(monitor, "check-quorum",
                 "still leads in term %" PRIu64 " after an election timeout without a majority",
                 monitor->before.term);
+    const struct tree_branch *newest = &monitor->tree->branches[monitor->tree->branch_count - 1];
+    if (monitor->before.lease && newest->term > monitor->before.term)
+        VIOLATE(monitor, "exclusive leases", "holds a lease although %s leads in term %" PRIu64,
+                monitor->invariants->nodes[newest->leader], newest->term);
     for (uint8_t i = 0; i < membership->count; i++) {
         const struct raft_member *member = &membership->members[i];
         size_t place = raft_monitor_place(monitor, member->node);

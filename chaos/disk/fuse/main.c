@@ -18,7 +18,7 @@
 #include "proxy/io/linger.h"
 
 enum { DEVICE = 0, CONTROL = 1 };
-enum { BURST_MAX = 32 };           /* After so many requests, the control socket gets its turn. */
+enum { BURST_MAX = 32 };           /* After so many requests, it polls the control socket. */
 #define POLLING_NS UINT64_C(20000) /* This is about the CPU time of a request that wakes a core. */
 
 static struct disk *disk;

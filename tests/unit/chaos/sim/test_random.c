@@ -259,6 +259,27 @@ static void a_node_that_shuts_down_without_a_majority_is_restarted(void **state)
     assert_compare(exits, >, 0u);
 }
 
+static void no_pattern_cancels_a_restart_or_reaches_into_the_quiet_time(void **state)
+{
+    (void)state;
+    size_t exits = 0;
+    for (uint64_t seed = 1; seed <= 150; seed++) {
+        struct played played;
+        play(CLUSTER("5") MEMBERSHIP LIGHT
+             "nemesis: {quiet: 2s, faults: [membership, disk-error]}\n",
+             seed, &played);
+        const struct sim_result *result = &played.result;
+        for (size_t i = 0; i < result->record_count; i++)
+            assert_false(result->records[i].step->wipes &&
+                         result->records[i].step->at_ns >= 3 * NS_PER_S);
+        for (size_t i = 0; i < 5; i++)
+            assert_true(result->periods.items[result->periods.count - 1].alive[i]);
+        exits += result->exit_count;
+        forget(&played);
+    }
+    assert_compare(exits, >, 100u);
+}
+
 static void faults_can_precede_the_first_election(void **state)
 {
     (void)state;
@@ -345,6 +366,7 @@ int main(void)
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
         cmocka_unit_test(a_spared_leader_does_not_keep_a_required_kind_away),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
+        cmocka_unit_test(no_pattern_cancels_a_restart_or_reaches_into_the_quiet_time),
         cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
