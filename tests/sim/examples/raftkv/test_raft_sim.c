@@ -27,8 +27,8 @@ enum { SEEDS = 40, SEEDS_FOR_A_BUG = 1000 };
     "  membership: {spares: 1, join: [--join], add: [RAFT, ADD, '{name}', '{address}:2'],\n"       \
     "    remove: [RAFT, REMOVE, '{name}'], transfer: [RAFT, TRANSFER, '{name}'],\n"                \
     "    snapshot: [RAFT, SNAPSHOT]}\n" SIM_CHAOS(faults ", membership, snapshot, transfer")
-#define SESSIONS                                                                                   \
-    "workload: {kind: register, clients: 10, keys: 2, rate: 80, timeout: 200ms,\n"                 \
+#define SESSIONS(clients)                                                                          \
+    "workload: {kind: register, clients: " clients ", keys: 2, rate: 80, timeout: 200ms,\n"        \
     "  retry: every 50ms, resend: with sessions}\n"                                                \
     "expect: [invariants hold, recovers within 2s, linearizable]\n"
 #define DRIFT(by)                                                                                  \
@@ -36,7 +36,7 @@ enum { SEEDS = 40, SEEDS_FOR_A_BUG = 1000 };
     "- {at: 0s, for: 3s, clock: {node: 'n3,n4,n5', offset: 0s, drift: " by "}}\n"
 
 /* A duplicated datagram can apply a forwarded write twice, so only TCP and sessions must be
- * linearizable. */
+ * linearizable. Watchdogs write without a session, but exist only with a client for each node. */
 static const struct variant {
     const char *name;
     unsigned nodes;
@@ -49,8 +49,9 @@ static const struct variant {
     {"five-datagrams", 5, true, RAFTKV, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE EXPECT("")},
     {"disks", 3, false, RAFTKV, SIM_CHAOS("partition, power-off") EXPECT(", linearizable")},
     {"leases", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("25%") EXPECT("")},
-    {"members", 5, false, RAFTKV SNAPSHOTS, MEMBERS(SIM_FAULTS ", power-off") SESSIONS},
-    {"members-datagrams", 5, true, LEASES SNAPSHOTS, MEMBERS(SIM_FAULTS) SIM_UNRELIABLE SESSIONS},
+    {"members", 5, false, RAFTKV SNAPSHOTS, MEMBERS(SIM_FAULTS ", power-off") SESSIONS("10")},
+    {"members-datagrams", 5, true, LEASES SNAPSHOTS,
+     MEMBERS(SIM_FAULTS) SIM_UNRELIABLE SESSIONS("4")},
     /* These clocks break the leases' assumption, so this last variant has to fail. */
     {"lease-skew", 5, true, LEASES, SIM_CHAOS(SIM_FAULTS) SIM_UNRELIABLE DRIFT("80%") EXPECT("")},
 };
