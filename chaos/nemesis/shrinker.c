@@ -121,7 +121,9 @@ struct shrinker shrinker_create(const struct experiment *experiment, const struc
 
 void shrinker_free(struct shrinker *shrinker)
 {
-    for (size_t i = 0; shrinker->versions && i < shrinker->versions->step_count; i++) {
+    if (!shrinker->versions)
+        return;
+    for (size_t i = 0; i < shrinker->versions->step_count; i++) {
         for (size_t g = 0; shrinker->by_role[i] && g < shrinker->versions->steps[i].group_count;
              g++)
             free(shrinker->by_role[i][g].members);
