@@ -9,13 +9,15 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proxy/base/memory.h"
+
 struct text {
     char *data;    /* NULL while empty; read it with text_get */
     size_t length; /* bytes, without the NUL */
     size_t capacity;
 };
 
-/* The content, "" when empty. Valid until the next append. */
+/* Returns the content, or "" if there is none. It is valid until the next append. */
 const char *text_get(const struct text *text);
 void text_append(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void text_append_va(struct text *text, const char *format, va_list args)
@@ -33,14 +35,5 @@ void text_free(struct text *text);
 /* Formats like "%lld", but faster than printf. Returns the length without the NUL. */
 enum { TEXT_DECIMAL_MAX = 21 };
 size_t text_format_decimal(int64_t value, char buffer[TEXT_DECIMAL_MAX]);
-
-/* malloc/calloc/realloc/strdup that abort with a message when memory is out. Control plane only. */
-void *
-memory_must(void *block); /* the same for what another library has allocated: block, not NULL */
-void *memory_allocate(size_t size);
-void *memory_allocate_zeroed(size_t count, size_t size);
-void *memory_resize(void *block, size_t count, size_t size);
-void *memory_copy(const void *array, size_t count, size_t size); /* NULL when count is 0 */
-char *memory_copy_text(const char *text);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include "proxy/base/random.h"
 #include "proxy/fault/reach.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 /* Returns whether after_ns is over. Without after_ns the time is not compared, because a turn's
  * timestamp may predate the fault. */

@@ -43,7 +43,7 @@ struct fault_connection {
     _Atomic uint64_t key; /* 0 if the entry is free */
     _Atomic uint64_t begun_ns;
     _Atomic uint64_t seen_ns;   /* 0 after a FIN or RST */
-    _Atomic uint64_t active_ns; /* It starts as 0, and only stage_idle_timeout.c uses it. */
+    _Atomic uint64_t active_ns; /* It starts as 0, and only stage/idle_timeout.c uses it. */
     _Atomic uint32_t handshake;
     _Atomic uint32_t number;
 };

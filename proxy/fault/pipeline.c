@@ -20,7 +20,7 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline_internal.h"
 #include "proxy/fault/queue.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 const char *fault_cause_name(enum fault_cause cause)
 {

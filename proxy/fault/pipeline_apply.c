@@ -17,7 +17,7 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline_internal.h"
 #include "proxy/fault/reach.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 /* What becomes of the stages that a chain had. */
 struct leavers {

@@ -2,7 +2,7 @@
 #ifndef SEVER_FAULT_PIPELINE_INTERNAL_H
 #define SEVER_FAULT_PIPELINE_INTERNAL_H
 
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 /* The later of now_ns and all times before it. */
 uint64_t pipeline_advance(struct fault_pipeline *pipeline, uint64_t now_ns);

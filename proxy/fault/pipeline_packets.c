@@ -14,7 +14,7 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline_internal.h"
 #include "proxy/fault/reach.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,
                                 const struct ruleset_fault *spec)

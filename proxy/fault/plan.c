@@ -23,8 +23,8 @@
 #include <string.h>
 
 #include "proxy/base/random.h"
-#include "proxy/fault/name_table.h"
-#include "proxy/fault/shared_values.h"
+#include "proxy/fault/ruleset/name_table.h"
+#include "proxy/fault/ruleset/shared_values.h"
 #include "proxy/fault/slots.h"
 
 enum {

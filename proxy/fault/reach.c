@@ -4,7 +4,7 @@
 #include <assert.h>
 
 #include "proxy/base/random.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 /* The number that the opposite direction of the connection got; FAULT_REACH_UNCOUNTED when it has
  * not met the fault. */

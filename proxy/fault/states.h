@@ -13,7 +13,7 @@
 #include "proxy/fault/plan.h"
 #include "proxy/fault/ruleset.h"
 
-/* The virtual clock of a rate (stage_rate.c). */
+/* The virtual clock of a rate (stage/rate.c). */
 struct fault_rate_clock {
     uint64_t filled_ns;                /* when the bucket will be full again */
     uint64_t remainder;                /* a fraction of a nanosecond beyond it, in 1/bytes_per_s */

@@ -1,5 +1,5 @@
 /* Lists the fault types. TYPE(FLAP, flap) defines the number RULESET_FLAP, and refers to the
- * description fault_type_flap in stage_flap.c. Add new types at the end. */
+ * description fault_type_flap in stage/flap.c. Add new types at the end. */
 #ifndef SEVER_FAULT_TYPE_LIST_H
 #define SEVER_FAULT_TYPE_LIST_H
 

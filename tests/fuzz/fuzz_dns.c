@@ -2,7 +2,7 @@
  * as a response to the same question. */
 #include "tests/fuzz/fuzz.h"
 
-#include "proxy/fault/dns_message.h"
+#include "proxy/fault/stage/dns_message.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {

@@ -6,10 +6,11 @@ SIM_PAGE := $(BUILD)/share/sever/page.html
 
 # chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
 WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register disk experiment) proxy/fault \
+    proxy/fault/ruleset proxy/fault/stage \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
-    $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log option plain random text units) \
+    $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log memory option plain random text units) \
     $(patsubst %,chaos/history/%.c,history reads txn) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)

@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "proxy/base/random.h"
-#include "proxy/fault/stage.h"
+#include "proxy/fault/stage/stage.h"
 
 enum { SAMPLES = 200000 };
 

@@ -1,0 +1,81 @@
+/* Reset_peer works like a timeout (stage/timeout.c), but it resets the connection.
+ *
+ * With wait_for_data, which Toxiproxy's toxic sets, the timer starts only when data or the end of
+ * the stream arrives. On the downstream direction, the server therefore executes a request, and
+ * only its response is lost. The stage's since_ns is the arrival of the first unit. */
+#include "proxy/fault/stage/parameter_rows.h"
+#include "proxy/fault/stage/stage.h"
+
+static uint64_t reset_alarm(const struct fault_stage *stage)
+{
+    uint64_t timeout_ns = stage->spec->reset_peer.timeout_ns;
+    if (!stage->spec->reset_peer.wait_for_data)
+        return stage_time_add(stage_acts_since(stage), timeout_ns);
+    return stage->sequence > 0 ? stage_time_add(stage->since_ns, timeout_ns) : FAULT_NEVER;
+}
+
+static enum stage_verdict push(struct fault_stage *stage, const struct fault_pipeline *pipeline,
+                               struct fault_unit *unit, struct stage_outcome *outcome)
+{
+    if (stage->sequence == 0) {
+        stage->since_ns = unit->at_ns;
+        if (stage->spec->reset_peer.wait_for_data && !pipeline->ended)
+            stage->alarm_ns = stage_time_add(unit->at_ns, stage->spec->reset_peer.timeout_ns);
+    }
+    return stage_silence(stage, pipeline, unit, outcome);
+}
+
+/* Lets the handshake and RSTs pass. Until the reset is due, it holds data and lets acknowledgements
+ * of the opposite direction pass. A packet that it marks leaves as a reset. With wait_for_data,
+ * the time counts from each packet with data or a FIN, so the first of them causes the reset. */
+static enum stage_verdict push_segment(const struct fault_stage *stage, struct fault_unit *unit,
+                                       const struct stage_segment *segment,
+                                       struct stage_outcome *outcome)
+{
+    (void)outcome;
+    enum fault_packet_kind kind = segment->kind;
+    bool waits = stage->spec->reset_peer.wait_for_data;
+    uint64_t due_ns =
+        stage_time_add(waits ? unit->at_ns : segment->from_ns, stage->spec->reset_peer.timeout_ns);
+    bool is_due = due_ns <= unit->at_ns;
+    if (kind == FAULT_PACKET_SYN || kind == FAULT_PACKET_RST ||
+        (kind == FAULT_PACKET_ACK && (waits || !is_due)))
+        return STAGE_PASS;
+    unit->resets = true;
+    unit->reset_by = stage->fault_slot;
+    unit->due_ns = due_ns;
+    return is_due ? STAGE_TOUCH : STAGE_HOLD_LOOSE;
+}
+
+static bool has_dropped(const struct fault_stage *stage)
+{
+    return stage->sequence > 0;
+}
+
+static const struct stage_operations stage = {.on_streams = true,
+                                              .push = push,
+                                              .push_segment = push_segment,
+                                              .alarm = reset_alarm,
+                                              .leaves_gap = has_dropped,
+                                              .end = FAULT_END_RESET};
+
+static const struct ruleset_parameter parameters[] = {
+    DURATION("timeout_ns", reset_peer.timeout_ns, false, "a timeout"),
+    FLAG("wait_for_data", reset_peer.wait_for_data),
+};
+
+const struct fault_type fault_type_reset_peer = {
+    .name = "reset_peer",
+    .on_streams = true,
+    .on_segments = true,
+    PARAMETERS(parameters),
+    .verb = {.word = "reset",
+             .arguments = "LINK [DURATION]",
+             .summary = "reset connections (TCP RST)",
+             .details =
+                 "A connection is reset at once, or DURATION after the fault first applies to it. "
+                 "With wait_for_data, the time counts from the first data, which is discarded.",
+             .example = "severctl reset n1 n2 500ms",
+             .values = {{.key = "timeout_ns"}}},
+    .stage = &stage,
+};
