@@ -34,6 +34,7 @@ format() {
 }
 includes() { awk -f tests/lint/includes.awk $(find proxy ctl chaos examples -name module.mk) "${sources[@]}"; }
 banned() { awk -f tests/lint/banned.awk "${sources[@]}"; }
+kinds() { python3 tests/lint/kinds.py tests/lint/kinds.txt "${sources[@]}"; }
 sizes() { LC_ALL=C awk -f tests/lint/sizes.awk tests/lint/exceptions.txt "${sources[@]}"; }
 messages() {
     git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
@@ -83,6 +84,7 @@ python() { # what ships is typed, too
 check format format
 check includes includes
 check banned banned
+check kinds kinds
 check sizes sizes
 check messages messages
 check shell shell
