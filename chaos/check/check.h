@@ -8,7 +8,7 @@
 #include <stdint.h>
 
 #include "chaos/check/invariants.h"
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/expectation.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 

@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_CHECK_CONDITIONS_H
 
 #include "chaos/check/checker.h"
+#include "chaos/experiment/workload.h"
 
 struct coverage {
     struct checker checker; /* without a result */

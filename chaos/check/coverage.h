@@ -7,6 +7,7 @@
 #define SEVER_CHAOS_CHECK_COVERAGE_H
 
 #include "chaos/check/check.h"
+#include "chaos/experiment/workload.h"
 
 struct check_run {
     const struct experiment_workload *workload;

@@ -1,6 +1,7 @@
 /* Finds the windows in which a cluster owes progress, and matches stalls to failures. */
 #include "chaos/check/owed.h"
 
+#include "chaos/experiment/limits.h"
 #include "proxy/base/sorted.h"
 
 enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };

@@ -19,6 +19,7 @@
 
 #include "chaos/check/collections.h"
 #include "chaos/check/owed.h"
+#include "chaos/experiment/limits.h"
 
 enum { REPLICA_REFUSALS_MIN = 3 };
 

@@ -9,6 +9,7 @@
 
 #include "chaos/cli/init_files.h"
 #include "chaos/cli/wrap_options.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/run/directory.h"
 #include "proxy/base/text.h"
 

@@ -8,6 +8,7 @@
 
 #include <jansson.h>
 
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/text.h"
 
 static int parse_number(const char *text, unsigned maximum, unsigned *number)

@@ -9,8 +9,9 @@
 #include <jansson.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/experiment/experiment.h"
 #include "proxy/base/error.h"
+
+struct experiment;
 
 enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16 };
 

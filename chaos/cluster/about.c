@@ -9,6 +9,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/process/log_tail.h"
+#include "chaos/experiment/experiment.h"
 
 static uint16_t find_port(const struct experiment_cluster *cluster, const char *name)
 {

@@ -18,6 +18,7 @@
 #include "chaos/cluster/process/log_tail.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 
 enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX };

@@ -18,6 +18,7 @@
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/proc.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 

@@ -12,13 +12,14 @@
 
 #include <jansson.h>
 
-#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/cluster.h"
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/wire/client.h"
+
+struct experiment;
 
 /* Every two seconds of something that takes long: what, and for how long it has by now. */
 typedef void (*cluster_progress_fn)(void *context, const char *what, double seconds);

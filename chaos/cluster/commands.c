@@ -12,7 +12,8 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/units.h"
 #include "proxy/clock/clock_program.h"
 

@@ -12,6 +12,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/rules.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
 #include "proxy/wire/codec.h"
 

@@ -28,6 +28,7 @@
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/disk/control.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/clock/clock_filter.h"

@@ -5,6 +5,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/proc.h"
 #include "chaos/driver/resp.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sock_diag.h"
 

@@ -9,6 +9,7 @@
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/stop.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 
 #define SILENCE_NS (100 * NS_PER_MS)

@@ -15,6 +15,8 @@
 #include "proxy/wire/lab.h"
 #include "proxy/wire/token.h"
 
+struct experiment;
+
 #define CONTROL_TIMEOUT_NS (15 * NS_PER_S) /* also on a busy machine */
 
 struct cluster_also { /* a further process of a node */

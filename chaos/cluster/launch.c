@@ -14,6 +14,7 @@
 
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/text_file.h"
 

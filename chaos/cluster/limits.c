@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 
 enum {
     OWN = 256,           /* without clients */

@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 
 bool cluster_load_has_routes(const struct real_cluster *cluster)
 {

@@ -3,6 +3,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/log_file.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/safe_path.h"
 
 /* name: relative to the run's directory. Returns whether the log has lost its middle. */

@@ -12,6 +12,7 @@
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/resp_client.h"
+#include "chaos/experiment/experiment.h"
 
 #define CONNECT_TIMEOUT_NS (100 * NS_PER_MS)
 

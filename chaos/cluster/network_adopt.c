@@ -16,6 +16,7 @@
 #include "chaos/cluster/adopted.h"
 #include "chaos/cluster/cleanup_process.h"
 #include "chaos/cluster/network.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/text_file.h"
 
 int adopted_require(const struct real_cluster *cluster, size_t node, struct error *error)

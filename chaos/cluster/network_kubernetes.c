@@ -8,6 +8,7 @@
 
 #include "chaos/cluster/network.h"
 #include "chaos/cluster/pods.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 
 #define LEASE_NS (8 * NS_PER_S)

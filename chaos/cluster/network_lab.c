@@ -15,6 +15,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/wire/lab_entry.h"
 
 enum { CLIENT_NODES_MAX = 64 }; /* not below EXPERIMENT_NODES_MAX */

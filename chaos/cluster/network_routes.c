@@ -8,6 +8,7 @@
 #include "chaos/cluster/bypass.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/wire/codec.h"
 
 static int take(struct real_cluster *cluster, struct error *error)

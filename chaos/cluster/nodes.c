@@ -20,6 +20,7 @@
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/clock/clock_page.h"

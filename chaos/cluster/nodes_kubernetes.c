@@ -9,6 +9,7 @@
 
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/pods.h"
+#include "chaos/experiment/experiment.h"
 
 #define RESTART_PATIENCE_NS (330 * NS_PER_S) /* The kubelet's backoff grows to five minutes. */
 #define REPORT_DELAY_NS (2 * NS_PER_S) /* A program may have run this long when that is reported. */

@@ -14,6 +14,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/monotonic.h"
 
 #define ROUND_NS (50 * NS_PER_MS)

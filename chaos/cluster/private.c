@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 
 /* Both paths are free of symbolic links. */
 static bool is_below(const char *path, const char *directory)

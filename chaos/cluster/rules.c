@@ -8,6 +8,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/fault/type.h"

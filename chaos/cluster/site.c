@@ -13,6 +13,7 @@
 
 #include "chaos/cluster/adopted.h"
 #include "chaos/driver/resp.h"
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/kernel.h"
 
 #define CONNECT_TIMEOUT_NS (500 * NS_PER_MS)

@@ -11,6 +11,7 @@
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"

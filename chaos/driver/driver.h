@@ -14,7 +14,8 @@
 #include <jansson.h>
 
 #include "chaos/driver/resp.h"
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/system.h"
+#include "chaos/experiment/workload.h"
 #include "chaos/history/history.h"
 #include "chaos/history/txn.h"
 #include "chaos/workload/outcome.h"

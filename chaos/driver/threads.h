@@ -14,7 +14,6 @@
 #include <stdint.h>
 
 #include "chaos/driver/driver.h"
-#include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "chaos/workload/workload.h"
 #include "proxy/base/address.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"

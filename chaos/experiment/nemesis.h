@@ -1,5 +1,5 @@
 /* The options of the random nemesis, which are the `nemesis` section of an experiment, and the
- * kinds of faults that it can inject. chaos/nemesis/generator.c draws the faults. */
+ * kinds of faults that it can inject. chaos/nemesis/random/generator.c draws the faults. */
 #ifndef SEVER_CHAOS_EXPERIMENT_NEMESIS_H
 #define SEVER_CHAOS_EXPERIMENT_NEMESIS_H
 
@@ -14,7 +14,7 @@ struct experiment;
 struct experiment_step;
 struct reader;
 
-/* Each kind has a row in nemesis.c, and at least one in chaos/nemesis/patterns.c. */
+/* Each kind has a row in nemesis.c, and at least one in chaos/nemesis/random/patterns.c. */
 enum nemesis_kind {
     NEMESIS_PARTITION,
     NEMESIS_KILL,

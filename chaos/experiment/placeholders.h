@@ -4,7 +4,7 @@
 
 #include <jansson.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/cluster.h"
 #include "proxy/base/error.h"
 
 enum { TEMPLATE_ADDRESS_MAX = 64 };

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/template.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 

@@ -1,6 +1,6 @@
 /* Each system and each workload has a table row that gives its name, settings and behaviour.
  *
- * To add one, put its name in EXPERIMENT_SYSTEM_LIST (experiment.h) or EXPERIMENT_WORKLOAD_LIST
+ * To add one, put its name in EXPERIMENT_SYSTEM_LIST (system.h) or EXPERIMENT_WORKLOAD_LIST
  * (workload.h), add its row to type.c, and write NAME.c: a driver in chaos/driver for a system, or
  * a generator in chaos/workload for a workload. The reader, clients, cluster and nemesis all use
  * these, and a missing part causes a compile or link error. */
@@ -9,7 +9,8 @@
 
 #include <stdbool.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/system.h"
+#include "chaos/experiment/workload.h"
 
 /* What is absent is false or 0. */
 struct system_type {

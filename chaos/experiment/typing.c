@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/units.h"
 
 static struct document_node *add_like(struct document *scratch, enum document_kind kind,

@@ -4,7 +4,10 @@
 #ifndef SEVER_CHAOS_EXPERIMENT_VARIABLES_H
 #define SEVER_CHAOS_EXPERIMENT_VARIABLES_H
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/overrides.h"
+#include "proxy/base/error.h"
+
+struct experiment;
 
 struct document;
 struct reader;

@@ -1,6 +1,11 @@
-/* This header lists the workloads. Each has a row in type.c and a file chaos/workload/NAME.c. */
+/* The `workload` and `probes` sections of an experiment. Each kind of workload has a row in type.c
+ * and a file chaos/workload/NAME.c. */
 #ifndef SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
 #define SEVER_CHAOS_EXPERIMENT_WORKLOAD_H
+
+#include "chaos/experiment/client.h"
+#include "chaos/experiment/limits.h"
+#include "proxy/fault/ruleset.h"
 
 #define EXPERIMENT_WORKLOAD_LIST(WORKLOAD)                                                         \
     WORKLOAD(REGISTER, register), WORKLOAD(SET, set), WORKLOAD(LIST_APPEND, list_append),          \
@@ -21,6 +26,51 @@ enum experiment_client_side {
     EXPERIMENT_WITH_NODE,     /* Each is cut off together with its node. */
     EXPERIMENT_WITH_ALL,      /* They reach every node. */
     EXPERIMENT_WITH_MAJORITY, /* They reach only the largest group. */
+};
+
+/* When what was refused, or not answered, is asked again. */
+struct experiment_retry {
+    uint64_t first_ns; /* 0: never */
+    uint64_t
+        longest_ns; /* each pause is twice the last, up to this; 0: no pauses, but attempts that
+                          * begin `first_ns` after each other */
+    bool jitter;    /* any part of the pause will do, by seed */
+};
+
+/* Whether a retry repeats a write whose outcome is unknown, as part of the same operation. */
+enum experiment_resend {
+    EXPERIMENT_RESEND_NEVER,
+    EXPERIMENT_RESEND_PLAIN,
+    EXPERIMENT_RESEND_IN_SESSION
+};
+
+struct experiment_workload {
+    enum experiment_workload_kind kind;
+    char port[RULESET_NAME_MAX];
+    char sentinel[RULESET_NAME_MAX]; /* name of a port, "": none */
+    char final[RULESET_NAME_MAX];    /* name of a node, "": who leads */
+    unsigned clients;                /* all of them, including the readers */
+    unsigned readers;                /* how many of them, the last ones, only read */
+    unsigned keys;
+    unsigned rate_per_s;
+    uint64_t timeout_ns;
+    struct experiment_retry retry;
+    enum experiment_resend resend;
+    bool adds_one;                        /* The system can only increment a counter by 1. */
+    unsigned weights[EXPERIMENT_MIX_MAX]; /* of what its mix names (type.h), in that order */
+    enum experiment_client_side side;
+    bool fails_over;                 /* After a failure, a client turns to the next node. */
+    struct experiment_words command; /* of EXPERIMENT_COMMAND */
+    /* The workload of one probe has a client for each node, and these instead of a rate: */
+    char probe[RULESET_NAME_MAX];
+    uint64_t interval_ns;
+    uint64_t skipped_nodes; /* one bit for each node that the probe leaves out */
+};
+
+/* A probe is a small workload of its own. Its request is the `ready` of its client. */
+struct experiment_probe {
+    struct experiment_workload workload;
+    struct experiment_client client;
 };
 
 #endif

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "chaos/experiment/document.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/variables.h"
 #include "proxy/base/units.h"
 

@@ -2,8 +2,10 @@
 #ifndef SEVER_CHAOS_EXPERIMENT_WRITE_H
 #define SEVER_CHAOS_EXPERIMENT_WRITE_H
 
-#include "chaos/experiment/experiment.h"
+#include "proxy/base/error.h"
 #include "proxy/base/text.h"
+
+struct experiment;
 
 /* Sets one key of the section `cluster` or `workload`, as in {"workload", "rate", "50"}. */
 struct experiment_edit {

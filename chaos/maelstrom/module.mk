@@ -1,4 +1,4 @@
 $(eval $(call module,chaos/maelstrom,pure proxy/base proxy/fault chaos/check chaos/history \
-    chaos/experiment/experiment.h chaos/experiment/nemesis.h chaos/nemesis chaos/sim/events.h \
+    chaos/experiment chaos/nemesis chaos/sim/events.h \
     chaos/sim/network.h chaos/sim/rules.h,jansson))
 $(eval $(call tests,unit,chaos/maelstrom,chaos/maelstrom,))

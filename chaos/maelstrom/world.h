@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/maelstrom/services.h"
 #include "chaos/maelstrom/workload.h"
 #include "chaos/nemesis/nemesis.h"

@@ -16,8 +16,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/proof.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"

@@ -11,7 +11,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
 
 /* ---- automatic ends -------------------------------------------------------------------------- */

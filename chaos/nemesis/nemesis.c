@@ -12,7 +12,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/nemesis/generator.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/random/generator.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 

@@ -7,6 +7,8 @@
 #include "chaos/nemesis/periods.h"
 #include "chaos/nemesis/record.h"
 
+struct experiment;
+
 #define NEMESIS_TICK_NS UINT64_C(20000000) /* how often the nemesis looks at the cluster */
 
 struct nemesis_events { /* Each may be NULL. A record is valid only during the call. */

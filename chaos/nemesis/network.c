@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/internal.h"
 
 const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index, size_t *record)

@@ -6,7 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/cluster.h"
+#include "chaos/experiment/nemesis.h"
+#include "chaos/experiment/step/step.h"
 
 enum { NEMESIS_EXIT_TEXT_MAX = 512 };
 

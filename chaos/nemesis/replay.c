@@ -5,7 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 

@@ -4,6 +4,8 @@
 
 #include "chaos/nemesis/record.h"
 
+struct experiment;
+
 /* Replaces the steps and the duration of *experiment, which is a shallow copy of the run's
  * experiment, with those that the run really had. Each step names its nodes, and each fault has its
  * end in `for` if that can express it. The steps borrow from the records, so the caller frees only

@@ -12,8 +12,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
-#include "chaos/nemesis/generator.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
+#include "chaos/nemesis/random/generator.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"

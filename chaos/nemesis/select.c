@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 
 struct resolver {
     const struct experiment_step *step;

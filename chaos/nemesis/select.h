@@ -10,7 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/limits.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/shapes.h"
 #include "proxy/base/error.h"
 #include "proxy/base/random.h"

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/select.h"
 
 enum { NAMES_MAX = RULESET_NODES_MAX + 4 }; /* the nodes, and those outside the cluster */

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 

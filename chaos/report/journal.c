@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"

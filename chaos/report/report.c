@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/cluster.h"
 #include "chaos/report/html/html.h"

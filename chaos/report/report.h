@@ -10,12 +10,13 @@
 
 #include "chaos/check/check.h"
 #include "chaos/driver/threads.h"
-#include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/periods.h"
 #include "chaos/nemesis/record.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
+
+struct experiment;
 
 /* The exit codes of `sever`. */
 enum report_outcome {

@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_REPORT_SUITE_H
 #define SEVER_CHAOS_REPORT_SUITE_H
 
+#include "chaos/experiment/overrides.h"
 #include "chaos/report/run_result.h"
 
 /* Of two results, the later one in this list is the worse one. */

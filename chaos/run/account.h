@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_ACCOUNT_H
 #define SEVER_CHAOS_RUN_ACCOUNT_H
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/report/event_log.h"
 #include "chaos/report/report.h"
 #include "chaos/run/run.h"

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/workers.h"

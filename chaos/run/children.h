@@ -11,6 +11,8 @@
 #include "chaos/report/run_result.h"
 #include "chaos/run/run.h"
 
+struct experiment;
+
 enum { CHILDREN_MAX = 64 };
 
 struct planner {

@@ -3,7 +3,8 @@
 
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"

@@ -3,9 +3,10 @@
 #define SEVER_CHAOS_RUN_EVENTS_H
 
 #include "chaos/driver/threads.h"
-#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/record.h"
 #include "chaos/report/event_log.h"
+
+struct experiment;
 
 struct event_printer {
     struct event_log *event_log;

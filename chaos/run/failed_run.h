@@ -4,6 +4,7 @@
 
 #include <limits.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/run/run.h"
 
 struct failed_run {

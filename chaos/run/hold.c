@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/run/verdicts.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/wait.h"

@@ -8,7 +8,8 @@
 
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/process/process.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"

@@ -7,6 +7,8 @@
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/report/report.h"
 
+struct experiment;
+
 struct load {
     const struct experiment *experiment;
     struct real_cluster *cluster;

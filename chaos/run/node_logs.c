@@ -9,6 +9,7 @@
 
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/process/log_file.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "proxy/base/safe_path.h"
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/cluster.h"
 
 /* Copies the operations of one probe. Returns their indexes in `all`, which the caller frees. */

@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_RUN_H
 #define SEVER_CHAOS_RUN_RUN_H
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/overrides.h"
 #include "chaos/report/report.h"
 
 /* A run in a pod gets this from the process that has started the pod (kubernetes.h). */

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/minimizer.h"
 #include "chaos/report/json_fields.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 

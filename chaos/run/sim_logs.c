@@ -5,6 +5,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "chaos/experiment/experiment.h"
+
 static void add_mark(struct nemesis_log *log, uint64_t at_ns, uint64_t length)
 {
     if (log->count == 0 || log->marks[log->count - 1].at_ns != at_ns) {

@@ -1,6 +1,7 @@
 /* Connects the simulator to the report and the checkers. */
 #include "chaos/run/sim_report.h"
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/run/sim_logs.h"
 #include "chaos/run/verdicts.h"
 

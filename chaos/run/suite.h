@@ -5,6 +5,8 @@
 #include "chaos/report/suite.h"
 #include "chaos/run/run.h"
 
+struct experiment;
+
 enum { SUITE_SEEDS_MAX = 1000 };
 
 struct suite_options {      /* The strings are borrowed. */

@@ -11,6 +11,7 @@
 
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/children.h"
 #include "chaos/run/directory.h"

@@ -8,7 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/run_result.h"

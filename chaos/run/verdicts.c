@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/probe_verdicts.h"

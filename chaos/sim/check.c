@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/sim.h"
 

@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_SIM_CHECK_H
 #define SEVER_CHAOS_SIM_CHECK_H
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/system.h"
 #include "chaos/sim/system.h"
 
 /* NULL: it is none of ours. */

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
 #include "chaos/sim/world.h"

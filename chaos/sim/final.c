@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/world.h"
 

@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/sim/world.h"
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/world.h"
 #include "proxy/base/array.h"
 

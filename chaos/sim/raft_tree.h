@@ -9,7 +9,7 @@
 #ifndef SEVER_CHAOS_SIM_RAFT_TREE_H
 #define SEVER_CHAOS_SIM_RAFT_TREE_H
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/limits.h"
 #include "proxy/base/hash_table.h"
 
 /* The last place stands for every name that is no node of the experiment. */

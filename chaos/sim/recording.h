@@ -6,6 +6,8 @@
 
 #include "chaos/sim/world.h"
 
+struct experiment;
+
 enum {
     RECORDING_KEYS_MAX = 5, /* whose values are noted */
     /* Of frames and messages together, and of operations: some hundred MiB. */

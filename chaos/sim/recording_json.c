@@ -1,6 +1,7 @@
 /* This file writes the contents of a recording as JSON. */
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
 #include "chaos/history/txn.h"

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/finding.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/history/txn.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/sim/json.h"

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/world.h"
 
 /* The numbers of the clients' connections stay below this. */

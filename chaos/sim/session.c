@@ -6,6 +6,7 @@
  * Each event carries the number of its request, and is ignored once that request is over. */
 #include <errno.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/world.h"
 
 #define RETRANSMISSION_NS (200 * NS_PER_MS)

@@ -9,11 +9,12 @@
 #include <stdint.h>
 
 #include "chaos/check/invariants.h"
-#include "chaos/experiment/experiment.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/sim/network.h"
 #include "proxy/base/error.h"
+
+struct experiment;
 
 struct sim_node;
 struct sim_world;

@@ -13,6 +13,8 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 
+struct experiment;
+
 #define SIM_BEGIN_NS NS_PER_S /* 0 stands for "not reached" in records */
 
 enum sim_node_state { SIM_DOWN, SIM_RUNNING, SIM_PAUSED };

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/cluster/rules.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/command_support.h"
 #include "proxy/base/array.h"

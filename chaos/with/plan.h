@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/fault/ruleset.h"

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/limits.h"
+
 typedef void interpret_fn(struct history_operation *operation, int code, bool sent,
                           const struct resp_reply *reply, const char *message);
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/system.h"
 #include "chaos/workload/outcome.h"
 
 struct exchange_response {          /* as resp_call has it */

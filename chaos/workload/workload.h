@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/workload.h"
 #include "chaos/history/history.h"
 #include "chaos/history/txn.h"
 #include "chaos/workload/exchange.h"

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/experiment/document.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/sim.h"
 #include "proxy/base/text_file.h"

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "chaos/experiment/document.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
 #include "examples/raftkv/core/raft.h"

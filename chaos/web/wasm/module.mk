@@ -7,6 +7,7 @@ SIM_PAGE := $(BUILD)/share/sever/page.html
 # chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
 WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register disk experiment) proxy/fault \
     proxy/fault/ruleset proxy/fault/stage \
+    chaos/experiment/step chaos/nemesis/step chaos/nemesis/random \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \

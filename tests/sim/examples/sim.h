@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/world.h"
 
 #define MS UINT64_C(1000000)

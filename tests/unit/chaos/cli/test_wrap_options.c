@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/cli/wrap_options.h"
+#include "chaos/experiment/experiment.h"
 
 static struct wrap_options options;
 static struct error error;

@@ -6,6 +6,7 @@
 #include "chaos/cluster/control.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/network.h"
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/cluster.h"
 
 static unsigned attempts;

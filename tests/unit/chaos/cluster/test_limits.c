@@ -5,6 +5,7 @@
 #include <sys/resource.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
 
 static struct experiment with_clients(unsigned clients, enum experiment_network network)
 {

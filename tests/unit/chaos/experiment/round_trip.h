@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 
 /* Returns false, and prints why, unless every step comes back as it was. */
 static inline bool timeline_round_trips(const struct experiment *experiment)

@@ -1,10 +1,9 @@
 /* The cluster section by itself, and what is between its nodes. */
+#include "chaos/experiment/experiment.h"
 #include "tests/lib/test.h"
 
 #include <errno.h>
 #include <string.h>
-
-#include "chaos/experiment/experiment.h"
 
 static struct error error;
 static struct experiment experiment;

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "chaos/check/owed.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/nemesis.h"
 #include "proxy/base/monotonic.h"
 

@@ -6,7 +6,8 @@
 #include <string.h>
 
 #include "chaos/check/coverage.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/replay.h"
 #include "proxy/base/monotonic.h"

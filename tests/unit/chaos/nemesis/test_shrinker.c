@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/shrinker.h"
 #include "proxy/base/monotonic.h"
 

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
 

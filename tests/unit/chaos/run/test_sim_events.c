@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/run/sim_events.h"
 #include "proxy/base/monotonic.h"
 

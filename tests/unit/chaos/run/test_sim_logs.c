@@ -5,6 +5,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/run/sim_logs.h"
 #include "tests/lib/files.h"
 

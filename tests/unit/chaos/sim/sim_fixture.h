@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/sim/sim.h"
 #include "proxy/base/monotonic.h"
 

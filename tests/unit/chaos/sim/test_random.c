@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
 

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 

@@ -3,7 +3,8 @@
  *
  * Every node keeps running whether it is a member or not, and only a node that is certainly no
  * member is wiped. Whichever requests take effect, the cluster can serve when the faults end. */
-#include "chaos/nemesis/generator.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/random/generator.h"
 
 static size_t index_of(node_set one)
 {

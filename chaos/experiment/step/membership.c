@@ -1,7 +1,7 @@
 /* Reads the cluster's key `membership`, which names the spare nodes and says how to ask the cluster
  * for a change, a transfer of leadership or a snapshot. */
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 
 static void append_words(struct experiment_words *to, const struct experiment_words *from)
 {

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/units.h"
 
 int reader_require_disks(const struct reader *reader, const struct document_node *node)

@@ -2,6 +2,7 @@
  * Its proof stays pending until all of them have ended. */
 #include <errno.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/internal.h"
 
 int nemesis_start_commands(struct nemesis *nemesis, size_t index, int leader, struct error *error)

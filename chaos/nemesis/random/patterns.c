@@ -2,7 +2,7 @@
  *
  * All times are multiples of the experiment's `interval`, so that the same patterns suit a system
  * that fails over in half a second and one that needs half a minute. */
-#include "chaos/nemesis/generator.h"
+#include "chaos/nemesis/random/generator.h"
 #include "proxy/base/monotonic.h"
 
 static uint64_t draw_length_ns(struct generator *generator)

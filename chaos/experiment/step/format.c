@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/date.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_parameter_text.h"

@@ -5,7 +5,8 @@
  *
  * A cluster that was disturbed while it started gets a short lull, in which it begins to serve. */
 #include "chaos/check/owed.h"
-#include "chaos/nemesis/generator.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/random/generator.h"
 
 enum { LULL_SEEDS_PERCENT = 33, ISOLATION_PERCENT = 50 };
 

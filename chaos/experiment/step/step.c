@@ -1,5 +1,5 @@
 /* This file holds the words of the timeline, and answers questions about a step. */
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 
 #include <string.h>
 

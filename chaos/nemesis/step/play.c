@@ -2,7 +2,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
 #include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 
 #define SECOND_NS UINT64_C(1000000000)
 #define STOP_WITHIN_NS (10 * SECOND_NS)

@@ -1,6 +1,6 @@
 /* The random nemesis. generator.c decides when a fault begins, and patterns.c says what it is. */
-#ifndef SEVER_CHAOS_NEMESIS_GENERATOR_H
-#define SEVER_CHAOS_NEMESIS_GENERATOR_H
+#ifndef SEVER_CHAOS_NEMESIS_RANDOM_GENERATOR_H
+#define SEVER_CHAOS_NEMESIS_RANDOM_GENERATOR_H
 
 #include "chaos/nemesis/internal.h"
 

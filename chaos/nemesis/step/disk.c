@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/internal.h"
 
 /* Adds one node's evidence. The step stays pending while another node may still prove it. */

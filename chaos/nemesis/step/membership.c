@@ -14,7 +14,8 @@
 #include <stdio.h>
 
 #include "chaos/check/owed.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/internal.h"
 #include "proxy/base/units.h"
 

@@ -10,7 +10,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/step/step.h"
 #include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"

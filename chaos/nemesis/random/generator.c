@@ -7,13 +7,14 @@
  * The generator adds a step only at the moment at which it is played. The step names its nodes and
  * has a `for`, so it never waits and always finds its nodes in the right state. Its fault ends
  * before the next step of the experiment's own timeline, and before the quiet time. */
-#include "chaos/nemesis/generator.h"
+#include "chaos/nemesis/random/generator.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/step.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/step/step.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 

@@ -1,0 +1,147 @@
+/* One step of the timeline, its properties, and how it is written as YAML. */
+#ifndef SEVER_CHAOS_EXPERIMENT_STEP_STEP_H
+#define SEVER_CHAOS_EXPERIMENT_STEP_STEP_H
+
+#include "chaos/disk/fault.h"
+#include "chaos/experiment/template.h"
+#include "proxy/base/text.h"
+#include "proxy/fault/ruleset.h"
+
+/* The words that select nodes, in the order in which a step resolves them. EXPERIMENTS.md defines
+ * them under "Selecting nodes". */
+enum experiment_selector_kind {
+    EXPERIMENT_NODE_NAMED,
+    EXPERIMENT_NODE_LEADER,
+    EXPERIMENT_NODE_FOLLOWER,
+    EXPERIMENT_NODE_MORE, /* +count */
+    EXPERIMENT_NODE_MINORITY,
+    EXPERIMENT_NODE_MAJORITY,
+    EXPERIMENT_NODE_FOLLOWERS,
+    EXPERIMENT_NODE_REST,
+    EXPERIMENT_NODE_ALL,
+    EXPERIMENT_NODE_OUTSIDE, /* host, peers or world, or "*" in a link; `name` says which */
+    EXPERIMENT_NODE_KINDS,
+};
+
+struct experiment_selector {
+    enum experiment_selector_kind kind;
+    char name[RULESET_NAME_MAX];
+    unsigned count;
+};
+
+struct experiment_group {
+    struct experiment_selector *members;
+    size_t count;
+};
+
+enum experiment_action {
+    EXPERIMENT_SPLIT,
+    EXPERIMENT_ISOLATE,
+    EXPERIMENT_CUT,
+    EXPERIMENT_HEAL,
+    EXPERIMENT_CLEAR,
+    EXPERIMENT_FAULT, /* delay, loss, rate, fault: parameters in `fault` */
+    EXPERIMENT_CLOCK,
+    EXPERIMENT_KILL,
+    EXPERIMENT_PAUSE,
+    EXPERIMENT_RESUME,
+    EXPERIMENT_RESTART,
+    EXPERIMENT_STOP,
+    EXPERIMENT_RUN,
+    EXPERIMENT_POWER_OFF, /* Its parameters are in `disk`, as are those of the next action. */
+    EXPERIMENT_DISK,
+    EXPERIMENT_ADD, /* This action and the following ones send a request to the cluster. */
+    EXPERIMENT_REMOVE,
+    EXPERIMENT_TRANSFER,
+    EXPERIMENT_SNAPSHOT,
+};
+
+enum experiment_shape {
+    EXPERIMENT_SHAPE_NONE,
+    EXPERIMENT_SHAPE_HALVES,
+    EXPERIMENT_SHAPE_BRIDGE,
+    EXPERIMENT_SHAPE_RING,
+    EXPERIMENT_SHAPES,
+};
+
+enum { EXPERIMENT_PROGRAMS_MAX = 8 };
+struct experiment_programs {
+    char names[EXPERIMENT_PROGRAMS_MAX][16]; /* cut as the kernel cuts the names of processes */
+    size_t count;
+};
+
+struct experiment_step {
+    uint64_t at_ns;  /* from the start of the workload */
+    uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
+    enum experiment_action action;
+    /* of the partition or fault (never ""); for heal and clear: which, "" = all */
+    char name[RULESET_NAME_MAX];
+    char *text; /* the step as written, for reports: "split: leader,+1 / rest" */
+    /* A split or cut has two or more groups, and a fault has the two ends of its link. A shape has
+     * one group, which may be empty, with the nodes that take its first places. Heal, clear and a
+     * run on the host have no group. Every other step has one. */
+    struct experiment_group *groups;
+    size_t group_count;
+    enum experiment_shape shape;     /* split, cut */
+    bool both_ways;                  /* split, cut and faults */
+    struct experiment_words command; /* run, and restart if it changes the command */
+    uint64_t within_ns;              /* the time limit of stop, run and requests */
+    bool wipes;                 /* A restart empties the directory, and uses the joining command. */
+    struct ruleset_fault fault; /* type and parameters */
+    struct clock_rule clock;
+    struct disk_fault disk;
+    struct experiment_programs except; /* clock: who may keep true time */
+    unsigned line, column;             /* in the file */
+};
+
+void experiment_free_step(struct experiment_step *step); /* frees what the step owns */
+
+/* Returns the action's key in the timeline. All link faults have the key "fault". */
+const char *step_action_name(enum experiment_action action);
+/* Returns true for split, isolate and cut. */
+bool step_is_partition(enum experiment_action action);
+/* Returns true for add, remove, transfer and snapshot. */
+bool step_sends_request(enum experiment_action action);
+/* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */
+bool step_ends_fault(const struct experiment_step *step);
+/* Returns true if the step begins a fault that a later step can end. */
+bool step_lasts(const struct experiment_step *step);
+/* Returns true if words such as `leader` mean the nodes that they meant in an earlier step. */
+bool step_recalls_nodes(const struct experiment_step *step);
+/* Returns true for the actions that set a node's clock or disk. A later step with the same action
+ * replaces such a fault, and `clear: all` ends it. */
+bool step_is_setting(enum experiment_action action);
+/* Returns true for partitions, link faults, heal and clear. */
+bool step_changes_network(enum experiment_action action);
+/* Returns the action that ends a fault with this action. */
+enum experiment_action step_end_action(enum experiment_action action);
+/* Returns true if `end`, which is a heal or a clear, ends the fault that `step` begins. */
+bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end);
+/* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */
+enum experiment_selector_kind step_selector_kind(const char *word);
+/* Returns the node's name, or a word such as "leader". It returns "" for +K. */
+const char *step_selector_word(const struct experiment_selector *selector);
+/* Returns "halves", "bridge" or "ring". */
+const char *step_shape_name(enum experiment_shape shape);
+/* Returns true if one of the step's groups has a member of this kind. */
+bool step_uses(const struct experiment_step *step, enum experiment_selector_kind kind);
+
+/* Returns true if the template contains this variable, such as "{name}", outside of any escape. */
+bool step_mentions(const char *template, const char *variable);
+/* Returns true if the step's command has {leader} or {address.leader}. */
+bool step_mentions_leader(const struct experiment_step *step);
+/* Returns a copy of the template in which {leader} is replaced with the name `leader`, and
+ * {address.leader} with that node's variable. The caller frees it. */
+char *step_name_leader(const char *template, const char *leader);
+
+/* Appends the step as a YAML map on one line, such as {at: 2s, kill: "n1,n2"}. Reading that line in
+ * the same place of the same experiment gives the same step. */
+void step_format(const struct experiment_step *step, struct text *out);
+/* Appends only the action and its value, such as kill: "n1,n2". */
+void step_format_action(const struct experiment_step *step, struct text *out);
+/* Appends a string in double quotes, and escapes whatever YAML would fold or refuse. */
+void step_append_quoted(struct text *out, const char *string);
+/* Returns true if the two steps do the same at the same time, however they were written. */
+bool step_equal(const struct experiment_step *a, const struct experiment_step *b);
+
+#endif

@@ -1,0 +1,26 @@
+/* Templates are strings with placeholders, such as {name}. */
+#ifndef SEVER_CHAOS_EXPERIMENT_TEMPLATE_H
+#define SEVER_CHAOS_EXPERIMENT_TEMPLATE_H
+
+#include <stddef.h>
+
+#include "proxy/base/error.h"
+
+struct experiment_pair { /* owned strings */
+    char *key;
+    char *value;
+};
+
+struct experiment_words { /* owned templates */
+    char **items;
+    size_t count;
+};
+
+void experiment_free_words(struct experiment_words *words);
+
+/* Expands {name} and the like in `template`. variables: count pairs. Unknown names and unbalanced
+ * braces are refused; "{{" and "}}" stand for braces. Returns a new string in *out. */
+int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
+                      char **out, struct error *error);
+
+#endif
