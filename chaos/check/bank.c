@@ -195,7 +195,7 @@ static void report_wrong_reads(struct checker *checker, const struct bank *bank,
         snprintf(debt, sizeof(debt), "accounts were overdrawn by %" PRId64 " in total; ",
                  shown(-bank->debt));
     if (totals)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%s%zu of %zu reads did not find a total of %" PRId64
                          "; the totals range from %" PRId64 " to %" PRId64
                          ", and the worst read found %.100s",
@@ -203,7 +203,7 @@ static void report_wrong_reads(struct checker *checker, const struct bank *bank,
                          shown(bank->most), text_get(&accounts));
     else
         checker_conclude(
-            checker, CHECK_FAIL,
+            checker, CAUSE_VIOLATION,
             "%s%zu read%s found a negative or nil balance; the worst read found %.100s", debt,
             CHECK_PLURAL(bank->invalid), text_get(&accounts));
     text_free(&accounts);
@@ -228,27 +228,27 @@ static void conclude(struct checker *checker, const struct bank *bank)
         report_wrong_reads(checker, bank, totals);
     } else if (account) {
         checker_add_evidence(checker, account->largest_read);
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "only %zu of %zu reads found account %.64s, and no transfers explain that",
                          account->reads, bank->reads,
                          txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else if (bank->unbalanced > 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
+        checker_conclude(checker, CAUSE_BROKEN_TEST,
                          "not checked: the amounts of %zu transfer%s do not add up to 0",
                          CHECK_PLURAL(bank->unbalanced));
     } else if (bank->partial > 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
+        checker_conclude(checker, CAUSE_BROKEN_TEST,
                          "not checked: %zu read%s did not ask for each account exactly once",
                          CHECK_PLURAL(bank->partial));
     } else if (why_untested(bank)) {
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s", why_untested(bank));
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "%s", why_untested(bank));
     } else if ((account = find_unread(bank))) {
-        checker_conclude(checker, CHECK_UNKNOWN,
+        checker_conclude(checker, CAUSE_CHECKER_LIMIT,
                          "not checked: no read found account %.64s, although a transfer changed it",
                          txn_key_name(bank->txns, (uint32_t)(account - bank->accounts)));
     } else {
         checker_conclude(
-            checker, CHECK_PASS, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
+            checker, CAUSE_NONE, "%zu read%s found a total of %" PRId64 " during %zu transfer%s",
             CHECK_PLURAL(bank->reads), shown(bank->total), CHECK_PLURAL(bank->transfers));
     }
 }

@@ -232,7 +232,7 @@ void checker_behind(struct checker *checker)
     struct parts parts;
     struct lag lag = {0};
     if (!parts_create(&parts, history, CHECK_MEMORY_BYTES)) {
-        checker_conclude(checker, CHECK_UNKNOWN, "the history needs too much memory");
+        checker_conclude(checker, CAUSE_CHECKER_LIMIT, "the history needs too much memory");
         return;
     }
     for (size_t i = 0; i < parts.count; i++)
@@ -246,7 +246,7 @@ void checker_behind(struct checker *checker)
         const struct history_operation *read = &history->operations[lag.first_strange];
         checker_add_evidence(checker, lag.first_strange);
         checker_conclude(
-            checker, CHECK_FAIL,
+            checker, CAUSE_VIOLATION,
             "%zu of %zu reads returned a value that nobody had written: c%u read %s from %s on %s",
             lag.strange, lag.reads, read->client, value_of(read, number), read->key, read->node);
     } else if (lag.behind > 0) {
@@ -256,17 +256,17 @@ void checker_behind(struct checker *checker)
         checker_add_evidence(checker, lag.replaced);
         checker_add_evidence(checker, lag.operation);
         checker_conclude(
-            checker, CHECK_FAIL,
+            checker, CAUSE_VIOLATION,
             "%zu of %zu reads were too stale, the worst by %.3g s: c%u read %s from %s "
             "on %s that long after it had been overwritten%s",
             lag.behind, lag.reads, checker_seconds(lag.longest_ns), read->client,
             value_of(read, number), read->key, read->node, back);
     } else if (lag.tested == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no read began %.3g s after a value had been overwritten",
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no read began %.3g s after a value had been overwritten",
                          checker_seconds(within_ns));
     } else {
-        checker_conclude(checker, CHECK_PASS, "%zu reads were at most %.3g s stale%s", lag.reads,
+        checker_conclude(checker, CAUSE_NONE, "%zu reads were at most %.3g s stale%s", lag.reads,
                          checker_seconds(lag.longest_ns), back);
     }
 }

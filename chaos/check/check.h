@@ -8,14 +8,10 @@
 #include <stdint.h>
 
 #include "chaos/check/invariants.h"
+#include "chaos/check/result.h"
 #include "chaos/experiment/expectation.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
-
-enum check_verdict { CHECK_PASS, CHECK_FAIL, CHECK_UNKNOWN };
-const char *check_verdict_name(enum check_verdict verdict);
-/* Fail outranks unknown, unknown outranks pass. */
-enum check_verdict check_worse(enum check_verdict a, enum check_verdict b);
 
 /* ---- linearizability ------------------------------------------------------------------------
  * One register at a time (P-compositionality: a history is linearizable when each key's is). Where
@@ -43,10 +39,9 @@ struct check_linearizable {
     char key[HISTORY_KEY_MAX]; /* the key that failed or ran out; else "" */
     char reason[256];          /* "ran out of 512 MiB after 12345 of 20000 operations", ... */
     size_t checked;            /* operations that took part */
-    /* Some key has an acknowledged change and an answered read or cas that could have seen it, so
-     * that something could have been wrong. What would pass without is unknown: "not tested: ..."
-     */
+    /* Some key has an acknowledged change and an answered read or cas that could have seen it. */
     bool tested;
+    bool untested; /* The verdict is unknown only because `tested` is false. */
     uint64_t steps;
     /* After a failure, these are the indexes into history->operations of the smallest
      * counterexample found, in invocation order. Removing any one of them, with the operations that
@@ -64,10 +59,10 @@ void check_linearizable_free(struct check_linearizable *result);
 /* Appends the counterexample to *out: one line for each operation with a bar for its time span,
  * then one sentence that says why no order fits. A counterexample that is too large to read, and
  * any result but a failure, takes one line. `width` is the terminal's number of columns, and
- * `origin_ns` is shown as 0. */
-void check_linearizable_explain(const struct history *history,
-                                const struct check_linearizable *result, uint64_t origin_ns,
-                                unsigned width, struct text *out);
+ * `origin_ns` is shown as 0. Returns the offset of that sentence in *out, or out->length if there is none. */
+size_t check_linearizable_explain(const struct history *history,
+                                  const struct check_linearizable *result, uint64_t origin_ns,
+                                  unsigned width, struct text *out);
 
 /* ---- availability, minority, recovery ---------------------------------------------------------
  * They need to know what was in force when: */
@@ -194,18 +189,6 @@ struct check_counter {
 void check_counter(const struct history *history, uint64_t from_ns, uint64_t until_ns,
                    uint64_t within_ns, struct check_counter *result);
 
-/* The report of a failure shows what this node had logged by this time, unless the time is 0. */
-struct check_log_place {
-    size_t node;
-    uint64_t at_ns;
-};
-struct check_result {
-    enum check_verdict verdict;
-    char summary[256];   /* "minority stopped 0.61 s after the split (2 s allowed)" */
-    size_t evidence[16]; /* operations that show it */
-    size_t evidence_count;
-    struct check_log_place log;
-};
 /* ---- logs, identifiers and echoes -------------------------------------------------------------
  * These need no timeline. collections.h has the same for sets, queues, counters and banks. */
 /* Passes if one log for each key explains all acknowledgements and polls (log.c has the rules). */

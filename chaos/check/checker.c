@@ -71,7 +71,7 @@ uint64_t checker_doubt_ns(const struct checker *checker, size_t period)
 void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns)
 {
     checker_conclude(
-        checker, CHECK_UNKNOWN,
+        checker, CAUSE_MACHINE_STALL,
         "not decided: the container runtime took %.2f s to stop a node, so the deadline "
         "of %.3g s may or may not have been met",
         checker_seconds(doubt_ns), checker_seconds(checker->expectation->within_ns));
@@ -79,9 +79,9 @@ void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns)
 
 void checker_add_evidence(struct checker *checker, size_t operation)
 {
-    struct check_result *result = checker->result;
-    if (result->evidence_count < sizeof(result->evidence) / sizeof(result->evidence[0]))
-        result->evidence[result->evidence_count++] = operation;
+    enum { SHOWN_MAX = 16 };
+    if (checker->result->evidence_count < SHOWN_MAX)
+        check_result_add_evidence(checker->result, operation);
 }
 
 void checker_add_example(struct checker *checker, size_t operation)
@@ -99,13 +99,13 @@ void checker_add_example(struct checker *checker, size_t operation)
     checker_add_evidence(checker, operation);
 }
 
-void checker_conclude(struct checker *checker, enum check_verdict verdict, const char *format, ...)
+void checker_conclude(struct checker *checker, enum check_cause cause, const char *format, ...)
 {
     va_list args;
     va_start(args, format);
     vsnprintf(checker->result->summary, sizeof(checker->result->summary), format, args);
     va_end(args);
-    checker->result->verdict = verdict;
-    if (verdict != CHECK_FAIL)
+    check_result_set_cause(checker->result, cause);
+    if (cause != CAUSE_VIOLATION)
         checker->result->evidence_count = 0;
 }

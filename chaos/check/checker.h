@@ -30,7 +30,7 @@ static inline double checker_time(const struct checker *checker, uint64_t at_ns)
 
 static inline void checker_show_log(struct checker *checker, size_t node, uint64_t at_ns)
 {
-    checker->result->log = (struct check_log_place){node, at_ns};
+    checker->result->log_place = (struct check_log_place){node, at_ns};
 }
 
 /* A comparison that found another value is an answer, too. */
@@ -66,8 +66,12 @@ void checker_add_evidence(struct checker *checker, size_t operation);
 /* For a failure that many operations show, each by itself: keeps up to six, spread evenly over all
  * that are offered. The first ones alone often have another cause than the rest. */
 void checker_add_example(struct checker *checker, size_t operation);
-void checker_conclude(struct checker *checker, enum check_verdict verdict, const char *format, ...)
+/* Sets the result. CAUSE_NONE passes, and CAUSE_VIOLATION fails. */
+void checker_conclude(struct checker *checker, enum check_cause cause, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Concludes that the run has not tested the expectation. The format must be a string literal. */
+#define checker_untested(checker, cause, ...)                                                      \
+    checker_conclude(checker, cause, "not tested: " __VA_ARGS__)
 
 /* One for each kind of expectation. */
 #define CHECKER(NAME, name) checker_##name(struct checker *checker)

@@ -15,7 +15,7 @@ bool check_understands(const struct history *history, unsigned functions, bool o
         if (history_reads(operation->function) && operation->outcome != HISTORY_OK)
             continue; /* It changed nothing and returned nothing. */
         if (!(functions & CHECK_FUNCTION(operation->function))) {
-            checker_conclude(&checker, CHECK_UNKNOWN,
+            checker_conclude(&checker, CAUSE_BROKEN_TEST,
                              "not checked: operation %zu ('%s'%s) does not belong to %s", i + 1,
                              history_function_name(operation->function),
                              operation->function == HISTORY_READ   ? " of a single value"
@@ -26,7 +26,7 @@ bool check_understands(const struct history *history, unsigned functions, bool o
         }
         key = key ? key : operation->key;
         if (one_key && strcmp(operation->key, key) != 0) {
-            checker_conclude(&checker, CHECK_UNKNOWN,
+            checker_conclude(&checker, CAUSE_BROKEN_TEST,
                              "not checked: %s has one key, but the history has '%s' and '%s'",
                              subject, key, operation->key);
             return false;

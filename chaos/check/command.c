@@ -5,30 +5,31 @@ void checker_command(struct checker *checker)
 {
     const struct check_command *command = checker->timeline->command;
     if (command)
-        checker_conclude(checker, command->succeeded ? CHECK_PASS : CHECK_FAIL, "the command %s",
-                         command->ending);
+        checker_conclude(checker, command->succeeded ? CAUSE_NONE : CAUSE_VIOLATION,
+                         "the command %s", command->ending);
     else
-        checker_conclude(checker, CHECK_UNKNOWN, "not checked: the command did not run to its end");
+        checker_conclude(checker, CAUSE_ABORTED, "not checked: the command did not run to its end");
 }
 
 bool coverage_command_met_faults(struct coverage *coverage)
 {
     const struct check_command *command = coverage->checker.timeline->command;
     if (!command)
-        return coverage_missing(coverage, "no command ran; give the workload a 'command'");
+        return coverage_missing(coverage, CAUSE_EXPERIMENT,
+                                "no command ran; give the workload a 'command'");
     if (command->unplayed_line)
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "the command %s, before the step on line %u was due; move the step "
                                 "to an earlier time",
                                 command->ending, command->unplayed_line);
     if (command->faults == 0)
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "the command %s, but no fault had an effect while it ran; add a "
                                 "fault, or start it earlier",
                                 command->ending);
     if (!command->had_traffic)
         return coverage_missing(
-            coverage,
+            coverage, CAUSE_DRAWN_FAULTS,
             "the command %s, but it sent nothing to a node during a fault; check that it connects "
             "to {address.NODE} or SEVER_ADDRESSES, and when it does so",
             command->ending);

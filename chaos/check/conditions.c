@@ -125,13 +125,14 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
     if (checker->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
         size_t before = count_answers(coverage, &all).before;
         return before < SAMPLE_MIN
-                   ? coverage_missing(coverage, "only %zu operation%s came before the fault; %s",
-                                      before, plural(before), START_LATER)
+                   ? coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                      "only %zu operation%s came before the fault; %s", before,
+                                      plural(before), START_LATER)
                    : coverage_met(coverage, "%zu operations were answered before the fault",
                                   before);
     }
     if (!checker->expectation->random_faults && !was_last_change_observed(coverage))
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                 "nothing that could show the effect of the last membership change "
                                 "was answered after it; give the new members clients, and let the "
                                 "run go on for longer");
@@ -149,7 +150,7 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
                 answers.before, answers.before == 1 ? " was" : "s were", answers.during,
                 answers.after);
     }
-    return coverage_missing(coverage, "%s", gap ? gap : "the run had no fault");
+    return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "%s", gap ? gap : "the run had no fault");
 }
 
 bool coverage_write_was_at_risk(struct coverage *coverage)
@@ -161,7 +162,7 @@ bool coverage_write_was_at_risk(struct coverage *coverage)
             history->operations[i].return_ns < checker->end_ns)
             return true;
     return !checker->faults ||
-           coverage_missing(coverage,
+           coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no write was acknowledged until the last fault had ended; %s",
                             START_LATER);
 }
@@ -201,7 +202,7 @@ bool coverage_convergence_was_read(struct coverage *coverage)
                      strcmp(operation->node, timeline->nodes[node]) == 0;
         }
         if (reads == 0)
-            return coverage_missing(coverage,
+            return coverage_missing(coverage, CAUSE_NO_SERVICE,
                                     "%s, which had been cut off, answered no read later than %.3g "
                                     "s after the faults; make the 'duration' longer",
                                     timeline->nodes[node],
@@ -225,9 +226,10 @@ bool coverage_service_had_begun(struct coverage *coverage)
                     : checker_is_answered(operation)))
             return true;
     }
-    return coverage_missing(
-        coverage, "no %s before the last heal, so there was no service to lose; %s",
-        writes ? "write was acknowledged" : "operation was answered", START_LATER);
+    return coverage_missing(coverage, CAUSE_NO_SERVICE,
+                            "no %s before the last heal, so there was no service to lose; %s",
+                            writes ? "write was acknowledged" : "operation was answered",
+                            START_LATER);
 }
 
 bool coverage_service_was_resumed(struct coverage *coverage)
@@ -238,14 +240,15 @@ bool coverage_service_was_resumed(struct coverage *coverage)
     struct answers answers = count_answers(coverage, &until_heal);
     size_t writes = 0;
     if (answers.before + answers.during == 0)
-        return coverage_missing(coverage, "no operation was answered before the last heal; %s",
-                                START_LATER);
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                "no operation was answered before the last heal; %s", START_LATER);
     for (size_t i = 0; i < checker->history->count; i++)
         writes += checker->history->operations[i].invoke_ns >= until_heal.end_ns &&
                   checker_is_acknowledged_write(checker, &checker->history->operations[i]);
     if (writes == 0 && workload_has_writes(coverage->workload))
-        return coverage_missing(coverage, "no write was acknowledged after the last heal; give "
-                                          "writes more weight in the 'mix', or raise the 'rate'");
+        return coverage_missing(coverage, CAUSE_NO_SERVICE,
+                                "no write was acknowledged after the last heal; give "
+                                "writes more weight in the 'mix', or raise the 'rate'");
     return coverage_met(coverage, "%zu operation%s answered after the heal, including %zu write%s",
                         answers.after, answers.after == 1 ? " was" : "s were", writes,
                         plural(writes));
@@ -275,7 +278,7 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
     bool at_most = checker->expectation->at_most;
     bool always_holds = checker->expectation->share_ppb == (at_most ? RANDOM_PPB_ONE : 0);
     if (sent < (always_holds ? 1 : SAMPLE_MIN) && !(at_most && waited_ns >= SAMPLE_WAIT_NS))
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "%zu such operation%s sent on that side and in that phase, but a "
                                 "percentage needs at least %d; check that the timeline has them "
                                 "and that the nodes have clients, or raise the workload's 'rate'",
@@ -314,13 +317,13 @@ bool coverage_write_was_held(struct coverage *coverage)
         before = count_answers(coverage, &cut).before;
     }
     if (held == 0)
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "no write was pending during a partition later than %.3g s after "
                                 "the cut; add a partition that lasts longer than that",
                                 checker_seconds(checker->expectation->within_ns));
     if (before == 0)
-        return coverage_missing(coverage, "no operation was answered before the cut; %s",
-                                START_LATER);
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                "no operation was answered before the cut; %s", START_LATER);
     return coverage_met(coverage, "%zu write%s pending between the deadline and the heal", held,
                         held == 1 ? " was" : "s were");
 }
@@ -332,7 +335,8 @@ bool coverage_leader_was_lost(struct coverage *coverage)
     size_t losses = checker_count_lost_leaders(&coverage->checker);
     if (losses == 0)
         return coverage_missing(
-            coverage, "no node was %s while it reported that it led; add 'isolate: leader'",
+            coverage, CAUSE_DRAWN_FAULTS,
+            "no node was %s while it reported that it led; add 'isolate: leader'",
             coverage->checker.expectation->kind == EXPECT_STEPS_DOWN ? "without a majority"
                                                                      : "cut off, paused or killed");
     return coverage_met(coverage, "a leader was lost %zu time%s", losses, plural(losses));
@@ -348,7 +352,7 @@ bool coverage_terms_were_reported(struct coverage *coverage)
     for (size_t node = 0; node < timeline->node_count; node++) {
         nodes += reported[node];
         if (!reported[node] && is_live_member_at_end(timeline, node))
-            return coverage_missing(coverage,
+            return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                     "%s never reported a term; make 'role' answer with one on "
                                     "every node, as in \"follower 7\"",
                                     timeline->nodes[node]);
@@ -368,8 +372,9 @@ bool coverage_election_was_held(struct coverage *coverage)
         }
     }
     if (terms < 2)
-        return coverage_missing(coverage, "no leader was elected during the run; add 'isolate: "
-                                          "leader', and make it last until another node leads");
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                "no leader was elected during the run; add 'isolate: "
+                                "leader', and make it last until another node leads");
     return coverage_met(coverage, "%zu terms had a leader", terms);
 }
 
@@ -384,7 +389,8 @@ bool coverage_node_was_restarted(struct coverage *coverage)
             restarts +=
                 timeline->periods[i - 1].restarting[node] && timeline->periods[i].alive[node];
     if (restarts == 0)
-        return coverage_missing(coverage, "no node was restarted; add a 'restart' step");
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                "no node was restarted; add a 'restart' step");
     return coverage_met(coverage, "nodes responded again after %zu restart%s", restarts,
                         plural(restarts));
 }
@@ -393,7 +399,8 @@ bool coverage_logs_have_lines(struct coverage *coverage)
 {
     const struct check_log_search *search = coverage->checker.timeline->log_search;
     if (!search || search->lines == 0)
-        return coverage_missing(coverage, "the logs are empty; make the nodes log to standard "
-                                          "output or standard error");
+        return coverage_missing(coverage, CAUSE_EXPERIMENT,
+                                "the logs are empty; make the nodes log to standard "
+                                "output or standard error");
     return coverage_met(coverage, "the logs have %zu line%s", search->lines, plural(search->lines));
 }

@@ -8,19 +8,21 @@
 struct coverage {
     struct checker checker; /* without a result */
     const struct experiment_workload *workload;
-    struct text evidence; /* clauses that each begin with "; " */
-    struct text missing;  /* what the run lacks, followed by advice */
+    struct text evidence;   /* clauses that each begin with "; " */
+    struct text missing;    /* what the run lacks, followed by advice */
+    enum check_cause cause; /* This is CAUSE_NONE while nothing is missing. */
 };
 
 /* A condition either adds its evidence and returns true, or says what is missing and returns false.
  */
 typedef bool coverage_condition(struct coverage *coverage);
 
-/* Both append one clause. coverage_met returns true and coverage_missing returns false. */
+/* coverage_met appends a clause and returns true. coverage_missing records what is missing, unless
+ * an equally serious cause is known, and returns false. */
 bool coverage_met(struct coverage *coverage, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-bool coverage_missing(struct coverage *coverage, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
+bool coverage_missing(struct coverage *coverage, enum check_cause cause, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
 
 /* ---- conditions.c ---- */
 

@@ -92,11 +92,11 @@ static bool report_unsent(struct coverage *coverage, const struct demand *demand
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
     if (node >= coverage->workload->clients)
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                 "%s was on the minority side, but it has no client; set the "
                                 "workload's 'clients' to at least %zu",
                                 timeline->nodes[node], timeline->node_count);
-    return coverage_missing(coverage,
+    return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no %s was sent to %s while it was on the minority side%s; make the "
                             "partition longer, raise the workload's 'rate' or 'clients', or "
                             "shorten its 'timeout'",
@@ -210,7 +210,7 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
             current += stayed_current(&coverage->checker, node, stay.begin_ns, stay.end_ns);
         }
         if (stays > 0 && current == stays)
-            return coverage_missing(coverage,
+            return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                     "%s answered reads until the partition ended, but no write was "
                                     "acknowledged before them, so none could be stale; leave a "
                                     "majority, and keep the partition until it accepts writes",
@@ -263,12 +263,13 @@ static size_t count_serving(struct coverage *coverage)
         }
     }
     if (serving == 0 && idle == CHECKER_NO_NODE)
-        coverage_missing(coverage, "no node was ever on a side without a majority; add a 'split' "
-                                   "or an 'isolate' step");
+        coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                         "no node was ever on a side without a majority; add a 'split' "
+                         "or an 'isolate' step");
     else if (serving == 0 && idle >= coverage->workload->clients)
         report_unsent(coverage, &(struct demand){0}, idle, "operation");
     else if (serving == 0)
-        coverage_missing(coverage,
+        coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                          "%s answered nothing before it lost the majority; start the partition "
                          "later, or make 'ready' wait until the node serves requests",
                          timeline->nodes[idle]);
@@ -291,7 +292,7 @@ bool coverage_minority_was_asked_late(struct coverage *coverage)
     if (count_serving(coverage) == 0 || !check_windows(coverage, &demand, &sum))
         return false;
     if (sum.window_ns == 0)
-        return coverage_missing(coverage,
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "no partition lasted longer than the deadline of %.3g s; make the "
                                 "partition longer, or the deadline shorter",
                                 checker_seconds(coverage->checker.expectation->within_ns));

@@ -170,17 +170,17 @@ static void conclude(struct checker *checker, const struct check_counter *counte
     if (counter->wrong > 0) {
         const struct history_operation *read = &checker->history->operations[counter->first];
         checker_add_evidence(checker, counter->first);
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu of %zu reads were wrong; the first returned %" PRId64
                          "%s%s when the counter was between %" PRId64 " and %" PRId64,
                          counter->wrong, counter->reads, value_of(read),
                          read->node[0] ? " on " : "", read->node, counter->least, counter->most);
     } else if (counter->tested == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s",
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "%s",
                          counter->added ? "no client read the counter when an addition was due"
                                         : "no addition was acknowledged");
     } else {
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "%zu read%s agreed with %zu acknowledged addition%s%s",
                          CHECK_PLURAL(counter->reads), CHECK_PLURAL(counter->added), remarks);
     }

@@ -2,8 +2,6 @@
 #include "chaos/check/coverage.h"
 
 #include <assert.h>
-#include <stdio.h>
-#include <string.h>
 
 #include "chaos/check/conditions.h"
 
@@ -87,8 +85,12 @@ bool coverage_met(struct coverage *coverage, const char *format, ...)
     return true;
 }
 
-bool coverage_missing(struct coverage *coverage, const char *format, ...)
+bool coverage_missing(struct coverage *coverage, enum check_cause cause, const char *format, ...)
 {
+    if (cause <= coverage->cause)
+        return false;
+    coverage->cause = cause;
+    text_clear(&coverage->missing);
     va_list args;
     va_start(args, format);
     text_append_va(&coverage->missing, format, args);
@@ -132,48 +134,103 @@ static const char *find_blind_spot(const struct experiment_expectation *expectat
     return NULL;
 }
 
-enum check_verdict check_coverage(const struct experiment_expectation *expectation,
-                                  const struct check_run *run, enum check_verdict verdict,
-                                  char *summary, size_t size)
+/* A node may exit after a disk fault or without a majority. If that leaves no majority running,
+ * then the faults are the reason why the cluster does not serve. */
+static bool allowed_exits_left_no_majority(const struct check_timeline *timeline)
 {
-    static const char untested[] = "not tested";
-    const struct row *row = rows[expectation->kind];
-    assert(row->conditions[0]);
-    const char *blind_spot = find_blind_spot(expectation, run, verdict);
-    if (blind_spot) {
-        snprintf(summary, size, "%s: %s", untested, blind_spot);
-        return CHECK_UNKNOWN;
+    if (timeline->count == 0)
+        return false;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    bool remains[RULESET_NODES_MAX] = {0}, has_exits = false;
+    for (size_t node = 0; node < timeline->node_count; node++) {
+        remains[node] =
+            last->exit[node] != CHECK_EXIT_DISK && last->exit[node] != CHECK_EXIT_SHUTDOWN;
+        has_exits |= !remains[node];
     }
-    bool needs_advice = verdict == CHECK_UNKNOWN && row->advice &&
-                        strncmp(summary, untested, strlen(untested)) == 0;
+    return has_exits && check_side_of_group(remains, last->membership, timeline->node_count) !=
+                            CHECK_SIDE_MAJORITY;
+}
+
+/* Looks at the final read, and at the second half of the last period. A system that answers reads
+ * but none of the writes is not serving. */
+static bool was_serving_at_end(const struct checker *checker)
+{
+    const struct check_timeline *timeline = checker->timeline;
+    if (timeline->command && !checker->expectation->of_probes)
+        return timeline->command->succeeded;
+    if (checker->history->final.read || timeline->count == 0)
+        return checker->history->final.read;
+    const struct check_period *last = &timeline->periods[timeline->count - 1];
+    uint64_t from_ns = last->begin_ns + (last->end_ns - last->begin_ns) / 2;
+    bool answered = false, has_writes = false;
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        if (operation->settled_ns < from_ns)
+            continue;
+        bool writes = !checker_reads(checker, operation);
+        if (writes && checker_is_answered(operation))
+            return true;
+        has_writes |= writes;
+        answered |= checker_is_answered(operation);
+    }
+    return answered && !has_writes;
+}
+
+/* A dead system leaves most expectations untested, in ways that look like an unlucky draw. */
+static enum check_cause confirm_cause(const struct checker *checker, enum check_cause cause)
+{
+    if (cause != CAUSE_DRAWN_FAULTS && cause != CAUSE_NO_SERVICE)
+        return cause;
+    if (!allowed_exits_left_no_majority(checker->timeline) &&
+        (cause == CAUSE_NO_SERVICE || !was_serving_at_end(checker)))
+        return CAUSE_NO_SERVICE;
+    return checker->expectation->random_faults ? CAUSE_DRAWN_FAULTS : CAUSE_EXPERIMENT;
+}
+
+/* Under random faults, an excusable gap must not hide a later one that is not excusable. */
+static void check_conditions(const struct row *row, struct coverage *coverage)
+{
+    assert(row->conditions[0]);
+    for (size_t i = 0; i < CONDITIONS_MAX && row->conditions[i]; i++)
+        if (!row->conditions[i](coverage) && !coverage->checker.expectation->random_faults)
+            return;
+}
+
+void check_coverage(const struct experiment_expectation *expectation, const struct check_run *run,
+                    struct check_result *result)
+{
+    const struct row *row = rows[expectation->kind];
+    const char *blind_spot = find_blind_spot(expectation, run, result->verdict);
+    if (blind_spot) {
+        check_result_set(result, CAUSE_EXPERIMENT, "not tested: %s", blind_spot);
+        return;
+    }
+    struct coverage coverage = {.checker = checker_begin(expectation, run->history, run->timeline),
+                                .workload = run->workload};
+    bool needs_advice = row->advice && check_cause_is_untested(result->cause);
     /* A cluster that never served cannot be blamed for not serving again, because its client may be
      * at fault. A simulated startup, however, is part of the test, and uses Sever's own clients. */
     bool tests_startup = expectation->simulates_startup && run->timeline->invariants;
-    bool may_be_unjust = verdict == CHECK_FAIL && row == &recovers && !tests_startup;
-    if (verdict != CHECK_PASS && !needs_advice && !may_be_unjust)
-        return verdict;
+    if (result->verdict == CHECK_FAIL && row == &recovers && !tests_startup)
+        coverage_service_had_begun(&coverage);
+    else if (result->verdict == CHECK_PASS || needs_advice)
+        check_conditions(row, &coverage);
 
-    struct coverage coverage = {.checker = checker_begin(expectation, run->history, run->timeline),
-                                .workload = run->workload};
-    bool covered = !may_be_unjust || coverage_service_had_begun(&coverage);
-    if (may_be_unjust && covered)
-        return verdict;
-    for (size_t i = 0; covered && i < CONDITIONS_MAX && row->conditions[i]; i++)
-        covered = row->conditions[i](&coverage);
-    size_t length = strlen(summary);
-    if ((!covered || needs_advice) && lacks_window(expectation, run))
-        snprintf(summary, size,
-                 "%s: the random faults did not bring about this situation, or did not leave it "
-                 "alone for long enough; search more seeds, raise the 'interval', or list fewer "
-                 "'faults'",
-                 untested);
-    else if (!covered)
-        snprintf(summary, size, "%s: %s", untested, text_get(&coverage.missing));
+    if (coverage.cause && (!needs_advice || coverage.cause >= result->cause))
+        check_result_set(result, coverage.cause, "not tested: %s", text_get(&coverage.missing));
     else if (needs_advice)
-        snprintf(summary + length, size - length, "; %s", row->advice);
+        check_result_append(result, "; %s", row->advice);
     else
-        snprintf(summary + length, size - length, "%s", text_get(&coverage.evidence));
+        check_result_append(result, "%s", text_get(&coverage.evidence));
+    enum check_cause cause = confirm_cause(&coverage.checker, result->cause);
+    if (cause == CAUSE_DRAWN_FAULTS && lacks_window(expectation, run))
+        check_result_set(result, cause,
+                         "not tested: the random faults did not bring about this situation, or did "
+                         "not leave it alone for long enough; search more seeds, raise the "
+                         "'interval', or list fewer 'faults'");
+    if (cause == CAUSE_NO_SERVICE && cause != result->cause && expectation->random_faults)
+        check_result_append(result, "; the system was not serving when the run ended");
+    check_result_set_cause(result, cause);
     text_free(&coverage.evidence);
     text_free(&coverage.missing);
-    return covered ? verdict : CHECK_UNKNOWN;
 }

@@ -15,15 +15,14 @@ struct check_run {
     const struct check_timeline *timeline;
 };
 
-/* Takes a checker's verdict and its summary, a buffer of `size` bytes, and returns the verdict of
- * the run.
+/* Turns a checker's result into the result of the run.
  * - A pass stays a pass if all conditions of the expectation hold. Their evidence is appended to
  *   the summary.
  * - Any other pass becomes unknown. The summary then says what was missing and how to get it.
- * - An unknown verdict whose summary begins with "not tested" gets such advice, too.
+ * - A result that the checker itself calls untested gets such advice, too.
+ * - CAUSE_DRAWN_FAULTS remains only if the faults were random and the system served at the end.
  * - A failure stands, except that a cluster that never served has not failed to recover. */
-enum check_verdict check_coverage(const struct experiment_expectation *expectation,
-                                  const struct check_run *run, enum check_verdict verdict,
-                                  char *summary, size_t size);
+void check_coverage(const struct experiment_expectation *expectation, const struct check_run *run,
+                    struct check_result *result);
 
 #endif

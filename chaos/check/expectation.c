@@ -11,7 +11,8 @@ static void (*const checkers[EXPERIMENT_EXPECTATIONS])(struct checker *checker) 
 
 static void run_checker(struct checker checker, struct check_result *result)
 {
-    *result = (struct check_result){.verdict = CHECK_UNKNOWN};
+    *result = (struct check_result){0};
+    check_result_set_cause(result, CAUSE_CHECKER_LIMIT);
     checker.result = result;
     checkers[checker.expectation->kind](&checker);
 }
@@ -30,7 +31,7 @@ void check_expectation(const struct experiment_expectation *expectation,
     checker.result = result;
     if (result->verdict != CHECK_FAIL)
         checker_conclude(
-            &checker, CHECK_UNKNOWN,
+            &checker, CAUSE_MACHINE_STALL,
             "the machine was overloaded and stalled the run for %.2f s, which may explain this: %s",
             checker_seconds(owed_stalled_ns(timeline, 0, UINT64_MAX)), first.summary);
 }

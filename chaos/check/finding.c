@@ -14,41 +14,12 @@ enum { HAS_ALL_CHECKERS = 0 };
 #else
 enum { HAS_ALL_CHECKERS = 1 };
 #endif
-enum { SUMMARY_MAX = 512 };
 
-void check_finding_free(struct check_finding *finding)
+static enum check_cause cause_of(enum check_verdict verdict, bool untested)
 {
-    text_free(&finding->summary);
-    text_free(&finding->reason);
-    text_free(&finding->explanation);
-    text_free(&finding->models);
-    free(finding->evidence);
-    *finding = (struct check_finding){0};
-}
-
-const char *check_finding_why(const struct check_finding *finding, size_t *length)
-{
-    static const char mark[] = "  why: ";
-    const char *why = strstr(text_get(&finding->explanation), mark);
-    *length = why ? strcspn(why + strlen(mark), "\n") : 0;
-    return why ? why + strlen(mark) : NULL;
-}
-
-static void add_evidence(struct check_finding *finding, size_t operation)
-{
-    finding->evidence =
-        memory_resize(finding->evidence, finding->evidence_count + 1, sizeof(operation));
-    finding->evidence[finding->evidence_count++] = operation;
-}
-
-static void take_result(const struct check_result *result, struct check_finding *finding)
-{
-    finding->verdict = result->verdict;
-    finding->log = result->log;
-    text_append(&finding->summary, "%s", result->summary);
-    text_append(&finding->reason, "%s", result->summary);
-    for (size_t i = 0; i < result->evidence_count; i++)
-        add_evidence(finding, result->evidence[i]);
+    if (verdict == CHECK_UNKNOWN)
+        return untested ? CAUSE_DRAWN_FAULTS : CAUSE_CHECKER_LIMIT;
+    return verdict == CHECK_FAIL ? CAUSE_VIOLATION : CAUSE_NONE;
 }
 
 /* ---- Transactions ---------------------------------------------------------------------------- */
@@ -75,20 +46,20 @@ static void append_models(const struct txn_result *result, struct text *out)
 }
 
 /* The evidence is the cycle, or else the transactions that show the acyclic anomalies. */
-static void add_txn_evidence(const struct txn_result *result, struct check_finding *finding)
+static void add_txn_evidence(const struct txn_result *result, struct check_result *finding)
 {
     for (size_t i = 0; i < result->cycle_count; i++)
-        add_evidence(finding, result->cycle[i].from);
+        check_result_add_evidence(finding, result->cycle[i].from);
     for (int i = 0; i < TXN_G0 && result->cycle_count == 0; i++) {
         if (result->found[i])
-            add_evidence(finding, result->evidence[i].txn);
+            check_result_add_evidence(finding, result->evidence[i].txn);
         if (result->found[i] && result->evidence[i].other != UINT32_MAX)
-            add_evidence(finding, result->evidence[i].other);
+            check_result_add_evidence(finding, result->evidence[i].other);
     }
 }
 
 static void check_txns(const struct txn_history *txns, const struct check_settings *settings,
-                       struct check_finding *finding)
+                       struct check_result *finding)
 {
     struct txn_result result;
     struct txn_limits limits = {.memory_bytes = settings->limits.memory_bytes,
@@ -96,14 +67,14 @@ static void check_txns(const struct txn_history *txns, const struct check_settin
                                 .patient = settings->limits.steps == UINT64_MAX};
     txn_check(txns, model_of(settings), &limits, &result);
     bool unknown = result.verdict == CHECK_UNKNOWN;
-    *finding = (struct check_finding){.verdict = result.verdict,
-                                      .explained = result.verdict == CHECK_FAIL,
-                                      .counted = "transactions",
-                                      .count = result.checked,
-                                      .model = txn_model_name(result.model)};
+    *finding = (struct check_result){.explained = result.verdict == CHECK_FAIL,
+                                     .counted = "transactions",
+                                     .count = result.checked,
+                                     .model = txn_model_name(result.model)};
+    check_result_set_cause(finding, cause_of(result.verdict, result.untested));
     text_append(&finding->reason, "%s", unknown ? result.reason : "");
-    text_append(&finding->summary, "%zu transactions, %s%s%s", result.checked, finding->model,
-                unknown ? ": " : "", text_get(&finding->reason));
+    check_result_append(finding, "%zu transactions, %s%s%s", result.checked, finding->model,
+                        unknown ? ": " : "", text_get(&finding->reason));
     for (enum txn_anomaly i = 0; i < TXN_ANOMALY_COUNT && !unknown; i++)
         if (result.found[i])
             text_append(&finding->reason, "%s%s", finding->reason.length ? ", " : "",
@@ -117,27 +88,26 @@ static void check_txns(const struct txn_history *txns, const struct check_settin
 }
 
 static void check_accounts(const struct txn_history *txns, const struct check_settings *settings,
-                           struct check_finding *finding)
+                           struct check_result *finding)
 {
-    struct check_result result = {0};
     /* Balances in "txn" operations come from Sever's own workload, whose accounts are known. */
     struct check_bank_rules rules = {.balance_known = settings->has_initial || txns->balances,
                                      .balance =
                                          settings->has_initial ? settings->initial : TXN_BALANCE,
                                      .negative_allowed = settings->negative_balances,
                                      .named_reads = txns->balances};
-    *finding = (struct check_finding){.counted = "transactions", .model = "bank"};
+    *finding = (struct check_result){.counted = "transactions", .model = "bank"};
     for (size_t i = 0; i < txns->count; i++)
         finding->count += txns->balances || txns->txns[i].outcome == HISTORY_OK;
-    check_bank(txns, &rules, &result);
-    take_result(&result, finding);
+    check_bank(txns, &rules, finding);
+    text_append(&finding->reason, "%s", finding->summary);
 }
 
 /* ---- Registers and strings ------------------------------------------------------------------- */
 
-/* Checks the part's strings if `strings` is set, and otherwise its registers. */
-static void check_order(const struct history_part *part, bool strings,
-                        const struct check_settings *settings, struct check_finding *finding)
+/* Checks the part's strings if `strings` is set, and otherwise its registers. Returns the size of the counterexample, which may be larger than the evidence. */
+static size_t check_order(const struct history_part *part, bool strings,
+                          const struct check_settings *settings, struct check_result *finding)
 {
     struct check_linearizable result = {0};
     struct kv_registers registers = {0};
@@ -146,32 +116,35 @@ static void check_order(const struct history_part *part, bool strings,
     else
         check_linearizable(&part->history, &settings->limits, &result);
     bool unknown = result.verdict == CHECK_UNKNOWN;
-    *finding = (struct check_finding){.verdict = result.verdict,
-                                      .evidence = result.counterexample, /* The finding frees it. */
-                                      .evidence_count = result.counterexample_count,
-                                      .explained = result.verdict == CHECK_FAIL,
-                                      .tested = result.tested,
-                                      .counted = "operations",
-                                      .count = result.checked,
-                                      .model = "linearizable"};
+    *finding = (struct check_result){.explained = result.verdict == CHECK_FAIL,
+                                     .counted = "operations",
+                                     .count = result.checked,
+                                     .model = "linearizable"};
+    check_result_set_cause(finding, cause_of(result.verdict, result.untested));
+    for (size_t i = 0; i < result.counterexample_count; i++)
+        check_result_add_evidence(finding, result.counterexample[i]);
     memcpy(finding->key, result.key, sizeof(finding->key));
-    text_append(&finding->reason, "%s", result.reason);
-    text_append(&finding->summary, "%zu operations%s%s%s%s", result.checked,
-                result.key[0] ? ", key " : "", result.key, unknown ? ": " : "",
-                unknown ? result.reason : "");
-    bool explains = finding->explained && settings->width;
-    if (HAS_ALL_CHECKERS && strings) {
-        if (explains)
-            kv_explain(&part->strings, &registers, &result, &finding->explanation);
+    check_result_append(finding, "%zu operations%s%s%s%s", result.checked,
+                        result.key[0] ? ", key " : "", result.key, unknown ? ": " : "",
+                        unknown ? result.reason : "");
+    size_t offset = 0, size = result.counterexample_count;
+    if (finding->explained && settings->width)
+        offset = HAS_ALL_CHECKERS && strings
+                     ? kv_explain(&part->strings, &registers, &result, &finding->explanation)
+                     : check_linearizable_explain(&part->history, &result, settings->origin_ns,
+                                                  settings->width, &finding->explanation);
+    const char *reason = offset < finding->explanation.length
+                             ? text_get(&finding->explanation) + offset
+                             : result.reason;
+    text_append_bytes(&finding->reason, reason, strcspn(reason, "\n"));
+    if (HAS_ALL_CHECKERS)
         kv_registers_free(&registers);
-    } else if (explains) {
-        check_linearizable_explain(&part->history, &result, settings->origin_ns, settings->width,
-                                   &finding->explanation);
-    }
+    check_linearizable_free(&result);
+    return size;
 }
 
 static void check_as_txns(const struct history *history, const struct check_settings *settings,
-                          struct check_finding *finding)
+                          struct check_result *finding)
 {
     struct txn_history txns;
     txn_from_registers(history, &txns);
@@ -183,7 +156,7 @@ static void check_as_txns(const struct history *history, const struct check_sett
 
 /* A transaction can neither restore the initial value nor observe that a value is different. */
 static void check_weaker_model(const struct history *history, const struct check_settings *settings,
-                               struct check_finding *finding)
+                               struct check_result *finding)
 {
     int64_t initial = settings->has_initial ? settings->initial : HISTORY_NIL;
     bool restores = false, mismatches = false;
@@ -198,24 +171,23 @@ static void check_weaker_model(const struct history *history, const struct check
         check_as_txns(history, settings, finding);
     if (!restores && (!mismatches || finding->verdict != CHECK_PASS))
         return;
-    check_finding_free(finding);
-    *finding = (struct check_finding){.verdict = CHECK_UNKNOWN,
-                                      .counted = "transactions",
-                                      .count = history->count,
-                                      .model = txn_model_name(model_of(settings))};
+    check_result_free(finding);
+    *finding = (struct check_result){.counted = "transactions",
+                                     .count = history->count,
+                                     .model = txn_model_name(model_of(settings))};
     text_append(&finding->reason, "%s can be checked only for linearizability",
                 restores ? "a write of nil or of the initial value"
                          : "a cas that found another value");
-    text_append(&finding->summary, "%s", text_get(&finding->reason));
+    check_result_set(finding, CAUSE_CHECKER_LIMIT, "%s", text_get(&finding->reason));
 }
 
 /* Each operation is a transaction. Strict serializability is then the same as linearizability,
  * which implies every other model and can be decided even if values repeat. */
 static void check_registers(struct history_part *part, const struct check_settings *settings,
-                            struct check_finding *finding)
+                            struct check_result *finding)
 {
     bool weaker = HAS_ALL_CHECKERS && model_of(settings) != TXN_STRICT_SERIALIZABLE;
-    struct check_finding linear;
+    struct check_result linear;
     if (weaker)
         check_weaker_model(&part->history, settings, finding);
     if (weaker && finding->verdict != CHECK_UNKNOWN)
@@ -224,25 +196,24 @@ static void check_registers(struct history_part *part, const struct check_settin
         history_begin_with(&part->history, settings->initial);
     check_order(part, false, settings, &linear);
     if (weaker && linear.verdict != CHECK_PASS) {
-        check_finding_free(&linear);
+        check_result_free(&linear);
         return;
     }
-    check_finding_free(finding);
+    check_result_free(finding);
     *finding = linear;
     if (!settings->model || strcmp(settings->model, "linearizable") == 0)
         return;
     finding->counted = "transactions";
     finding->model = txn_model_name(model_of(settings));
-    if (finding->verdict != CHECK_UNKNOWN) {
-        text_clear(&finding->summary);
-        text_append(&finding->summary, "%zu transactions, %s", finding->count, finding->model);
-    }
+    if (finding->verdict != CHECK_UNKNOWN)
+        check_result_set(finding, finding->cause, "%zu transactions, %s", finding->count,
+                         finding->model);
 }
 
 /* ---- Histories of any kind ------------------------------------------------------------------- */
 
 static void check_other(enum history_kind kind, const struct history_part *part,
-                        const struct check_settings *settings, struct check_finding *finding)
+                        const struct check_settings *settings, struct check_result *finding)
 {
     static const struct {
         enum history_kind kind;
@@ -253,30 +224,28 @@ static void check_other(enum history_kind kind, const struct history_part *part,
                     {HISTORY_KIND_LOG, "log", check_offsets},
                     {HISTORY_KIND_IDS, "unique-ids", check_unique},
                     {HISTORY_KIND_ECHO, "echo", check_echoes}};
-    struct check_result result = {.verdict = CHECK_UNKNOWN};
-    *finding = (struct check_finding){
+    *finding = (struct check_result){
         .counted = "operations", .count = part->history.count, .model = "counter"};
+    check_result_set_cause(finding, CAUSE_CHECKER_LIMIT);
     if (kind == HISTORY_KIND_COUNTER)
-        check_counter_history(&part->history, settings->initial, &result);
+        check_counter_history(&part->history, settings->initial, finding);
     for (size_t i = 0; i < sizeof(checkers) / sizeof(checkers[0]); i++) {
         if (checkers[i].kind != kind)
             continue;
         finding->model = checkers[i].model;
-        checkers[i].check(&part->history, &result);
+        checkers[i].check(&part->history, finding);
     }
-    if (result.verdict != CHECK_FAIL && part->unverified > 0) {
-        result.verdict = CHECK_UNKNOWN;
-        snprintf(result.summary, sizeof(result.summary),
-                 "no %s succeeded after the last %zu acknowledged change%s",
-                 kind == HISTORY_KIND_SET ? "read" : "drain", CHECK_PLURAL(part->unverified));
-    }
-    take_result(&result, finding);
+    if (finding->verdict != CHECK_FAIL && part->unverified > 0)
+        check_result_set(
+            finding, CAUSE_NO_SERVICE, "no %s succeeded after the last %zu acknowledged change%s",
+            kind == HISTORY_KIND_SET ? "read" : "drain", CHECK_PLURAL(part->unverified));
+    text_append(&finding->reason, "%s", finding->summary);
 }
 
 void check_history(enum history_kind kind, struct history_part *part,
-                   const struct check_settings *settings, struct check_finding *finding)
+                   const struct check_settings *settings, struct check_result *finding)
 {
-    *finding = (struct check_finding){0};
+    *finding = (struct check_result){0};
     if (kind == HISTORY_KIND_TRANSACTIONS) {
         part->txns.has_initial = settings->has_initial;
         part->txns.initial = settings->initial;
@@ -296,26 +265,28 @@ void check_history(enum history_kind kind, struct history_part *part,
 
 static void evaluate_linearizable(const struct check_run *run,
                                   const struct check_settings *settings,
-                                  struct check_finding *finding, char summary[SUMMARY_MAX])
+                                  struct check_result *finding)
 {
     struct history_part part = {.history = *run->history};
     bool strings = HAS_ALL_CHECKERS && run->workload->kind == EXPERIMENT_KV;
     if (strings)
         kv_from_history(run->history, &part.strings);
-    check_order(&part, strings, settings, finding);
+    size_t size = check_order(&part, strings, settings, finding);
     if (strings)
         kv_history_free(&part.strings);
     if (finding->verdict == CHECK_PASS)
-        snprintf(summary, SUMMARY_MAX, "%zu operations on %zu key%s", finding->count,
-                 CHECK_PLURAL((size_t)run->workload->keys));
+        check_result_set(finding, finding->cause, "%zu operations on %zu key%s", finding->count,
+                         CHECK_PLURAL((size_t)run->workload->keys));
     else if (finding->verdict == CHECK_FAIL)
-        snprintf(summary, SUMMARY_MAX, "no valid order exists for %zu operation%s on key %s",
-                 CHECK_PLURAL(finding->evidence_count), finding->key);
+        check_result_set(finding, finding->cause,
+                         "no valid order exists for %zu operation%s on key %s", CHECK_PLURAL(size),
+                         finding->key);
+    else
+        check_result_set(finding, finding->cause, "%s", text_get(&finding->reason));
 }
 
 static void evaluate_transactions(const struct history *history, struct check_settings settings,
-                                  const char *model, struct check_finding *finding,
-                                  char summary[SUMMARY_MAX])
+                                  const char *model, struct check_result *finding)
 {
     settings.model = model;
     if (history->txns)
@@ -323,8 +294,11 @@ static void evaluate_transactions(const struct history *history, struct check_se
     else
         check_as_txns(history, &settings, finding);
     if (finding->verdict != CHECK_UNKNOWN)
-        snprintf(summary, SUMMARY_MAX, "%zu transactions satisfy %s", finding->count,
-                 finding->models.length ? text_get(&finding->models) : "no consistency model");
+        check_result_set(finding, finding->cause, "%zu transactions satisfy %s", finding->count,
+                         finding->models.length ? text_get(&finding->models)
+                                                : "no consistency model");
+    else
+        check_result_set(finding, finding->cause, "%s", text_get(&finding->reason));
 }
 
 /* Returns whether a violation can show even in a run that ended early and has no periods. */
@@ -341,29 +315,17 @@ static bool survives_abort(const struct experiment_expectation *expectation)
 
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
-                    struct check_finding *finding)
+                    struct check_result *finding)
 {
-    struct check_result result = {.verdict = CHECK_PASS};
-    char summary[SUMMARY_MAX] = "";
-    *finding = (struct check_finding){.verdict = CHECK_PASS};
-    if (expectation->kind == EXPECT_LINEARIZABLE) {
-        evaluate_linearizable(run, settings, finding, summary);
-    } else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS) {
-        evaluate_transactions(run->history, *settings, expectation->model, finding, summary);
-    } else if (state != CHECK_RUN_ABORTED || survives_abort(expectation)) {
-        check_expectation(expectation, run->history, run->timeline, &result);
-        if (state != CHECK_RUN_ABORTED || result.verdict == CHECK_FAIL)
-            take_result(&result, finding);
-    }
-    if (!summary[0])
-        snprintf(summary, sizeof(summary), "%s", text_get(&finding->reason));
-    if (state == CHECK_RUN_COMPLETE) {
-        finding->verdict =
-            check_coverage(expectation, run, finding->verdict, summary, sizeof(summary));
-    } else if (state == CHECK_RUN_ABORTED && finding->verdict == CHECK_PASS) {
-        finding->verdict = CHECK_UNKNOWN;
-        snprintf(summary, sizeof(summary), "not checked: the run did not complete");
-    }
-    text_clear(&finding->summary);
-    text_append(&finding->summary, "%s", summary);
+    *finding = (struct check_result){0};
+    if (expectation->kind == EXPECT_LINEARIZABLE)
+        evaluate_linearizable(run, settings, finding);
+    else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS)
+        evaluate_transactions(run->history, *settings, expectation->model, finding);
+    else if (state != CHECK_RUN_ABORTED || survives_abort(expectation))
+        check_expectation(expectation, run->history, run->timeline, finding);
+    if (state == CHECK_RUN_COMPLETE)
+        check_coverage(expectation, run, finding);
+    else if (state == CHECK_RUN_ABORTED && finding->verdict != CHECK_FAIL)
+        check_result_set(finding, CAUSE_ABORTED, "not checked: the run did not complete");
 }

@@ -25,31 +25,10 @@ struct check_settings {
     bool negative_balances;
 };
 
-struct check_finding {
-    enum check_verdict verdict;
-    struct text summary;     /* One line, such as "12 operations, key k1". */
-    struct text reason;      /* It says why the history does not pass. */
-    struct text explanation; /* The lines that explain a failure. */
-    struct text models;      /* The strongest models that the transactions satisfy. */
-    size_t *evidence;        /* The indexes of the operations that show a failure. */
-    size_t evidence_count;
-    struct check_log_place log;
-    bool explained;      /* The evidence belongs together and is what the explanation describes. */
-    bool tested;         /* A history of registers or strings could have shown a violation. */
-    const char *counted; /* "operations" or "transactions" */
-    size_t count;
-    const char *model;
-    char key[HISTORY_KEY_MAX]; /* It is empty if there is no key to name. */
-};
-void check_finding_free(struct check_finding *finding);
-/* Returns the sentence that ends the explanation of a failure of linearizability and sets *length,
- * or returns NULL if there is none. */
-const char *check_finding_why(const struct check_finding *finding, size_t *length);
-
 /* Checks a history by the rules of its kind, and overwrites *finding. The part is changed only if
  * the settings have an initial value. */
 void check_history(enum history_kind kind, struct history_part *part,
-                   const struct check_settings *settings, struct check_finding *finding);
+                   const struct check_settings *settings, struct check_result *finding);
 
 enum check_run_state {
     CHECK_RUN_COMPLETE, /* An expectation passes only if the run exercised it (coverage.h). */
@@ -59,6 +38,6 @@ enum check_run_state {
 /* Checks one expectation of a run, and overwrites *finding. */
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
-                    struct check_finding *finding);
+                    struct check_result *finding);
 
 #endif

@@ -51,15 +51,15 @@ void check_unique(const struct history *history, struct check_result *result)
     if (count > 0 && given[0].id == HISTORY_NIL) {
         result->evidence_count = 0;
         checker_add_evidence(&checker, given[0].operation);
-        checker_conclude(&checker, CHECK_FAIL, "a request was acknowledged without an id");
+        checker_conclude(&checker, CAUSE_VIOLATION, "a request was acknowledged without an id");
     } else if (twice > 0) {
-        checker_conclude(&checker, CHECK_FAIL,
+        checker_conclude(&checker, CAUSE_VIOLATION,
                          "%zu of %zu ids had been given before, such as %.100s", twice, count,
                          text_get(&shown));
     } else if (count < 2) {
-        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: fewer than two ids were given");
+        checker_untested(&checker, CAUSE_DRAWN_FAULTS, "fewer than two ids were given");
     } else {
-        checker_conclude(&checker, CHECK_PASS, "%zu ids were given, none twice", count);
+        checker_conclude(&checker, CAUSE_NONE, "%zu ids were given, none twice", count);
     }
     text_free(&shown);
     free(given);
@@ -85,9 +85,9 @@ void check_echoes(const struct history *history, struct check_result *result)
             checker_add_evidence(&checker, i);
     }
     if (answered == 0)
-        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: no request was answered");
+        checker_untested(&checker, CAUSE_NO_SERVICE, "no request was answered");
     else
-        checker_conclude(&checker, wrong ? CHECK_FAIL : CHECK_PASS,
+        checker_conclude(&checker, wrong ? CAUSE_VIOLATION : CAUSE_NONE,
                          "%zu of %zu responses differed from their request", wrong, answered);
 }
 

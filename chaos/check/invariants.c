@@ -11,17 +11,18 @@ void checker_invariants(struct checker *checker)
     const struct check_invariants *found = checker->timeline->invariants;
     uint64_t start_ns = checker->timeline->start_ns;
     if (!found)
-        checker_conclude(checker, CHECK_UNKNOWN, "only sever sim can look inside the nodes");
+        checker_conclude(checker, CAUSE_EXPERIMENT, "only sever sim can look inside the nodes");
     else if (!found->violation[0])
-        checker_conclude(checker, CHECK_PASS, "checked after each of %" PRIu64 " turns",
+        checker_conclude(checker, CAUSE_NONE, "checked after each of %" PRIu64 " turns",
                          found->turns);
     else if (found->at_ns <= start_ns)
-        checker_conclude(checker, CHECK_FAIL, "%s (before the workload began)", found->violation);
+        checker_conclude(checker, CAUSE_VIOLATION, "%s (before the workload began)",
+                         found->violation);
     else
-        checker_conclude(checker, CHECK_FAIL, "%s (at %.6f s)", found->violation,
+        checker_conclude(checker, CAUSE_VIOLATION, "%s (at %.6f s)", found->violation,
                          checker_seconds(found->at_ns - start_ns));
     if (found && found->violation[0])
-        checker->result->log = (struct check_log_place){found->node, found->at_ns};
+        checker->result->log_place = (struct check_log_place){found->node, found->at_ns};
 }
 
 bool coverage_write_was_acknowledged(struct coverage *coverage)
@@ -30,5 +31,6 @@ bool coverage_write_was_acknowledged(struct coverage *coverage)
     for (size_t i = 0; i < history->count; i++)
         if (checker_is_acknowledged_write(&coverage->checker, &history->operations[i]))
             return true;
-    return coverage_missing(coverage, "no write was acknowledged; check the workload's 'mix'");
+    return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                            "no write was acknowledged; check the workload's 'mix'");
 }

@@ -253,41 +253,41 @@ static void check_slowest(struct checker *checker, bool election)
     double allowed = checker_seconds(checker->expectation->within_ns);
     bool random = checker->expectation->random_faults;
     if (random && slowest.failed)
-        checker_conclude(checker, CHECK_FAIL, "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
+        checker_conclude(checker, CAUSE_VIOLATION,
+                         "%s %s for %.2f s from %.2f s on (%.3g s allowed)",
                          election ? "a connected majority" : lost,
                          election ? "had no leader" : "kept leading without a majority", took,
                          checker_time(checker, slowest.begin_ns), allowed);
     else if (slowest.episodes == 0 && slowest.excused)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: when a leader was lost, the other nodes had no majority or "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "when a leader was lost, the other nodes had no majority or "
                          "had already replaced it");
     else if (slowest.episodes == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no leader %s",
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no leader %s",
                          election ? "was ever cut off, stopped or killed"
                                   : "was ever on a side without a majority");
     else if (slowest.failed && election)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "no other node led within %.3g s after %s was lost (%.2f s)", allowed,
                          lost, took);
     else if (slowest.failed)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%s reported no other role for %.2f s after it lost the majority (%.3g s "
                          "allowed)",
                          lost, took, allowed);
     else if (slowest.doubt_ns)
         checker_conclude_in_doubt(checker, slowest.doubt_ns);
     else if (slowest.early)
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: the fault ended, or the node was stopped, before the deadline "
-            "of %.3g s",
-            allowed);
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "the fault ended, or the node was stopped, before the deadline "
+                         "of %.3g s",
+                         allowed);
     else if (election)
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "another node led %.2f s after %s was lost (%.3g s allowed)", took, lost,
                          allowed);
     else
-        checker_conclude(checker, CHECK_PASS, "%s stepped down after %.2f s (%.3g s allowed)", lost,
+        checker_conclude(checker, CAUSE_NONE, "%s stepped down after %.2f s (%.3g s allowed)", lost,
                          took, allowed);
 }
 
@@ -317,7 +317,7 @@ void checker_one_leader(struct checker *checker)
             if (!first->leads || first->term != second->term || first->node == second->node)
                 continue;
             checker_show_log(checker, second->node, second->at_ns);
-            checker_conclude(checker, CHECK_FAIL,
+            checker_conclude(checker, CAUSE_VIOLATION,
                              "term %llu had two leaders: %s from %.2f s and %s from %.2f s",
                              (unsigned long long)first->term, timeline->nodes[first->node],
                              checker_time(checker, first->at_ns), timeline->nodes[second->node],
@@ -325,7 +325,7 @@ void checker_one_leader(struct checker *checker)
             return;
         }
     }
-    checker_conclude(checker, CHECK_PASS, "no two nodes reported that they led the same term");
+    checker_conclude(checker, CAUSE_NONE, "no two nodes reported that they led the same term");
 }
 
 /* ---- terms ------------------------------------------------------------------------------------
@@ -407,11 +407,10 @@ static void check_terms_of_windows(struct checker *checker)
         }
     }
     if (worst.by <= expectation->count && (tested == 0 || worst.from == 0))
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: no leader with a term was left alone for a second in that phase");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no leader with a term was left alone for a second in that phase");
     else
-        checker_conclude(checker, worst.by <= expectation->count ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, worst.by <= expectation->count ? CAUSE_NONE : CAUSE_VIOLATION,
                          "from %llu to %llu, by %llu (%llu allowed), while a connected majority "
                          "that had a leader at %.2f s stayed the same",
                          (unsigned long long)worst.from, (unsigned long long)worst.to,
@@ -453,13 +452,13 @@ void checker_terms(struct checker *checker)
         begin_ns = checker->end_ns;
     struct rise rise = find_rise(checker, initial_term(checker, begin_ns), begin_ns, end_ns);
     if (expectation->phase != EXPERIMENT_PHASE_ALL && !checker->faults)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no fault was ever active");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no fault was ever active");
     else if (rise.from == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no node reported its term in time");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no node reported its term in time");
     else if (begin_ns >= end_ns)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: there was no such phase");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "there was no such phase");
     else
-        checker_conclude(checker, rise.by <= expectation->count ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, rise.by <= expectation->count ? CAUSE_NONE : CAUSE_VIOLATION,
                          "from %llu to %llu, by %llu (%llu allowed)", (unsigned long long)rise.from,
                          (unsigned long long)rise.to, (unsigned long long)rise.by,
                          (unsigned long long)expectation->count);

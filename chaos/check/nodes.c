@@ -11,7 +11,7 @@
 static void blame_crash(struct checker *checker, const struct check_crash *crash, const char *more)
 {
     checker_show_log(checker, crash->node, crash->at_ns);
-    checker_conclude(checker, CHECK_FAIL, "%s crashed at %.2f s%s: %s",
+    checker_conclude(checker, CAUSE_VIOLATION, "%s crashed at %.2f s%s: %s",
                      checker->timeline->nodes[crash->node], checker_time(checker, crash->at_ns),
                      more, crash->what);
 }
@@ -25,7 +25,7 @@ void checker_no_crash(struct checker *checker)
     if (timeline->crash_count > 0)
         blame_crash(checker, &timeline->crashes[0], text_get(&more));
     else
-        checker_conclude(checker, CHECK_PASS, "no node exited unexpectedly");
+        checker_conclude(checker, CAUSE_NONE, "no node exited unexpectedly");
     text_free(&more);
 }
 
@@ -45,7 +45,7 @@ static bool blame_silence(struct checker *checker, size_t node)
         if (owed_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
             continue;
         checker_show_log(checker, node, period->end_ns);
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%s was restarted, but did not respond from %.2f s to %.2f s",
                          timeline->nodes[node], checker_time(checker, period->end_ns - silent_ns),
                          checker_time(checker, period->end_ns));
@@ -58,7 +58,7 @@ void checker_come_back(struct checker *checker)
 {
     const struct check_timeline *timeline = checker->timeline;
     if (timeline->count == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: the run had no fault");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "the run had no fault");
         return;
     }
     const struct check_period *last = &timeline->periods[timeline->count - 1];
@@ -68,12 +68,15 @@ void checker_come_back(struct checker *checker)
             return;
         }
     }
-    checker_conclude(checker, CHECK_PASS, "every %s was running at the end",
+    checker_conclude(checker, CAUSE_NONE, "every %s was running at the end",
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
                                                                                      : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
-        if (!last->alive[node] && last->membership[node] != CHECK_NO_MEMBER)
-            checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s %s", timeline->nodes[node],
+        if (!last->alive[node] && last->membership[node] != CHECK_NO_MEMBER &&
+            checker->result->cause != CAUSE_NO_SERVICE)
+            checker_untested(checker,
+                             last->restarting[node] ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
+                             "%s %s", timeline->nodes[node],
                              last->restarting[node]
                                  ? "was still starting when the run ended; end all faults earlier"
                              : last->exit[node] == CHECK_EXIT_DISK
@@ -86,12 +89,13 @@ void checker_logs(struct checker *checker)
 {
     const struct check_log_search *search = checker->timeline->log_search;
     if (!search)
-        checker_conclude(checker, CHECK_UNKNOWN, "not checked: the logs are not available here");
+        checker_conclude(checker, CAUSE_CHECKER_LIMIT,
+                         "not checked: the logs are not available here");
     else if (search->matches)
-        checker_conclude(checker, CHECK_FAIL, "%zu line%s matched, first %s",
+        checker_conclude(checker, CAUSE_VIOLATION, "%zu line%s matched, first %s",
                          CHECK_PLURAL(search->matches), text_get(&search->first));
     else if (search->gap.length)
-        checker_conclude(checker, CHECK_UNKNOWN, "not checked: %s", text_get(&search->gap));
+        checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not checked: %s", text_get(&search->gap));
     else
-        checker_conclude(checker, CHECK_PASS, "no line matched");
+        checker_conclude(checker, CAUSE_NONE, "no line matched");
 }

@@ -185,7 +185,7 @@ static void explain_reversal(struct checker *checker, const struct reversal *fou
     checker_add_evidence(checker, found->known.source);
     checker_add_evidence(checker, second->added);
     checker_conclude(
-        checker, CHECK_FAIL,
+        checker, CAUSE_VIOLATION,
         "%zu of %zu additions are ordered before an element that their client knew: c%u %s %" PRId64
         " on %s, then added %" PRId64 ", which comes before it",
         found->reversed, found->answers, added->client,
@@ -204,14 +204,12 @@ void checker_order(struct checker *checker)
     if (found.reversed > 0)
         explain_reversal(checker, &found);
     else if (!checker->history->final.read)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: the elements were not read at the end");
+        checker_untested(checker, CAUSE_NO_SERVICE, "the elements were not read at the end");
     else if (found.answers == 0)
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: no client added an element after reading one from another client");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no client added an element after reading one from another client");
     else
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "%zu additions are ordered after all that their client had read",
                          found.answers);
     free(ledger.places);

@@ -125,12 +125,12 @@ void check_queue_history(const struct history *history, struct check_result *res
                     queue.read ? "an unanswered dequeue may have removed each"
                                : "the queue was not drained at the end");
     if (!failed && queue.acknowledged == 0)
-        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: no enqueue was acknowledged");
+        checker_untested(&checker, CAUSE_DRAWN_FAULTS, "no enqueue was acknowledged");
     else
         checker_conclude(&checker,
-                         failed              ? CHECK_FAIL
-                         : queue.excused > 0 ? CHECK_UNKNOWN
-                                             : CHECK_PASS,
+                         failed              ? CAUSE_VIOLATION
+                         : queue.excused > 0 ? CAUSE_CHECKER_LIMIT
+                                             : CAUSE_NONE,
                          "%s", text_get(&summary));
     text_free(&summary);
 }
@@ -144,17 +144,17 @@ void checker_once(struct checker *checker)
         return;
     check_queue(checker->history, &queue);
     if (queue.repeated > 0)
-        checker_conclude(checker, CHECK_FAIL, "%zu messages were delivered again", queue.repeated);
+        checker_conclude(checker, CAUSE_VIOLATION, "%zu messages were delivered again",
+                         queue.repeated);
     else if (queue.unexpected > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu delivered messages had been refused or were never enqueued",
                          queue.unexpected);
     else if (!queue.read)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: the queue was not drained at the end");
+        checker_untested(checker, CAUSE_NO_SERVICE, "the queue was not drained at the end");
     else if (queue.there == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no message was delivered");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no message was delivered");
     else
-        checker_conclude(checker, CHECK_PASS, "none of %zu messages was delivered twice",
+        checker_conclude(checker, CAUSE_NONE, "none of %zu messages was delivered twice",
                          queue.there);
 }

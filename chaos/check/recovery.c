@@ -206,12 +206,12 @@ static bool blame(struct checker *checker, const struct recovery *recovery, cons
     const char *served = writes ? "acknowledged writes" : "served";
     if (overdue && never) {
         add_failures(checker, recovery->service, healed_ns, end_ns - healed_ns);
-        checker_conclude(checker, CHECK_FAIL, "%s %s in the %.2f s after %s", name_of(recovery),
-                         writes ? "acknowledged no write" : "served nothing",
+        checker_conclude(checker, CAUSE_VIOLATION, "%s %s in the %.2f s after %s",
+                         name_of(recovery), writes ? "acknowledged no write" : "served nothing",
                          checker_seconds(end_ns - healed_ns), calm->name);
     } else if (overdue && recovery->first_ns - healed_ns > within_ns) {
         add_failures(checker, recovery->service, healed_ns, recovery->first_ns - healed_ns);
-        checker_conclude(checker, CHECK_FAIL, "%s %s again %.2f s after %s (%.3g s allowed)",
+        checker_conclude(checker, CAUSE_VIOLATION, "%s %s again %.2f s after %s (%.3g s allowed)",
                          name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
                          calm->name, checker_seconds(within_ns));
     } else if (recovery->gap_proven &&
@@ -219,7 +219,7 @@ static bool blame(struct checker *checker, const struct recovery *recovery, cons
                                     recovery->gap_from_ns + recovery->gap_ns)) {
         add_failures(checker, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
         checker_conclude(
-            checker, CHECK_FAIL,
+            checker, CAUSE_VIOLATION,
             "%s %s again, but then stopped for %.2f s, beginning %.2f s after %s (%.3g s allowed)",
             name_of(recovery), served, checker_seconds(recovery->gap_ns),
             checker_seconds(recovery->gap_from_ns - healed_ns), calm->name,
@@ -236,25 +236,24 @@ static bool doubt(struct checker *checker, const struct recovery *recovery, uint
     const char *kind = recovery->service.writes ? "write" : "operation";
     static const char advice[] = "raise the workload's 'rate' or shorten its 'timeout'";
     if (recovery->first_ns == HISTORY_NEVER && end_ns - healed_ns <= within_ns)
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: %s had not recovered when the run ended %.2f s after the last "
-            "heal; make the 'duration' longer",
-            name_of(recovery), checker_seconds(end_ns - healed_ns));
+        checker_untested(checker, CAUSE_NO_SERVICE,
+                         "%s had not recovered when the run ended %.2f s after the last "
+                         "heal; make the 'duration' longer",
+                         name_of(recovery), checker_seconds(end_ns - healed_ns));
     else if (recovery->tried == 0)
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: no %s was sent to %s after the heal; give every node a client, "
-            "%s",
-            kind, name_of(recovery), advice);
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no %s was sent to %s after the heal; give every node a client, "
+                         "%s",
+                         kind, name_of(recovery), advice);
     else if (recovery->first_ns - healed_ns > within_ns)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: %s may have recovered in time, but no %s was pending there "
-                         "when the %.3g s ran out; %s",
-                         name_of(recovery), kind, checker_seconds(within_ns), advice);
+        checker_untested(
+            checker, recovery->first_ns == HISTORY_NEVER ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
+            "%s may have recovered in time, but no %s was pending there "
+            "when the %.3g s ran out; %s",
+            name_of(recovery), kind, checker_seconds(within_ns), advice);
     else if (recovery->gap_ns)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no %s succeeded on %s for %.2f s after it had recovered, but "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no %s succeeded on %s for %.2f s after it had recovered, but "
                          "too few were sent to blame it; %s",
                          kind, name_of(recovery), checker_seconds(recovery->gap_ns), advice);
     else
@@ -286,8 +285,8 @@ static void check_services(struct checker *checker, const struct calm *calm)
     struct recovery recoveries[EXPERIMENT_NODES_MAX + 1] = {0};
     size_t live, count = list_services(checker, calm, services, &live), slowest = 0;
     if (live == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no node was running at the end; add a 'restart' step");
+        checker_untested(checker, CAUSE_NO_SERVICE,
+                         "no node was running at the end; add a 'restart' step");
         return;
     }
     for (size_t i = 0; i < count; i++) {
@@ -305,10 +304,15 @@ static void check_services(struct checker *checker, const struct calm *calm)
     for (size_t i = 0; i < count; i++)
         if (blame(checker, &recoveries[i], calm))
             return;
+    /* A node that never served again must not be hidden by a harmless doubt about another. */
+    for (size_t i = 0; i < count; i++)
+        if (doubt(checker, &recoveries[i], healed_ns, end_ns) &&
+            checker->result->cause == CAUSE_NO_SERVICE)
+            return;
     for (size_t i = 0; i < count; i++)
         if (doubt(checker, &recoveries[i], healed_ns, end_ns))
             return;
-    checker_conclude(checker, CHECK_PASS,
+    checker_conclude(checker, CAUSE_NONE,
                      "all %zu live nodes served again within %.2f s, %s last (%.3g s allowed)",
                      live, checker_seconds(recoveries[slowest].first_ns - healed_ns),
                      services[slowest].node ? services[slowest].node : "writes",
@@ -377,11 +381,11 @@ void checker_recovers(struct checker *checker)
     if (result->verdict == CHECK_FAIL)
         return;
     if (healed_ns == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: the run had no fault; add one to the timeline");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "the run had no fault; add one to the timeline");
     } else if (healed_ns == HISTORY_NEVER) {
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: faults were active until the end of the run; end them with "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "faults were active until the end of the run; end them with "
                          "'heal', 'clear', 'resume' or 'restart'");
     } else {
         const struct check_period *last = &checker->timeline->periods[checker->timeline->count - 1];

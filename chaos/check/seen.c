@@ -281,32 +281,32 @@ static const char *show(struct checker *checker, const struct violations *violat
 static void conclude(struct checker *checker, const struct checking *self)
 {
     if (self->unexpected.count > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "a read on %s returned an element that was refused or never added",
                          show(checker, &self->unexpected));
     else if (self->twice.count > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu of %zu reads returned an element twice, the first on %s",
                          self->twice.count, self->reads, show(checker, &self->twice));
     else if (self->lacking.count > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu of %zu reads lacked an element that was due, such as %" PRId64
                          " on %s; one was missing for %.3g s",
                          self->lacking.count, self->reads, self->lacking.cause->value,
                          show(checker, &self->lacking), checker_seconds(self->longest_ns));
     else if (self->lingering.count > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu of %zu reads still returned a removed element, such as %" PRId64
                          " on %s",
                          self->lingering.count, self->reads, self->lingering.cause->value,
                          show(checker, &self->lingering));
     else if (self->tested == 0)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no read began %.3g s after an addition was acknowledged",
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no read began %.3g s after an addition was acknowledged",
                          checker_seconds(self->within_ns));
     else
         checker_conclude(
-            checker, CHECK_PASS, "%sin %zu read%s, elements were missing for at most %.3g s",
+            checker, CAUSE_NONE, "%sin %zu read%s, elements were missing for at most %.3g s",
             checker->expectation->phase == EXPERIMENT_PHASE_AFTER ? "after the faults, " : "",
             CHECK_PLURAL(self->reads), checker_seconds(self->longest_ns));
 }

@@ -81,10 +81,10 @@ void checker_minority_stops(struct checker *checker)
                           &minority);
     }
     if (minority.splits == 0)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no node was ever on a side without a majority");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no node was ever on a side without a majority");
     else if (minority.violations > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu operation%s succeeded without a majority more than %.3g s into the "
                          "partition; the last was on %s, at %.2f s",
                          minority.violations, minority.violations == 1 ? "" : "s", allowed,
@@ -92,15 +92,15 @@ void checker_minority_stops(struct checker *checker)
     else if (minority.doubt_ns)
         checker_conclude_in_doubt(checker, minority.doubt_ns);
     else if (minority.tested == 0)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no operation started on a side without a majority later than "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no operation started on a side without a majority later than "
                          "%.3g s after the split",
                          allowed);
     else if (!minority.slowest)
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "the minority stopped serving immediately (%.3g s allowed)", allowed);
     else
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "minority stopped %.2f s after the split (%.3g s allowed)",
                          checker_seconds(minority.stopped_ns), allowed);
 }
@@ -251,15 +251,15 @@ void checker_availability(struct checker *checker)
                  checker_seconds(silence.longest_ns));
     counted += missed;
     if (counted == 0) {
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no operation started on that side and in that phase");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no operation started on that side and in that phase");
         return;
     }
     unsigned __int128 share = (unsigned __int128)answered * RANDOM_PPB_ONE;
     unsigned __int128 wanted = (unsigned __int128)counted * expectation->share_ppb;
     bool holds = expectation->at_most ? share <= wanted : share >= wanted;
     checker_conclude(
-        checker, holds ? CHECK_PASS : CHECK_FAIL,
+        checker, holds ? CAUSE_NONE : CAUSE_VIOLATION,
         "%" PRIu64 " of %" PRIu64 " %s%s were answered: %.2f %% (at %s %.4g %% expected)%s",
         answered, counted, names[expectation->part], never,
         100.0 * (double)answered / (double)counted, expectation->at_most ? "most" : "least",
@@ -307,10 +307,10 @@ void checker_latency(struct checker *checker)
     if (last_ns != HISTORY_NEVER)
         snprintf(took, sizeof(took), "took up to %.3g ms", (double)last_ns / 1e6);
     if (count == 0)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no operation started on that side and in that phase");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no operation started on that side and in that phase");
     else
-        checker_conclude(checker, fast >= needed ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, fast >= needed ? CAUSE_NONE : CAUSE_VIOLATION,
                          "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",
                          100.0 * (double)fast / (double)count, count, names[expectation->part],
                          (double)expectation->within_ns / 1e6, share, took);

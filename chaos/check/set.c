@@ -169,13 +169,13 @@ void check_set_history(const struct history *history, struct check_result *resul
     if (set.impossible)
         text_append(&summary, "; a read returned an element twice, or one that nobody had added");
     if (set.impossible || set.lost + set.vanished + set.unexpected > 0)
-        checker_conclude(&checker, CHECK_FAIL, "%s", text_get(&summary));
+        checker_conclude(&checker, CAUSE_VIOLATION, "%s", text_get(&summary));
     else if (set.acknowledged == 0)
-        checker_conclude(&checker, CHECK_UNKNOWN, "not tested: %s",
+        checker_untested(&checker, set.read ? CAUSE_DRAWN_FAULTS : CAUSE_NO_SERVICE, "%s",
                          set.read ? "no addition was acknowledged before the final read"
                                   : text_get(&summary));
     else
-        checker_conclude(&checker, CHECK_PASS, "%s", text_get(&summary));
+        checker_conclude(&checker, CAUSE_NONE, "%s", text_get(&summary));
     text_free(&summary);
 }
 
@@ -194,25 +194,24 @@ void checker_lost(struct checker *checker)
     bool depends = lost + set.excused >= expectation->count + expectation->at_most &&
                    holds == expectation->at_most;
     if (!set.read) /* A replica that lagged during the run may still catch up. */
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: the elements were not read at the end");
+        checker_untested(checker, CAUSE_NO_SERVICE, "the elements were not read at the end");
     else if (set.unexpected > 0)
-        checker_conclude(checker, CHECK_FAIL,
+        checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu elements on %s were duplicated, refused or never added; %zu of %zu "
                          "acknowledged writes were lost",
                          set.unexpected, node, set.lost, set.acknowledged);
     else if (depends)
         checker_conclude(
-            checker, CHECK_UNKNOWN,
+            checker, CAUSE_CHECKER_LIMIT,
             "%zu of %zu acknowledged messages are missing, but unanswered dequeues may "
             "have removed them",
             set.excused, set.acknowledged);
     else if (holds && !checker->faults)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no fault was ever active");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no fault was ever active");
     else if (holds && set.acknowledged == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: nothing was acknowledged");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "nothing was acknowledged");
     else
-        checker_conclude(checker, holds ? CHECK_PASS : CHECK_FAIL,
+        checker_conclude(checker, holds ? CAUSE_NONE : CAUSE_VIOLATION,
                          "%zu of %zu acknowledged writes were lost (%.3g %%), as read on %s%s; %zu "
                          "of %zu writes with an unknown outcome are present",
                          set.lost, set.acknowledged,

@@ -18,8 +18,8 @@
 enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
 
 struct findings {
-    char failure[sizeof(((struct check_result *)0)->summary)]; /* the first one, or "" */
-    char untested[sizeof(((struct check_result *)0)->summary)];
+    char failure[CHECK_SUMMARY_MAX]; /* the first one, or "" */
+    char untested[CHECK_SUMMARY_MAX];
     struct text exits; /* "n4 after 0.91 s, n5 after 0.93 s" */
     size_t exit_count;
     uint64_t slowest_ns;
@@ -129,23 +129,24 @@ void checker_shuts_down(struct checker *checker)
         text_append(&findings.exits, " and %zu more, all within %.2f s",
                     findings.exit_count - NAMED_EXITS_MAX, checker_seconds(findings.slowest_ns));
     if (findings.failure[0])
-        checker_conclude(checker, CHECK_FAIL, "%s", findings.failure);
+        checker_conclude(checker, CAUSE_VIOLATION, "%s", findings.failure);
     else if (findings.untested[0])
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: %s", findings.untested);
+        checker_untested(checker,
+                         checker->timeline->crash_count ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
+                         "%s", findings.untested);
     else if (findings.doubt_ns)
         checker_conclude_in_doubt(checker, findings.doubt_ns);
     else if (findings.exit_count)
-        checker_conclude(checker, CHECK_PASS, "the minority exited by itself: %s (%.3g s allowed)",
+        checker_conclude(checker, CAUSE_NONE, "the minority exited by itself: %s (%.3g s allowed)",
                          text_get(&findings.exits), allowed);
     else if (findings.longest_ns)
-        checker_conclude(
-            checker, CHECK_UNKNOWN,
-            "not tested: no node was without a majority for more than %.2f s; keep the "
-            "partition for at least %.3g s",
-            checker_seconds(findings.longest_ns), allowed);
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no node was without a majority for more than %.2f s; keep the "
+                         "partition for at least %.3g s",
+                         checker_seconds(findings.longest_ns), allowed);
     else
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: no partition left a node without a majority; add a split or "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "no partition left a node without a majority; add a split or "
                          "isolate step");
     text_free(&findings.exits);
 }

@@ -49,19 +49,19 @@ void checker_writes_wait(struct checker *checker)
     }
     double allowed = checker_seconds(checker->expectation->within_ns);
     if (stretches == 0)
-        checker_conclude(checker, CHECK_UNKNOWN, "not tested: no link was ever cut");
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "no link was ever cut");
     else if (waits.early > 0)
         checker_conclude(
-            checker, CHECK_FAIL,
+            checker, CAUSE_VIOLATION,
             "%zu writes were acknowledged more than %.3g s after the cut and before the heal",
             waits.early, allowed);
     else if (waits.waited == 0)
-        checker_conclude(checker, CHECK_UNKNOWN,
-                         "not tested: none of the %zu writes that began during the cut was "
+        checker_untested(checker, CAUSE_DRAWN_FAULTS,
+                         "none of the %zu writes that began during the cut was "
                          "acknowledged after the heal",
                          waits.begun);
     else
-        checker_conclude(checker, CHECK_PASS,
+        checker_conclude(checker, CAUSE_NONE,
                          "no write was acknowledged from %.3g s after the cut until the heal; %zu "
                          "waited for the heal",
                          allowed, waits.waited);

@@ -54,7 +54,7 @@ static int check_options_apply(const struct check_job *job, const struct history
 }
 
 /* An operation that fails by itself saw a value that nobody wrote. Many tests start with one. */
-static void suggest_initial(const struct history *history, struct check_finding *finding)
+static void suggest_initial(const struct history *history, struct check_result *finding)
 {
     if (finding->evidence_count != 1 || history->begun)
         return;
@@ -66,7 +66,7 @@ static void suggest_initial(const struct history *history, struct check_finding 
 }
 
 static void check_part(const struct checking *checking, struct history_part *part,
-                       struct check_settings settings, struct check_finding *finding)
+                       struct check_settings settings, struct check_result *finding)
 {
     const struct history_file *file = &checking->file;
     enum history_kind kind = part->txns.balances ? HISTORY_KIND_BANK : file->kind;
@@ -85,35 +85,31 @@ static void check_part(const struct checking *checking, struct history_part *par
 
 /* A key that was not tested proves nothing, but it does not spoil what the other keys prove. The
  * exception is a set or queue with acknowledged elements that nobody looked for at the end. */
-static int rank_of(const struct check_finding *finding, const struct history_file *file,
-                   const struct history *history)
+static int rank_of(const struct check_result *finding, const struct history_file *file,
+                   const struct history_part *part)
 {
-    static const char untested[] = "not tested";
+    const struct history *history = &part->history;
     static const int ranks[] = {[CHECK_PASS] = 1, [CHECK_UNKNOWN] = 2, [CHECK_FAIL] = 3};
-    bool neutral = finding->verdict == CHECK_UNKNOWN &&
-                   strncmp(text_get(&finding->reason), untested, strlen(untested)) == 0;
+    bool neutral = check_cause_is_untested(finding->cause) && part->unverified == 0;
     bool unread = file->kind & (HISTORY_KIND_SET | HISTORY_KIND_QUEUE) && !history->final.read;
     for (size_t i = 0; unread && i < history->count; i++)
         neutral &= history->operations[i].outcome != HISTORY_OK;
     return neutral ? 0 : ranks[finding->verdict];
 }
 
-static void name_the_key(struct check_finding *finding, const char *key, size_t keys,
+static void name_the_key(struct check_result *finding, const char *key, size_t keys,
                          size_t untested)
 {
-    struct text summary = {0};
     if (finding->verdict == CHECK_PASS && keys > 1) {
-        text_append(&summary, "%zu %s on %zu keys, %s", finding->count, finding->counted, keys,
-                    finding->model);
+        check_result_set(finding, finding->cause, "%zu %s on %zu keys, %s", finding->count,
+                         finding->counted, keys, finding->model);
         if (untested > 0)
-            text_append(&summary, "; %zu of the keys were not tested", untested);
+            check_result_append(finding, "; %zu of the keys were not tested", untested);
     } else {
-        text_append(&summary, "key %s: %s", key, text_get(&finding->summary));
+        check_result_set(finding, finding->cause, "key %s: %s", key, finding->summary);
     }
     if (finding->verdict != CHECK_PASS)
         snprintf(finding->key, sizeof(finding->key), "%s", key);
-    text_free(&finding->summary);
-    finding->summary = summary;
 }
 
 /* The finding of a file is that of its worst part. */
@@ -121,20 +117,20 @@ static void check_parts(struct checking *checking, const struct check_settings *
                         struct check_outcome *outcome)
 {
     struct history_file *file = &checking->file;
-    struct check_finding *worst = &outcome->finding;
+    struct check_result *worst = &outcome->finding;
     const char *key = NULL;
     int worst_rank = -1;
     size_t parts = 0, untested = 0, count = 0;
     file->source.error = &outcome->error;
     for (; history_file_has_part(file) && !outcome->error.code; parts++) {
         struct history_part part;
-        struct check_finding finding = {0};
+        struct check_result finding = {0};
         if (history_file_next_part(file, &part) == 0)
             check_part(checking, &part, *settings, &finding);
         count += finding.count;
-        int rank = rank_of(&finding, file, &part.history);
+        int rank = rank_of(&finding, file, &part);
         untested += rank == 0;
-        check_finding_free(rank > worst_rank ? worst : &finding);
+        check_result_free(rank > worst_rank ? worst : &finding);
         if (rank > worst_rank) {
             worst_rank = rank;
             *worst = finding;
@@ -148,9 +144,9 @@ static void check_parts(struct checking *checking, const struct check_settings *
     if (key && !outcome->error.code)
         name_the_key(worst, key, parts, untested);
     if (file->counts.after_last_read > 0)
-        text_append(&worst->summary,
-                    "; %zu operations began after the last read and were not checked",
-                    file->counts.after_last_read);
+        check_result_append(worst,
+                            "; %zu operations began after the last read and were not checked",
+                            file->counts.after_last_read);
 }
 
 /* If the :time values contradict the order of the events, the verdict must hold for both. */
@@ -167,7 +163,7 @@ static void check_both_orders(void *argument, const struct check_settings *setti
     check_parts(checking, settings, &other);
     enum report_outcome by_time = check_exit_code(&other);
     if (by_time == REPORT_UNKNOWN && by_order == REPORT_PASS) {
-        check_finding_free(&outcome->finding);
+        check_result_free(&outcome->finding);
         *outcome = other;
         return;
     }
@@ -177,7 +173,7 @@ static void check_both_orders(void *argument, const struct check_settings *setti
                         "it (%s by order, %s by :time); sort the events by :time, or use "
                         "--ignore-field time",
                         report_outcome_name(by_order), report_outcome_name(by_time));
-    check_finding_free(&other.finding);
+    check_result_free(&other.finding);
 }
 
 /* Reads the history file that the argument names or contains into *content, and sets *path to its
@@ -233,8 +229,8 @@ void check_file(const struct check_job *job, struct check_outcome *outcome)
     bool has_value = options->initial_value.type != EDN_ABSENT;
     struct checking checking = {.job = job, .outcome = outcome};
     struct history_file *file = &checking.file;
-    struct check_finding *finding = &outcome->finding;
-    struct text path = {0}, content = {0};
+    struct check_result *finding = &outcome->finding;
+    struct text path = {0}, content = {0}, summary = {0};
     int code = read_input(job->path, &path, &content, file, &outcome->error);
     struct event_source source = {.name = text_get(&path),
                                   .text = text_get(&content),
@@ -262,7 +258,10 @@ void check_file(const struct check_job *job, struct check_outcome *outcome)
     if (finding->verdict == CHECK_FAIL && may_be_truncated(file))
         text_append(&finding->explanation, "  The last line has no newline. If the file was "
                                            "truncated, its last number may be incomplete.\n");
-    names_restore(&file->values, &finding->summary);
+    text_append(&summary, "%s", finding->summary);
+    names_restore(&file->values, &summary);
+    check_result_set(finding, finding->cause, "%s", text_get(&summary));
+    text_free(&summary);
     names_restore(&file->values, &finding->reason);
     names_restore(&file->values, &finding->explanation);
     history_file_free(file);

@@ -23,7 +23,7 @@ struct check_options {
 
 struct check_outcome {  /* of one file; the caller zeroes it, and frees its finding */
     struct error error; /* If its code is set, the file is refused and the rest means nothing. */
-    struct check_finding finding; /* Its `counted` is NULL if the check did not finish. */
+    struct check_result finding; /* Its `counted` is NULL if the check did not finish. */
     struct history_counts counts;
 };
 

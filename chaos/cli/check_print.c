@@ -24,16 +24,11 @@ static void set_string(json_t *object, const char *name, const char *value)
     json_object_set_new(object, name, memory_must(string));
 }
 
-/* The reason is the explanation's last sentence, if there is an explanation. */
 static void append_reason(const struct check_outcome *outcome, struct text *out)
 {
     char message[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
-    size_t length;
-    const char *why = check_finding_why(&outcome->finding, &length);
     if (outcome->error.code)
         text_append(out, "%s", error_text(&outcome->error, message, sizeof(message)));
-    else if (why)
-        text_append_bytes(out, why, length);
     else
         text_append(out, "%s", text_get(&outcome->finding.reason));
 }
@@ -49,7 +44,7 @@ static json_t *counts_to_json(const struct history_counts *counts)
 
 static void print_json(const char *path, const struct check_outcome *outcome)
 {
-    const struct check_finding *finding = &outcome->finding;
+    const struct check_result *finding = &outcome->finding;
     json_t *object = memory_must(json_object());
     struct text reason = {0};
     append_reason(outcome, &reason);
@@ -75,7 +70,7 @@ static void print_json(const char *path, const struct check_outcome *outcome)
 
 enum report_outcome check_print(const struct check_job *job, struct check_outcome *outcome)
 {
-    struct check_finding *finding = &outcome->finding;
+    struct check_result *finding = &outcome->finding;
     enum report_outcome code = check_exit_code(outcome);
     if (code == REPORT_CANNOT_RUN)
         command_print_error(&outcome->error);
@@ -84,10 +79,10 @@ enum report_outcome check_print(const struct check_job *job, struct check_outcom
     } else if (code != REPORT_CANNOT_RUN) {
         char *explanation = plain_copy(text_get(&finding->explanation), PLAIN_LINES);
         command_print_line(stdout, "%s: %s: %s", job->path, report_outcome_name(code),
-                           text_get(&finding->summary));
+                           finding->summary);
         printf("%s", explanation);
         free(explanation);
     }
-    check_finding_free(finding);
+    check_result_free(finding);
     return command_end_output(code);
 }

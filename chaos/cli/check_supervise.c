@@ -89,8 +89,8 @@ static enum stop watch(const struct check_job *job, pid_t child, int pipe_end, i
 
 static enum report_outcome report_unknown(const struct check_job *job, struct text *reason)
 {
-    struct check_outcome outcome = {.finding = {.verdict = CHECK_UNKNOWN, .reason = *reason}};
-    text_append(&outcome.finding.summary, "%s", text_get(reason));
+    struct check_outcome outcome = {.finding = {.reason = *reason}};
+    check_result_set(&outcome.finding, CAUSE_CHECKER_LIMIT, "%s", text_get(reason));
     return check_print(job, &outcome);
 }
 

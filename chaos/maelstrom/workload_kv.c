@@ -77,7 +77,7 @@ static void make_history(const struct maelstrom *test, bool believes_errors,
 static void doubt_errors(struct maelstrom *test)
 {
     struct history_part part = {0};
-    struct check_finding finding;
+    struct check_result finding;
     make_history(test, true, &part.history);
     check_history(HISTORY_KIND_REGISTERS, &part, &(struct check_settings){.width = WIDTH},
                   &finding);
@@ -87,13 +87,13 @@ static void doubt_errors(struct maelstrom *test)
                        "Maelstrom ignores them",
                        finding.key);
     text_append(&test->results.explanation, "%s", text_get(&finding.explanation));
-    check_finding_free(&finding);
+    check_result_free(&finding);
     history_part_free(&part);
 }
 
 static void check(struct maelstrom *test)
 {
-    struct check_finding finding;
+    struct check_result finding;
     make_history(test, maelstrom_is_strict(test), &test->results.history);
     check_history(HISTORY_KIND_REGISTERS, &(struct history_part){.history = test->results.history},
                   &(struct check_settings){.width = WIDTH}, &finding);
@@ -111,7 +111,7 @@ static void check(struct maelstrom *test)
         for (size_t i = finding.evidence_count; i > 0; i--)
             maelstrom_blame(test, finding.evidence[i - 1]);
     }
-    check_finding_free(&finding);
+    check_result_free(&finding);
 }
 
 const struct maelstrom_workload maelstrom_lin_kv = {

@@ -34,12 +34,14 @@ static json_t *encode_expectations(const struct report *report)
     json_t *list = json_array();
     for (size_t i = 0; i < report->experiment->expectation_count; i++) {
         json_t *item = json_object();
-        const struct report_result *result = report->results ? &report->results[i] : NULL;
+        const struct check_result *result = report->results ? &report->results[i] : NULL;
         json_object_set_new(item, "expectation",
                             clean_string(report->experiment->expectations[i].text));
         json_object_set_new(item, "verdict",
                             result ? json_string(check_verdict_name(result->verdict))
                                    : json_null());
+        json_object_set_new(item, "cause",
+                            json_string(check_cause_name(result ? result->cause : CAUSE_ABORTED)));
         json_object_set_new(item, "summary", clean_string(result ? result->summary : ""));
         if (result && result->log.length)
             json_object_set_new(item, "log", clean_string(text_get(&result->log)));

@@ -27,22 +27,13 @@ void report_free(struct report *report)
     text_free(&report->search_summary);
     free(report->roles);
     for (size_t i = 0; i < report->result_count; i++)
-        text_free(&report->results[i].log);
+        check_result_free(&report->results[i]);
     free(report->results);
     text_free(&report->explanation);
     text_free(&report->clients);
     text_free(&report->warnings);
     text_free(&report->power_doubt);
     *report = (struct report){0};
-}
-
-void report_add_evidence(struct report_result *result, size_t operation)
-{
-    for (size_t i = 0; i < result->evidence_count; i++)
-        if (result->evidence[i] == operation)
-            return;
-    if (result->evidence_count < REPORT_EVIDENCE_MAX)
-        result->evidence[result->evidence_count++] = operation;
 }
 
 void report_set_run_error(struct report *report, const struct error *error)
@@ -276,7 +267,7 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_harmless(report, out);
     append_membership(report, out);
     for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
-        const struct report_result *result = &report->results[i];
+        const struct check_result *result = &report->results[i];
         plain_append_line(out, "%s  %s: %s", marks[result->verdict],
                           report->experiment->expectations[i].text, result->summary);
         if (!repeats_log(report, i))
@@ -357,7 +348,7 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
         return;
     }
     static const char *const tags[] = {NULL, "failure", "error"};
-    const struct report_result *result = &report->results[at];
+    const struct check_result *result = &report->results[at];
     struct text body = {0};
     text_append(&body, "%s%s%s%s", text_get(&result->log),
                 result->explained ? text_get(&report->explanation) : "",

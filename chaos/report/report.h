@@ -27,16 +27,7 @@ enum report_outcome {
 };
 const char *report_outcome_name(enum report_outcome outcome); /* "pass", ... "cannot run" */
 
-enum { REPORT_EVIDENCE_MAX = 64, REPORT_FILE_MAX = 1 << 30 };
-struct report_result { /* of one expectation */
-    enum check_verdict verdict;
-    char summary[512];
-    bool explained;                       /* by the report's explanation */
-    size_t evidence[REPORT_EVIDENCE_MAX]; /* operations of the history that show a failure */
-    size_t evidence_count;
-    struct text log; /* the last lines of the node that caused a failure */
-};
-void report_add_evidence(struct report_result *result, size_t operation); /* once */
+enum { REPORT_FILE_MAX = 1 << 30 };
 
 struct report { /* all borrowed but what report_free says */
     const struct experiment *experiment;
@@ -71,11 +62,11 @@ struct report { /* all borrowed but what report_free says */
     const struct history *probes;
     const struct check_command *command;       /* NULL unless the workload's command has ended */
     const struct check_invariants *invariants; /* NULL unless the run is simulated */
-    struct report_result *results; /* per expectation, owned; NULL until they are checked */
-    size_t result_count;           /* so many of their logs are owned */
-    struct text explanation;       /* of a failure, by a checker that explains; owned */
-    struct text clients;           /* what programs that are no clients of ours said last; owned */
-    struct text warnings;          /* one per line; they don't change the verdict; owned */
+    struct check_result *results; /* per expectation, owned; NULL until they are checked */
+    size_t result_count;
+    struct text explanation; /* of a failure, by a checker that explains; owned */
+    struct text clients;     /* what programs that are no clients of ours said last; owned */
+    struct text warnings;    /* one per line; they don't change the verdict; owned */
     /* This owned text says why the power losses may not have reached the data. An expectation about
      * data then passes with a warning, or is unknown if `data_is_elsewhere`. */
     struct text power_doubt;

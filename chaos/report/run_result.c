@@ -4,8 +4,6 @@
 
 #include "chaos/report/json_fields.h"
 
-#define UNTESTED "not tested" /* The summary of an expectation that was not exercised begins so. */
-
 void run_result_free(struct run_result *result)
 {
     json_decref(result->verdict);
@@ -25,13 +23,13 @@ const char *run_result_find_failure(const json_t *verdict, const char *wanted)
     return NULL;
 }
 
-bool run_result_is_untested(const json_t *verdict)
+bool run_result_is_excusable(const json_t *verdict)
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
         if (has_verdict(item, REPORT_UNKNOWN) &&
-            strncmp(string_of(item, "summary"), UNTESTED, strlen(UNTESTED)) != 0)
+            check_cause_parse(string_of(item, "cause")) != CAUSE_DRAWN_FAULTS)
             return false;
     }
     return has_verdict(verdict, REPORT_UNKNOWN);

@@ -19,8 +19,8 @@ void run_result_free(struct run_result *result);
 /* Returns the text of the expectation `wanted` if it has failed, and otherwise NULL. If `wanted` is
  * NULL, it returns the first expectation that has failed. */
 const char *run_result_find_failure(const json_t *verdict, const char *wanted);
-/* Returns whether a run is unknown only because it did not exercise some expectations. */
-bool run_result_is_untested(const json_t *verdict);
+/* Returns whether a run is unknown only because its random faults left expectations untested. */
+bool run_result_is_excusable(const json_t *verdict);
 /* Returns the reason for the verdict "cannot run". */
 const char *run_result_obstacle(const json_t *verdict);
 

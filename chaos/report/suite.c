@@ -48,7 +48,7 @@ enum suite_result suite_run_result(const struct suite_test *test, const struct s
 
 static bool is_untested(const struct suite_test *test, const struct suite_run *run)
 {
-    return test->random_faults && is_complete(run) && run_result_is_untested(run->result.verdict);
+    return test->random_faults && is_complete(run) && run_result_is_excusable(run->result.verdict);
 }
 
 static size_t count_untested(const struct suite_test *test)

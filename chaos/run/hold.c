@@ -17,7 +17,7 @@ bool hold_has_failed(const struct report *report)
     check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
     for (size_t i = 0; i < trial.result_count; i++)
-        text_free(&trial.results[i].log);
+        check_result_free(&trial.results[i]);
     free(trial.results);
     text_free(&trial.explanation);
     return failed;

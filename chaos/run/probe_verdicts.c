@@ -50,7 +50,7 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
 static void evaluate_probe(const struct report *report, size_t probe,
                            const struct experiment_expectation *expectation,
                            struct check_timeline timeline, const struct check_settings *settings,
-                           struct check_finding *finding)
+                           struct check_result *finding)
 {
     const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
     struct history own = {0};
@@ -78,28 +78,27 @@ static bool applies(const struct experiment *experiment, size_t probe,
 
 void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
                      const struct check_timeline *timeline, const struct check_settings *settings,
-                     struct check_finding *finding)
+                     struct check_result *finding)
 {
     struct text summary = {0};
-    *finding = (struct check_finding){.verdict = CHECK_UNKNOWN};
+    *finding = (struct check_result){0};
+    check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
     for (size_t i = 0; report->probes && i < report->experiment->probe_count; i++) {
-        struct check_finding next;
+        struct check_result next;
         if (!applies(report->experiment, i, expectation))
             continue;
         evaluate_probe(report, i, expectation, *timeline, settings, &next);
-        bool is_worse =
-            !summary.length || check_worse(finding->verdict, next.verdict) != finding->verdict;
+        bool is_worse = !summary.length || next.cause > finding->cause;
         if (is_worse)
             text_clear(&summary);
         if (is_worse || next.verdict == finding->verdict)
-            text_append(&summary, "%s%s (probe %s)", summary.length ? " | " : "",
-                        text_get(&next.summary), report->experiment->probes[i].workload.probe);
-        check_finding_free(is_worse ? finding : &next);
+            text_append(&summary, "%s%s (probe %s)", summary.length ? " | " : "", next.summary,
+                        report->experiment->probes[i].workload.probe);
+        check_result_free(is_worse ? finding : &next);
         if (is_worse)
             *finding = next;
     }
-    text_clear(&finding->summary);
-    text_append(&finding->summary, "%s",
-                summary.length ? text_get(&summary) : "not tested: no probe is sent to that node");
+    if (summary.length)
+        check_result_set(finding, finding->cause, "%s", text_get(&summary));
     text_free(&summary);
 }

@@ -9,6 +9,6 @@
  * that of the worst one. It has evidence only if the probes are the report's history. */
 void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
                      const struct check_timeline *timeline, const struct check_settings *settings,
-                     struct check_finding *finding);
+                     struct check_result *finding);
 
 #endif

@@ -189,13 +189,11 @@ static void restore_report(struct report *report, const json_t *verdict,
     report->result_count = count;
     for (size_t i = 0; i < count; i++) {
         const json_t *item = json_array_get(list, i);
-        struct report_result *result = &report->results[i];
+        struct check_result *result = &report->results[i];
         text_append(&result->log, "%s", string_of(item, "log"));
-        result->verdict = has_verdict(item, REPORT_FAIL)   ? CHECK_FAIL
-                          : has_verdict(item, REPORT_PASS) ? CHECK_PASS
-                                                           : CHECK_UNKNOWN;
         result->explained = json_is_true(json_object_get(item, "explained"));
-        snprintf(result->summary, sizeof(result->summary), "%s", string_of(item, "summary"));
+        check_result_set(result, check_cause_parse(string_of(item, "cause")), "%s",
+                         string_of(item, "summary"));
     }
 }
 

@@ -123,7 +123,7 @@ static bool add_expectations(struct totals *totals, json_t *verdict, enum report
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     bool is_example = false;
-    if (outcome == REPORT_UNKNOWN && !totals->undecided && !run_result_is_untested(verdict))
+    if (outcome == REPORT_UNKNOWN && !totals->undecided && !run_result_is_excusable(verdict))
         totals->undecided = json_incref(verdict);
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);

@@ -67,9 +67,11 @@ static bool has_read_a_value(const struct history *history)
 }
 
 /* A failure before the first fault may be a mistake in the user's own client. */
-static void blame_client(struct report *report, const struct check_finding *finding)
+static void blame_client(struct report *report, const struct check_result *finding)
 {
     uint64_t first_fault_ns = report->record_count ? report->records[0].began_ns : UINT64_MAX;
+    if (finding->evidence_count == CHECK_EVIDENCE_MAX)
+        return; /* Later operations may have been left out. */
     for (size_t i = 0; i < finding->evidence_count; i++)
         if (report->history->operations[finding->evidence[i]].settled_ns >= first_fault_ns)
             return;
@@ -79,7 +81,7 @@ static void blame_client(struct report *report, const struct check_finding *find
                     "  No read returned a value: check that the client reads what it writes.\n");
 }
 
-static void explain(struct report *report, bool linearizable, const struct check_finding *finding)
+static void explain(struct report *report, bool linearizable, const struct check_result *finding)
 {
     bool strings = linearizable && report->experiment->workload.kind == EXPERIMENT_KV;
     if (linearizable && !strings)
@@ -93,7 +95,7 @@ static void explain(struct report *report, bool linearizable, const struct check
 
 /* These expectations would notice lost data, so they pass undeservedly if none could be lost. */
 static void doubt_pass(struct report *report, enum experiment_expectation_kind kind,
-                       struct report_result *result)
+                       struct check_result *result)
 {
     static const bool concerns_data[EXPERIMENT_EXPECTATIONS] = {
         [EXPECT_LINEARIZABLE] = true, [EXPECT_LOST] = true,     [EXPECT_TRANSACTIONS] = true,
@@ -101,11 +103,10 @@ static void doubt_pass(struct report *report, enum experiment_expectation_kind k
         [EXPECT_ONCE] = true,         [EXPECT_OFFSETS] = true,  [EXPECT_ORDER] = true,
         [EXPECT_COMMAND] = true};
     const char *doubt = text_get(&report->power_doubt);
-    if (!*doubt || result->verdict != CHECK_PASS || !concerns_data[kind])
+    if (!*doubt || result->cause > CAUSE_DRAWN_FAULTS || !concerns_data[kind])
         return;
     if (report->data_is_elsewhere) {
-        result->verdict = CHECK_UNKNOWN;
-        snprintf(result->summary, sizeof(result->summary), "%s", doubt);
+        check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", doubt);
     } else if (!strstr(text_get(&report->warnings), doubt)) {
         text_append(&report->warnings, "%s\n", doubt);
     }
@@ -116,31 +117,27 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
 {
     const struct experiment_expectation *expectation = &report->experiment->expectations[index];
     const struct check_run run = {&report->experiment->workload, report->history, &timeline};
-    struct report_result *result = &report->results[index];
+    struct check_result *result = &report->results[index];
     struct check_log_search search = {0};
-    struct check_finding finding;
+    struct text matches = {0};
     if (expectation->kind == EXPECT_LOGS) {
-        node_logs_search(report, expectation->pattern, &search, &result->log);
+        node_logs_search(report, expectation->pattern, &search, &matches);
         timeline.log_search = &search;
     }
     if (expectation->of_probes)
-        probes_evaluate(report, expectation, &timeline, settings, &finding);
+        probes_evaluate(report, expectation, &timeline, settings, result);
     else
         check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
-                       settings, &finding);
-    result->verdict = finding.verdict;
-    result->explained = finding.explained;
-    snprintf(result->summary, sizeof(result->summary), "%s", text_get(&finding.summary));
+                       settings, result);
+    result->log = matches;
     doubt_pass(report, expectation->kind, result);
-    for (size_t k = 0; k < finding.evidence_count; k++)
-        report_add_evidence(result, finding.evidence[k]);
-    if (finding.explanation.length && report->explanation.length == 0)
-        explain(report, expectation->kind == EXPECT_LINEARIZABLE, &finding);
-    if (finding.log.at_ns && settings->width)
-        node_logs_append_tail(report, finding.log.node, finding.log.at_ns, &result->log);
+    if (result->explanation.length && report->explanation.length == 0)
+        explain(report, expectation->kind == EXPECT_LINEARIZABLE, result);
+    if (result->log_place.at_ns && settings->width)
+        node_logs_append_tail(report, result->log_place.node, result->log_place.at_ns,
+                              &result->log);
     if (expectation->kind == EXPECT_COMMAND && report->command && !report->command->succeeded)
         node_logs_append_command_tail(report, &result->log);
-    check_finding_free(&finding);
     text_free(&search.first);
     text_free(&search.gap);
 }

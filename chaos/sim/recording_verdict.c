@@ -62,7 +62,7 @@ static void forget_later(struct moment *moment, uint64_t at_ns)
  * the timeline, so that has to end there, too. */
 static void check_so_far(const struct moment *moment,
                          const struct experiment_expectation *expectation,
-                         struct check_finding *finding)
+                         struct check_result *finding)
 {
     const struct recording *recording = moment->recording;
     bool aborted = recording->run_error.code != 0 && recording->run_error.code != -ECHILD;
@@ -88,32 +88,28 @@ static void check_so_far(const struct moment *moment,
 static void write_expectation(const struct moment *moment,
                               const struct experiment_expectation *expectation, struct text *out)
 {
-    struct check_finding finding = {.verdict = CHECK_UNKNOWN};
-    struct text why = {0};
-    size_t length;
+    struct check_result finding = {.verdict = CHECK_UNKNOWN};
     bool missing = expectation->kind == EXPECT_TRANSACTIONS ||
                    (expectation->kind == EXPECT_LINEARIZABLE &&
                     moment->recording->experiment->workload.kind == EXPERIMENT_KV);
     if (missing)
-        text_append(&finding.summary,
-                    "this checker is not available in the browser: use sever sim");
+        check_result_append(&finding,
+                            "this checker is not available in the browser: use sever sim");
     else if (moment->over || checked_early[expectation->kind])
         check_so_far(moment, expectation, &finding);
-    bool open = !missing && !moment->over && finding.verdict == CHECK_UNKNOWN && !finding.tested;
-    const char *sentence = check_finding_why(&finding, &length);
-    text_append(&why, "%.*s", (int)length, sentence ? sentence : "");
+    bool open = !missing && !moment->over && finding.verdict == CHECK_UNKNOWN &&
+                finding.cause != CAUSE_CHECKER_LIMIT;
     sim_json_open(out, NULL, '{');
     sim_json_string(out, "expectation", expectation->text);
     sim_json_string(out, "verdict", open ? "open" : check_verdict_name(finding.verdict));
-    sim_json_string(out, "summary", open ? "" : text_get(&finding.summary));
-    sim_json_string(out, "why", text_get(&why));
+    sim_json_string(out, "summary", open ? "" : finding.summary);
+    sim_json_string(out, "why", finding.explained ? text_get(&finding.reason) : "");
     sim_json_open(out, "evidence", '[');
     for (size_t i = 0; i < finding.evidence_count && !open; i++)
         recording_write_operation(moment->recording, finding.evidence[i], out);
     sim_json_close(out, ']');
     sim_json_close(out, '}');
-    text_free(&why);
-    check_finding_free(&finding);
+    check_result_free(&finding);
 }
 
 void recording_write_verdict(const struct recording *recording, uint64_t at_ns, struct text *out)

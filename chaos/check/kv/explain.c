@@ -332,8 +332,8 @@ static bool explain_roles(const struct event_log *event_log)
     return result->counterexample_count <= REPORTED_MAX && explain_pairs(event_log);
 }
 
-void kv_explain(const struct kv_history *history, const struct kv_registers *registers,
-                const struct check_linearizable *result, struct text *out)
+size_t kv_explain(const struct kv_history *history, const struct kv_registers *registers,
+                  const struct check_linearizable *result, struct text *out)
 {
     struct event_log event_log = {history, registers, result, false, false, out};
     if (result->counterexample_count > REPORTED_MAX)
@@ -342,8 +342,10 @@ void kv_explain(const struct kv_history *history, const struct kv_registers *reg
         for (size_t i = 0; i < result->counterexample_count; i++)
             explain_operation(&event_log, result->counterexample[i]);
     text_append(out, "  why: ");
+    size_t reason = out->length;
     find_puts(&event_log);
     if (!explain_roles(&event_log) && !explain_short(&event_log))
         text_append(out, "in every order of these operations, one of them sees a string that the "
                          "key does not hold.\n");
+    return reason;
 }

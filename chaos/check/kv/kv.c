@@ -187,6 +187,7 @@ static void set_unknown(const struct check *check, const struct kv_part *part,
 
 static void set_untested(struct check_linearizable *result)
 {
+    result->untested = true;
     result->verdict = CHECK_UNKNOWN;
     snprintf(result->reason, sizeof(result->reason), "not tested: %s",
              result->checked == 0 ? "no operation was acknowledged"

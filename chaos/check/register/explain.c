@@ -413,20 +413,20 @@ static void explain_generic(const struct event_log *event_log)
                                             : "");
 }
 
-void check_linearizable_explain(const struct history *history,
-                                const struct check_linearizable *result, uint64_t origin_ns,
-                                unsigned width, struct text *out)
+size_t check_linearizable_explain(const struct history *history,
+                                  const struct check_linearizable *result, uint64_t origin_ns,
+                                  unsigned width, struct text *out)
 {
     if (result->verdict != CHECK_FAIL || result->counterexample_count == 0) {
         text_append(out, "%s%s%s\n", check_verdict_name(result->verdict),
                     result->reason[0] ? ": " : "", result->reason);
-        return;
+        return out->length;
     }
     if (result->counterexample_count > REPORTED_MAX) {
         text_append(
             out, "  %zu operations have no valid order%s\n", result->counterexample_count,
             result->smallest ? "" : "; the search for a smaller counterexample reached its limit");
-        return;
+        return out->length;
     }
     struct event_log event_log = {.history = history, .result = result, .out = out};
     event_log.counterexample =
@@ -437,8 +437,10 @@ void check_linearizable_explain(const struct history *history,
                                                  &event_log.counterexample[event_log.count]);
     explain_bars(&event_log, origin_ns, width);
     text_append(out, "  why: ");
+    size_t reason = out->length;
     if (!explain_never_written(&event_log) && !explain_stale(&event_log) &&
         !explain_double_cas(&event_log) && !explain_false_mismatch(&event_log))
         explain_generic(&event_log);
     free(event_log.counterexample);
+    return reason;
 }

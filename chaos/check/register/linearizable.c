@@ -70,6 +70,7 @@ static void set_fail(struct check_linearizable *result, const struct part *part,
 
 static void set_untested(struct check_linearizable *result)
 {
+    result->untested = true;
     result->verdict = CHECK_UNKNOWN;
     snprintf(result->reason, sizeof(result->reason), "not tested: %s",
              result->checked == 0 ? "no operation was acknowledged"
@@ -218,10 +219,10 @@ void check_linearizable_free(struct check_linearizable *result)
 
 void checker_linearizable(struct checker *checker)
 {
-    checker_conclude(checker, CHECK_UNKNOWN, "not judged here: check_linearizable does it");
+    checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not judged here: check_linearizable does it");
 }
 
 void checker_transactions(struct checker *checker)
 {
-    checker_conclude(checker, CHECK_UNKNOWN, "not judged here: txn_check does it");
+    checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not judged here: txn_check does it");
 }

@@ -325,6 +325,7 @@ static void explain_unknown(const struct work *work)
                  "writes; write unique values",
                  txn_key_name(work->history, write->key), value);
     } else if (!work->tested) {
+        result->untested = true;
         snprintf(reason, size,
                  "not tested: no acknowledged transaction read another transaction's write");
     } else if (result->model == TXN_READ_UNCOMMITTED) {

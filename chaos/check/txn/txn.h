@@ -125,6 +125,7 @@ struct txn_result {
     enum check_verdict verdict; /* for the requested model */
     enum txn_model model;
     char reason[256]; /* why the verdict is unknown */
+    bool untested;    /* It is unknown only because no transaction read another's write. */
     enum check_verdict models[TXN_MODEL_COUNT];
     /* How often each anomaly was found; a kind of cycle counts once. An anomaly that follows from
      * another is not reported: G0 implies G1c, G-single implies G2-item, and each cycle implies its

@@ -86,13 +86,13 @@ static void check(const struct experiment *experiment, const struct sim_result *
     timeline.invariants = &result->invariants;
     const struct check_run run = {&experiment->workload, &result->history, &timeline};
     for (size_t i = 0; i < experiment->expectation_count && !outcome->failure[0]; i++) {
-        struct check_finding finding;
+        struct check_result finding;
         check_evaluate(&experiment->expectations[i], &run,
                        result->periods.count ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
                        &(struct check_settings){0}, &finding);
         if (finding.verdict == CHECK_FAIL)
-            snprintf(outcome->failure, sizeof(outcome->failure), "%s", text_get(&finding.summary));
-        check_finding_free(&finding);
+            snprintf(outcome->failure, sizeof(outcome->failure), "%s", finding.summary);
+        check_result_free(&finding);
     }
 }
 

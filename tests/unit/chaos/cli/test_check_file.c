@@ -35,17 +35,19 @@ static void check_examples(const struct example *examples, size_t count)
     size_t wrong = 0;
     for (const struct example *example = examples; example < examples + count; example++) {
         struct check_outcome outcome = check_text(example->text, example->options);
-        struct check_finding finding = outcome.finding;
-        text_append(&finding.summary, "\n%s%s", text_get(&finding.explanation),
+        struct check_result finding = outcome.finding;
+        struct text output = {0};
+        text_append(&output, "%s\n%s%s", finding.summary, text_get(&finding.explanation),
                     outcome.error.message);
         if (check_exit_code(&outcome) != example->outcome ||
-            (example->said && !strstr(text_get(&finding.summary), example->said))) {
-            print_message(
-                "%sexpected %s, got %s: %s\n", example->text, report_outcome_name(example->outcome),
-                report_outcome_name(check_exit_code(&outcome)), text_get(&finding.summary));
+            (example->said && !strstr(text_get(&output), example->said))) {
+            print_message("%sexpected %s, got %s: %s\n", example->text,
+                          report_outcome_name(example->outcome),
+                          report_outcome_name(check_exit_code(&outcome)), text_get(&output));
             wrong++;
         }
-        check_finding_free(&finding);
+        text_free(&output);
+        check_result_free(&finding);
     }
     assert_int_equal(wrong, 0);
 }

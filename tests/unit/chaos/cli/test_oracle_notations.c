@@ -266,9 +266,9 @@ static struct check_outcome check_sample(struct sample *sample, enum notation no
     write_sample(sample, notation, defect, text);
     struct check_outcome outcome = check_text(text_get(text), (struct check_options){0});
     text_append(text, "\n%s: %s%s", report_outcome_name(check_exit_code(&outcome)),
-                text_get(&outcome.finding.summary), outcome.error.message);
-    struct check_finding kept = {.verdict = outcome.finding.verdict};
-    check_finding_free(&outcome.finding);
+                outcome.finding.summary, outcome.error.message);
+    struct check_result kept = {.verdict = outcome.finding.verdict};
+    check_result_free(&outcome.finding);
     outcome.finding = kept;
     return outcome;
 }

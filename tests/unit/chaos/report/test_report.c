@@ -23,7 +23,7 @@ static char names[3][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
 struct fixture {
     struct experiment experiment;
     struct nemesis_record record;
-    struct report_result results[2];
+    struct check_result results[2];
     struct report report;
 };
 

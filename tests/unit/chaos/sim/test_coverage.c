@@ -24,12 +24,12 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
         verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count);
     timeline.invariants = &result->invariants;
     struct check_run run = {&experiment->workload, &result->history, &timeline};
-    struct check_finding finding;
+    struct check_result finding;
     check_evaluate(expectation, &run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &finding);
-    if (finding.verdict != expected || !strstr(text_get(&finding.summary), words))
+    if (finding.verdict != expected || !strstr(finding.summary, words))
         fail_msg("expected %s with '%s', got %s: %s", check_verdict_name(expected), words,
-                 check_verdict_name(finding.verdict), text_get(&finding.summary));
-    check_finding_free(&finding);
+                 check_verdict_name(finding.verdict), finding.summary);
+    check_result_free(&finding);
     free(roles);
 }
 
@@ -109,15 +109,17 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
     for (unsigned kind = 0; kind < EXPERIMENT_EXPECTATIONS; kind++) {
         struct experiment_expectation expectation = {.kind =
                                                          (enum experiment_expectation_kind)kind};
-        char summary[512] = "no violation";
+        struct check_result result = {0};
+        const char *summary = result.summary;
+        check_result_set(&result, CAUSE_VIOLATION, "no violation");
         if (kind != EXPECT_RECOVERS) {
-            assert_int_equal(
-                check_coverage(&expectation, &run, CHECK_FAIL, summary, sizeof(summary)),
-                CHECK_FAIL);
+            check_coverage(&expectation, &run, &result);
+            assert_int_equal(result.verdict, CHECK_FAIL);
             assert_string_equal(summary, "no violation");
         }
-        assert_int_equal(check_coverage(&expectation, &run, CHECK_PASS, summary, sizeof(summary)),
-                         CHECK_UNKNOWN);
+        check_result_set_cause(&result, CAUSE_NONE);
+        check_coverage(&expectation, &run, &result);
+        assert_int_equal(result.verdict, CHECK_UNKNOWN);
         assert_ptr_equal(strstr(summary, "not tested: "), summary);
         assert_non_null(strstr(summary, "; ")); /* Advice follows. */
     }

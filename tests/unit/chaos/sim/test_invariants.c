@@ -17,7 +17,7 @@ static void assert_verdict(const char *text, const char *bug, enum check_verdict
 {
     char option[] = "--bug", *name = memory_copy_text(bug ? bug : "");
     struct played played;
-    struct check_finding finding;
+    struct check_result finding;
     play_with(text, 1, (char *[]){option, name}, bug ? 2 : 0, &played);
     struct check_timeline timeline =
         verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
@@ -25,11 +25,11 @@ static void assert_verdict(const char *text, const char *bug, enum check_verdict
     const struct check_run run = {&played.experiment.workload, &played.result.history, &timeline};
     check_evaluate(&played.experiment.expectations[0], &run, CHECK_RUN_COMPLETE,
                    &(struct check_settings){0}, &finding);
-    const char *summary = text_get(&finding.summary);
+    const char *summary = finding.summary;
     if (finding.verdict != verdict || strstr(summary, beginning) != summary ||
         !strstr(summary, part))
         fail_msg("got %s: %s", check_verdict_name(finding.verdict), summary);
-    check_finding_free(&finding);
+    check_result_free(&finding);
     forget(&played);
     free(name);
 }
