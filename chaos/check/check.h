@@ -9,7 +9,7 @@
 
 #include "chaos/check/invariants.h"
 #include "chaos/check/result.h"
-#include "chaos/experiment/expectation.h"
+#include "chaos/experiment/expect/expectation.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 

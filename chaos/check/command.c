@@ -1,5 +1,5 @@
 /* The expectation "command succeeds", and its coverage condition. */
-#include "chaos/check/conditions.h"
+#include "chaos/check/coverage/conditions.h"
 
 void checker_command(struct checker *checker)
 {

@@ -3,7 +3,7 @@
  * An overloaded machine delays the nodes and the clients as much as it delays Sever. If it has
  * stalled, a failed expectation is checked a second time, without the violations that the stalls
  * may explain. The failure stands if one remains, or if a node crashed. */
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
 static void (*const checkers[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "chaos/check/kv/kv.h"
 
 /* The WebAssembly build leaves out the checkers of strings and transactions to stay small. */

@@ -7,7 +7,7 @@
 #ifndef SEVER_CHAOS_CHECK_FINDING_H
 #define SEVER_CHAOS_CHECK_FINDING_H
 
-#include "chaos/check/coverage.h"
+#include "chaos/check/coverage/coverage.h"
 #include "chaos/check/txn/txn.h"
 #include "chaos/history/file.h"
 

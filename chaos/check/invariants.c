@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "chaos/check/conditions.h"
+#include "chaos/check/coverage/conditions.h"
 
 void checker_invariants(struct checker *checker)
 {

@@ -2,8 +2,8 @@
  * wrong: "no node crashes", "all nodes come back" and "logs never match". */
 #include <string.h>
 
-#include "chaos/check/collections.h"
-#include "chaos/check/owed.h"
+#include "chaos/check/data/collections.h"
+#include "chaos/check/liveness/owed.h"
 
 /* Without "within", a node that is still silent at the end must have had this much time. */
 #define COME_BACK_NS (3 * NS_PER_S)

@@ -13,7 +13,7 @@
 #include <stdint.h>
 
 #include "chaos/experiment/cluster.h"
-#include "chaos/experiment/expectation.h"
+#include "chaos/experiment/expect/expectation.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/overrides.h"
 #include "chaos/experiment/step/step.h"

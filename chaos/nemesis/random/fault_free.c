@@ -4,7 +4,7 @@
  * leaves the cluster without faults. Each of the two parts outlasts the longest deadline.
  *
  * A cluster that was disturbed while it started gets a short lull, in which it begins to serve. */
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 

@@ -9,6 +9,7 @@ WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register
     proxy/fault/ruleset proxy/fault/stage \
     chaos/experiment/step chaos/nemesis/step chaos/nemesis/random \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
+WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/liveness experiment/expect)
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log memory option plain random text units) \

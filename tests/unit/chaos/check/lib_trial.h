@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 enum { OPERATIONS_MAX = 9, VALUES = 3, END_NS = 100 };

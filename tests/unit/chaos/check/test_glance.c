@@ -1,7 +1,7 @@
 /* What is judged at a glance: logs, identifiers, echoes, and the balances of a bank. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "chaos/history/txn.h"
 #include "tests/lib/histories.h"
 

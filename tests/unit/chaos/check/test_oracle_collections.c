@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "chaos/history/txn.h"
 #include "tests/unit/chaos/check/oracle_expectations.h"
 #include "tests/unit/chaos/check/oracle_sets.h"

@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/nemesis.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/coverage.h"
+#include "chaos/check/coverage/coverage.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/nemesis.h"

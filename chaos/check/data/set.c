@@ -4,8 +4,8 @@
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"
-#include "chaos/check/collections.h"
-#include "chaos/check/elements.h"
+#include "chaos/check/data/collections.h"
+#include "chaos/check/data/elements.h"
 #include "chaos/history/reads.h"
 #include "proxy/base/hash_table.h"
 #include "proxy/base/text.h"

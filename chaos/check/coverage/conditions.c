@@ -1,5 +1,5 @@
 /* The coverage conditions about the run as a whole. */
-#include "chaos/check/conditions.h"
+#include "chaos/check/coverage/conditions.h"
 
 #include <string.h>
 

@@ -1,7 +1,7 @@
 /* Decides when a cluster owes progress. Random faults overlap, and no system can be expected to
  * make progress under all of them. An overloaded machine can also prevent it. */
-#ifndef SEVER_CHAOS_CHECK_OWED_H
-#define SEVER_CHAOS_CHECK_OWED_H
+#ifndef SEVER_CHAOS_CHECK_LIVENESS_OWED_H
+#define SEVER_CHAOS_CHECK_LIVENESS_OWED_H
 
 #include "chaos/check/checker.h"
 

@@ -6,8 +6,8 @@
  *   - An acknowledged removal certainly undoes the additions that ended before it began.
  *   - In Sever's own histories a removal is only acknowledged if it found the element. There it
  *     also undoes an addition if no other one had begun when it ended. */
-#ifndef SEVER_CHAOS_CHECK_ELEMENTS_H
-#define SEVER_CHAOS_CHECK_ELEMENTS_H
+#ifndef SEVER_CHAOS_CHECK_DATA_ELEMENTS_H
+#define SEVER_CHAOS_CHECK_DATA_ELEMENTS_H
 
 #include "chaos/history/history.h"
 

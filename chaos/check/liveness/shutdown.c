@@ -13,7 +13,7 @@
  */
 #include <stdio.h>
 
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 
 enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
 

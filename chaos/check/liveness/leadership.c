@@ -8,7 +8,7 @@
  * the deadline without a result is ignored. */
 #include <string.h>
 
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 
 struct episode {
     size_t node;

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "chaos/history/txn.h"
 #include "proxy/base/text.h"
 

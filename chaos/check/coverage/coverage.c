@@ -1,9 +1,9 @@
 /* The coverage conditions of each expectation. An expectation without a row does not compile. */
-#include "chaos/check/coverage.h"
+#include "chaos/check/coverage/coverage.h"
 
 #include <assert.h>
 
-#include "chaos/check/conditions.h"
+#include "chaos/check/coverage/conditions.h"
 
 enum { CONDITIONS_MAX = 3 };
 

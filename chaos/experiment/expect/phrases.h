@@ -1,8 +1,8 @@
 /* The phrases of an expectation may stand in any order: "availability at least 50% during faults"
  * means the same as "during faults, availability at least 50%". The parser knows one order for each
  * expectation, so this module offers it the others. */
-#ifndef SEVER_CHAOS_EXPERIMENT_PHRASES_H
-#define SEVER_CHAOS_EXPERIMENT_PHRASES_H
+#ifndef SEVER_CHAOS_EXPERIMENT_EXPECT_PHRASES_H
+#define SEVER_CHAOS_EXPERIMENT_EXPECT_PHRASES_H
 
 #include <stdbool.h>
 #include <stddef.h>

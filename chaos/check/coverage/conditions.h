@@ -1,6 +1,6 @@
 /* The coverage conditions from which the rows in coverage.c are built. */
-#ifndef SEVER_CHAOS_CHECK_CONDITIONS_H
-#define SEVER_CHAOS_CHECK_CONDITIONS_H
+#ifndef SEVER_CHAOS_CHECK_COVERAGE_CONDITIONS_H
+#define SEVER_CHAOS_CHECK_COVERAGE_CONDITIONS_H
 
 #include "chaos/check/checker.h"
 #include "chaos/experiment/workload.h"

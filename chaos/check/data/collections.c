@@ -1,5 +1,5 @@
 /* These functions are shared by several checkers. */
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 
 #include <string.h>
 

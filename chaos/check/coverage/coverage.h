@@ -3,8 +3,8 @@
  * A checker looks for a violation, and it also finds none in a run in which none could have shown,
  * for example because nobody asked the node that was cut off. So every expectation has a row of
  * coverage conditions in coverage.c, and every verdict of a run goes through check_coverage. */
-#ifndef SEVER_CHAOS_CHECK_COVERAGE_H
-#define SEVER_CHAOS_CHECK_COVERAGE_H
+#ifndef SEVER_CHAOS_CHECK_COVERAGE_COVERAGE_H
+#define SEVER_CHAOS_CHECK_COVERAGE_COVERAGE_H
 
 #include "chaos/check/check.h"
 #include "chaos/experiment/workload.h"

@@ -1,5 +1,5 @@
 /* Groups the additions and removals of a set by element, and matches them in O(n log n) time. */
-#include "chaos/check/elements.h"
+#include "chaos/check/data/elements.h"
 
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
 /* Finds the windows in which a cluster owes progress, and matches stalls to failures. */
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 
 #include "chaos/experiment/limits.h"
 #include "proxy/base/sorted.h"

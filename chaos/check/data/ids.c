@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/checker.h"
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 

@@ -17,8 +17,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/check/collections.h"
-#include "chaos/check/owed.h"
+#include "chaos/check/data/collections.h"
+#include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/limits.h"
 
 enum { REPLICA_REFUSALS_MIN = 3 };

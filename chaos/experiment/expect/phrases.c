@@ -1,5 +1,5 @@
 /* This file splits an expectation into phrases and tries their permutations. */
-#include "chaos/experiment/phrases.h"
+#include "chaos/experiment/expect/phrases.h"
 
 #include <assert.h>
 #include <string.h>

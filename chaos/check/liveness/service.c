@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/owed.h"
+#include "chaos/check/liveness/owed.h"
 #include "proxy/base/random.h"
 #include "proxy/base/sorted.h"
 

@@ -4,8 +4,8 @@
  * The verdict is unknown if the history has an operation that does not belong to that kind of
  * object, if it has more than one key, or if no read could have seen an acknowledged change. Two
  * operations that share an instant are concurrent. */
-#ifndef SEVER_CHAOS_CHECK_COLLECTIONS_H
-#define SEVER_CHAOS_CHECK_COLLECTIONS_H
+#ifndef SEVER_CHAOS_CHECK_DATA_COLLECTIONS_H
+#define SEVER_CHAOS_CHECK_DATA_COLLECTIONS_H
 
 #include "chaos/check/check.h"
 #include "chaos/history/txn.h"

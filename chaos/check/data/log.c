@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "chaos/check/checker.h"
-#include "chaos/check/collections.h"
+#include "chaos/check/data/collections.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 

@@ -1,6 +1,6 @@
 /* This header defines the expectations that a run can be checked against. */
-#ifndef SEVER_CHAOS_EXPERIMENT_EXPECTATION_H
-#define SEVER_CHAOS_EXPERIMENT_EXPECTATION_H
+#ifndef SEVER_CHAOS_EXPERIMENT_EXPECT_EXPECTATION_H
+#define SEVER_CHAOS_EXPERIMENT_EXPECT_EXPECTATION_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -8,7 +8,7 @@
 #include "proxy/fault/ruleset.h"
 
 /* Each has a row in expectation.c, which says how it is written and what it needs, a judge in
- * chaos/check, and a row of coverage conditions in chaos/check/coverage.c. */
+ * chaos/check, and a row of coverage conditions in chaos/check/coverage/coverage.c. */
 #define EXPERIMENT_EXPECTATION_LIST(EXPECTATION)                                                   \
     EXPECTATION(LINEARIZABLE, linearizable), EXPECTATION(MINORITY_STOPS, minority_stops),          \
         EXPECTATION(RECOVERS, recovers), EXPECTATION(AVAILABILITY, availability),                  \

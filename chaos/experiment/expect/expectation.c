@@ -6,7 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "chaos/experiment/phrases.h"
+#include "chaos/experiment/expect/phrases.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/type.h"
 #include "chaos/experiment/typing.h"

@@ -12,8 +12,8 @@
  * window opened, because the node could have acknowledged it there. */
 #include <string.h>
 
-#include "chaos/check/conditions.h"
-#include "chaos/check/owed.h"
+#include "chaos/check/coverage/conditions.h"
+#include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/type.h"
 
 #define INSTANT_NS (100 * NS_PER_MS)
