@@ -4,6 +4,8 @@
 #ifndef SEVER_CHAOS_EXPERIMENT_VARIABLES_H
 #define SEVER_CHAOS_EXPERIMENT_VARIABLES_H
 
+#include <stdbool.h>
+
 #include "chaos/experiment/overrides.h"
 #include "proxy/base/error.h"
 
