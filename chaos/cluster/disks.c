@@ -6,7 +6,7 @@
  * must write its files back even if sever is killed. It ends when its socket closes.
  *
  * A node's data is in the files that it writes while it serves the workload, and reads after a
- * restart. A PID file or a configuration fails the first test, and a log fails the second. After a
+ * restart. A PID file or a configuration fails the first test, and a log fails the second. After each
  * power loss, the files that pass the first test get DATA_MARK, and the server reports when one of
  * them is read. Each damaged file gets one of the other marks. */
 #include "chaos/cluster/disks.h"
@@ -165,6 +165,13 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
     return code;
 }
 
+static void mark_data(struct cluster_disk *disk, struct disk_interval during,
+                      struct disk_response *response)
+{
+    ask(disk, &(struct disk_request){.command = DISK_MARK, .mark = DATA_MARK, .during = during},
+        response);
+}
+
 int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -193,11 +200,8 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     free(program);
     if (code == 0)
         ask(&node->disk, NULL, &response);
-    if (code == 0 && node->disk.serving_ns)
-        ask(&node->disk,
-            &(struct disk_request){
-                .command = DISK_MARK, .mark = DATA_MARK, .since_ns = node->disk.serving_ns},
-            &response);
+    for (size_t k = 0; code == 0 && k < node->disk.data_time_count; k++)
+        mark_data(&node->disk, node->disk.data_times[k], &response);
     return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
 }
 
@@ -221,6 +225,7 @@ void cluster_free_disks(struct real_cluster *cluster)
         text_free(&disk->path);
         text_free(&disk->log_path);
         text_free(&disk->outside);
+        free(disk->data_times);
     }
 }
 
@@ -265,11 +270,33 @@ bool cluster_has_read_damage(struct real_cluster *cluster, size_t i, size_t dama
     return cluster->nodes[i].disk.read_marks & damage_mark(damage);
 }
 
+/* A data file remains one if the node modifies it while it starts, for example to cut off a torn
+ * record. Other files that it writes in that time, such as a PID file, do not become data. */
+static void follow_data_files(struct cluster_disk *disk)
+{
+    struct disk_response response = {0};
+    if (!disk->has_lost_power || disk->serves)
+        return;
+    mark_data(disk, (struct disk_interval){disk->started_ns, 0}, &response);
+    for (size_t i = 0; i < response.modified_count; i++)
+        ARRAY_APPEND(disk->data_times, disk->data_time_count,
+                     (struct disk_interval){response.modified_ns[i], response.modified_ns[i]});
+}
+
 void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 {
     struct cluster_disk *disk = &cluster->nodes[i].disk;
     if (!serves)
         cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
+    follow_data_files(disk);
+    if (disk->serves)
+        disk->data_times[disk->data_time_count - 1].last_ns = wall_now_ns();
+    if (serves)
+        ARRAY_APPEND(disk->data_times, disk->data_time_count,
+                     (struct disk_interval){wall_now_ns(), INT64_MAX});
+    else
+        disk->started_ns = wall_now_ns();
+    disk->has_restarted = disk->has_lost_power;
     disk->serves = serves;
     disk->is_off = false;
     disk->serving_ns = serves ? wall_now_ns() : disk->serving_ns;
@@ -342,7 +369,7 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
         cluster_count_disk(cluster, i);
         if (disk->read_marks & DATA_MARK)
             return false;
-        has_restarted |= disk->has_lost_power && !disk->is_off;
+        has_restarted |= disk->has_restarted;
         has_synced |= disk->has_synced;
         outside = disk->outside.length ? text_get(&disk->outside) : outside;
     }
@@ -369,6 +396,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     own.seed += i;
     int code = disk_first ? 0 : nodes_started.complete(cluster, i, EXPERIMENT_KILL, error);
     outcome->effect_ns = monotonic_now_ns(); /* Writing a large tree back takes a while. */
+    follow_data_files(disk);
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
     await_server(disk);

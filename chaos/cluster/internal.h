@@ -57,12 +57,17 @@ struct cluster_disk {
     struct disk_fault fault;
     uint64_t affected_before;
     bool was_written;
-    bool is_off;         /* The node has not been started since its power loss. */
-    bool serves;         /* The workload has begun, and the node has responded since its start. */
-    int64_t serving_ns;  /* This is the wall-clock time at which that last became true. */
-    bool has_lost_power; /* This is true from the first power loss on. */
-    bool has_synced;     /* The node has asked for a sync while it was serving. */
-    uint64_t read_marks; /* See disks.c. */
+    bool is_off;        /* The node has not been started since its power loss. */
+    bool serves;        /* The workload has begun, and the node has responded since its start. */
+    int64_t serving_ns; /* This is the wall-clock time at which that last became true. */
+    int64_t started_ns; /* This is the wall-clock time at which the node was last started. */
+    struct disk_interval
+        *data_times; /* A file that was last modified in one of these holds data. */
+    size_t data_time_count;
+    bool has_restarted;                  /* The node was started again after a power loss. */
+    bool has_lost_power;                 /* This is true from the first power loss on. */
+    bool has_synced;                     /* The node has asked for a sync while it was serving. */
+    uint64_t read_marks;                 /* See disks.c. */
     uint64_t damage_count, recent_marks; /* The marks are of the damage since it last served. */
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };

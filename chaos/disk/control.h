@@ -16,17 +16,23 @@
 /* This ioctl, _IO('S', 0x59), syncs the whole file system. It works on any file or directory. */
 enum { DISK_IOCTL_SYNC = 0x5359 };
 
+enum { DISK_MARKED_MAX = 16 };
+
+struct disk_interval {
+    int64_t first_ns, last_ns;
+};
+
 struct disk_request {
     enum {
         DISK_INJECT, /* Applies `fault` with disk_inject, and marks the file that it damages. */
-        DISK_MARK,   /* Marks the files and directories that were modified after `since_ns`. */
+        DISK_MARK,   /* Marks the files and directories that were last modified `during` a time. */
         DISK_COUNT,  /* Only returns effect.counters and `usage`, as every response does. */
         /* Carries out all delayed operations at once. A killed process cannot exit before that. */
         DISK_HURRY,
     } command;
     struct disk_fault fault;
     uint64_t mark; /* The client chooses this bit, and learns when a file with it is read. */
-    int64_t since_ns;
+    struct disk_interval during;
 };
 
 /* How the program has used this server. Like all times here, `synced_ns` is a wall-clock time. */
@@ -40,6 +46,10 @@ struct disk_response {
     int code; /* 0 or -errno */
     struct disk_effect effect;
     struct disk_usage usage;
+    /* For DISK_MARK, these are the modification times of files that already had the mark and
+     * were modified after the interval. */
+    int64_t modified_ns[DISK_MARKED_MAX];
+    size_t modified_count;
 };
 
 #endif

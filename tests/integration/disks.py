@@ -143,6 +143,25 @@ def data_outside_the_disk_does_not_pass():
     assert 'NO EFFECT' in output and 'no file that matches the path' in output, output
 
 
+def a_second_power_loss_keeps_the_evidence():
+    """A file is written during the workload, touched at each start, and read only at the end."""
+    timeline = '''
+  - {at: 100ms, run: {node: n1, command: [sh, -c, 'echo 1 > lazy; sync']}}
+  - {at: 800ms, power-off: all, for: 100ms}
+  - {at: 1500ms, power-off: all, for: 100ms}
+  - {at: 2200ms, run: {node: n1, command: [cat, %s]}}'''
+    for name in 'lazy', 'pid':
+        for scale in 1, 10:  # A busy machine needs more time between the steps.
+            steps = re.sub(r'at: (\d+)', lambda at: f'at: {int(at[1]) * scale}', timeline % name)
+            output = run(*experiment(
+                f'{name}{scale}', script='touch -c lazy; echo $$ > pid; sync', timeline=steps,
+                end=3200 * scale, data=os.path.abspath(f'{name}{scale}.data')), otherwise=3)
+            if ('verdict: pass' if name == 'lazy' else 'read back') in output:
+                break
+        else:
+            sys.exit(output)
+
+
 def only_damage_that_is_read_has_an_effect():
     timeline = '''
   - {at: 100ms, kill: n1, for: 100ms}

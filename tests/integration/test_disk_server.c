@@ -250,7 +250,7 @@ static void opening_a_file_keeps_its_cached_pages(void **state)
     start("ext4");
     int fd = open("disk/shared", O_RDWR);
     assert_string_equal(get("disk/shared"), "old");
-    ask((struct disk_request){.command = DISK_MARK, .mark = 1});
+    ask((struct disk_request){.command = DISK_MARK, .mark = 1, .during = {1, INT64_MAX}});
     assert_string_equal(get("disk/shared"), "old");
     struct disk_response response;
     OK(send(disk.control, &(struct disk_request){.command = DISK_COUNT},

@@ -45,10 +45,15 @@ static void run_case(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(a_run_loses_only_what_is_not_synced), CASE(data_outside_the_disk_does_not_pass),
-        CASE(a_dead_server_is_a_run_error),        CASE(severctl_does_every_step),
-        CASE(nothing_is_left_whoever_is_killed),   CASE(an_ordinary_user_needs_only_the_device),
-        CASE(unsynced_acknowledgements_are_lost),  CASE(only_damage_that_is_read_has_an_effect),
+        CASE(a_run_loses_only_what_is_not_synced),
+        CASE(data_outside_the_disk_does_not_pass),
+        CASE(a_second_power_loss_keeps_the_evidence),
+        CASE(a_dead_server_is_a_run_error),
+        CASE(severctl_does_every_step),
+        CASE(nothing_is_left_whoever_is_killed),
+        CASE(an_ordinary_user_needs_only_the_device),
+        CASE(unsynced_acknowledgements_are_lost),
+        CASE(only_damage_that_is_read_has_an_effect),
     };
     return cmocka_run_group_tests_name("disks", tests, sever_set_up, sever_tear_down);
 }

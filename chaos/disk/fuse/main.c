@@ -109,6 +109,19 @@ static void respond(struct disk_response *response)
     send(CONTROL, response, sizeof(*response), MSG_NOSIGNAL);
 }
 
+static void mark_files(const struct disk_request *request, struct disk_response *response)
+{
+    for (size_t i = 0; i < disk->file_count; i++) {
+        struct disk_file *file = disk->files[i];
+        if (!file || file->modified_ns < request->during.first_ns)
+            continue;
+        if (file->modified_ns <= request->during.last_ns)
+            file->marks |= request->mark;
+        else if (file->marks & request->mark && response->modified_count < DISK_MARKED_MAX)
+            response->modified_ns[response->modified_count++] = file->modified_ns;
+    }
+}
+
 static void obey(const struct disk_request *request)
 {
     struct disk_response response = {.effect.counters = disk->counters};
@@ -116,9 +129,8 @@ static void obey(const struct disk_request *request)
         serve_delayed(UINT64_MAX);
     if (request->command == DISK_INJECT)
         response.code = disk_inject(disk, &request->fault, &response.effect);
-    for (size_t i = 0; request->command == DISK_MARK && i < disk->file_count; i++)
-        if (disk->files[i] && disk->files[i]->modified_ns > request->since_ns)
-            disk->files[i]->marks |= request->mark;
+    if (request->command == DISK_MARK)
+        mark_files(request, &response);
     /* Damage changes a size. Only attributes are invalidated, because the kernel might wait for
      * this very thread while it invalidates pages. It drops them when the file is opened. */
     if (response.effect.damaged) {
