@@ -237,6 +237,7 @@ void check_file(const struct check_job *job, struct check_outcome *outcome)
                                   .length = content.length,
                                   .ignored_fields = options->ignored_fields,
                                   .ignored_count = options->ignored_count,
+                                  .prefers_registers = options->model_name || has_value,
                                   .error = &outcome->error};
     if (code == 0 && path.length > 0)
         code = history_file_read(

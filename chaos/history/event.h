@@ -18,6 +18,7 @@ struct event_source {
     size_t length;
     const char *const *ignored_fields; /* The user says that these mean nothing. */
     size_t ignored_count;
+    bool prefers_registers; /* Otherwise, a history that only reads numbers is a counter's. */
     struct error *error;
 };
 

@@ -128,6 +128,19 @@ static int split_by_key(struct history_file *file)
     return 0;
 }
 
+/* An unwritten register is nil, but a counter without additions is a number. */
+static bool reads_only_numbers(const struct history *history)
+{
+    bool has_number = false;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (operation->outcome == HISTORY_OK && operation->value == HISTORY_NIL)
+            return false;
+        has_number |= operation->outcome == HISTORY_OK;
+    }
+    return has_number;
+}
+
 static int read_own_format(struct history_file *file, unsigned kinds)
 {
     const struct event_source *source = &file->source;
@@ -161,7 +174,8 @@ static int read_own_format(struct history_file *file, unsigned kinds)
         (history->final.read || strcmp(history->operations[0].key, HISTORY_SET_KEY) == 0))
         kinds = collections;
     if (kinds & HISTORY_KIND_COUNTER &&
-        strcmp(history->operations[0].key, HISTORY_COUNTER_KEY) == 0)
+        (strcmp(history->operations[0].key, HISTORY_COUNTER_KEY) == 0 ||
+         (!source->prefers_registers && reads_only_numbers(history))))
         kinds = HISTORY_KIND_COUNTER;
     file->kind = (enum history_kind)(kinds & -kinds);
     file->counts.total = history->count;

@@ -293,7 +293,7 @@ int jepsen_classify(struct history_file *file, unsigned kinds)
 {
     struct calls *calls = &file->calls;
     const struct call *with_value = NULL;
-    bool tuples = false, reads_collection = false;
+    bool tuples = false, reads_collection = false, reads_number = false, reads_nil = false;
     for (size_t i = 0; i < calls->count; i++)
         if (find_function(file, &calls->items[i]))
             return -EINVAL;
@@ -305,11 +305,16 @@ int jepsen_classify(struct history_file *file, unsigned kinds)
             check_ignored_value(file, call, &with_value) || narrow(file, call, &kinds))
             return -EINVAL;
         reads_collection |= call->outcome == HISTORY_OK && edn_is_collection(call->result);
+        if (call->outcome == HISTORY_OK)
+            *(call->result.type == EDN_INTEGER ? &reads_number : &reads_nil) = true;
         if (!tuples && call->key.type == EDN_NIL)
             call->key.type = EDN_ABSENT;
     }
     if (reads_collection && kinds & (HISTORY_KIND_SET | HISTORY_KIND_BANK))
         kinds &= HISTORY_KIND_SET | HISTORY_KIND_BANK; /* Nothing was written to a register. */
+    if (kinds & HISTORY_KIND_COUNTER && reads_number && !reads_nil &&
+        !file->source.prefers_registers)
+        kinds = HISTORY_KIND_COUNTER; /* An unwritten register is nil, but a counter is a number. */
     file->kind = (enum history_kind)(kinds & -kinds);
     if (file->kind & HAS_OWN_KEYS || calls->items[0].key.type == EDN_ABSENT)
         return 0;

@@ -227,6 +227,17 @@ static void json_for_machines(void **state)
     expect("--json", "broken.jsonl", CANNOT_RUN, "\"verdict\":\"cannot run\",\"reason\":\"");
 }
 
+static void a_counter_without_additions_is_not_a_register(void **state)
+{
+    (void)state;
+    write_history("zero.txt", "0 :invoke :read nil\n0 :ok :read 0\n");
+    expect(NULL, "zero.txt", UNKNOWN, "not tested");
+    expect("--model=linearizable", "zero.txt", FAIL, "nobody ever wrote 0");
+    write_history("five.txt", "0 :invoke :read nil\n0 :ok :read 5\n");
+    expect("--json", "five.txt", FAIL, "counter");
+    expect("--initial=5", "five.txt", UNKNOWN, "not tested");
+}
+
 /* As (cas-register 0) has it. */
 static void registers_may_begin_with_a_value(void **state)
 {
@@ -348,6 +359,7 @@ int main(void)
         cmocka_unit_test(strings_are_appended),
         cmocka_unit_test(json_for_machines),
         cmocka_unit_test(registers_may_begin_with_a_value),
+        cmocka_unit_test(a_counter_without_additions_is_not_a_register),
         cmocka_unit_test(bounds_hold),
         cmocka_unit_test(bounds_include_the_reading),
         cmocka_unit_test(a_directory_stands_for_its_history),
