@@ -17,6 +17,9 @@ int cluster_make_room(const struct experiment *experiment, struct error *error)
     struct rlimit limit;
     unsigned clients = experiment->workload.clients;
     rlim_t wanted = OWN + (rlim_t)CLIENT * clients;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        wanted += experiment->cluster.node_count *
+                  (CLIENT + experiment->probes[i].workload.probes_in_flight);
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
         return error_set(error, -errno, "can't read the limit on open files");
     rlim_t kept = limit.rlim_max / 2 < SEVERD_KEEPS ? limit.rlim_max / 2 : SEVERD_KEEPS;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
@@ -78,6 +79,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     int code =
         ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
     driver_interpret_response(operation, sent, answer, error.message);
+    operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
     json_decref(answer);
     return code;
 }
@@ -91,6 +93,7 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
     int code =
         ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
     driver_interpret_list(operation, answer, error.message, elements, count);
+    operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
     json_decref(answer);
     return code;
 }

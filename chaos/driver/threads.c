@@ -9,6 +9,10 @@
  * not served. Omitting them would make a node that hangs look better than one that refuses (Tene's
  * "coordinated omission").
  *
+ * A probe does not wait for earlier ones. Its client for a node has several threads, which take the
+ * slots in turn. There are enough of them to cover the timeout, up to a fixed limit. Each
+ * probe is also sent once before time 0, so that it has a chance without faults.
+ *
  * With `retry`, a client repeats a failed operation until it gets a response, and skips its slots
  * meanwhile. That models clients that do let load pile up. Each attempt is an operation,
  * except that `resend` joins the attempts of a write (chaos/workload/resend.c).
@@ -42,6 +46,7 @@ enum { STACK_BYTES = 512 * 1024 };
 struct client_thread {
     struct workload *workload;
     struct workload_client client;
+    unsigned first_slot;          /* It is 0 unless the client has several threads. */
     void *connection;             /* the driver's client */
     const struct address *target; /* of that */
     struct history history;
@@ -62,6 +67,7 @@ struct workload {
     struct experiment_workload parameters;
     struct client_thread *clients; /* followed by the watchdogs */
     size_t count, started;
+    unsigned threads_per_client;
     uint64_t start_ns; /* set when gate_open is */
     int there_fd;      /* one more for each client that could operate, or never will */
     bool gate_open;    /* with the lock; and: */
@@ -289,6 +295,7 @@ static void miss(struct client_thread *self, uint64_t due_ns)
         due_ns >= atomic_load(&workload->stopped_ns))
         return; /* it did not wait: this thread was late, or the end came first */
     snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
+    missed.blocked_ns = self->has_failed ? HISTORY_NEVER : atomic_load(&self->latency_ns);
     history_add_missed(&self->history, &missed);
 }
 
@@ -300,6 +307,8 @@ static void wait_at_gate(struct client_thread *self)
     if (workload->driver->await)
         workload->driver->await(self->connection,
                                 monotonic_now_ns() + workload->setup.start_within_ns, &error);
+    if (!error.code && workload->driver == &driver_probe && self->first_slot == 0)
+        serve_slot(self, &(uint32_t){self->client.index}, 0);
     pthread_mutex_lock(&workload->lock);
     if (error.code && !workload->trouble.code)
         error_set(&workload->trouble, error.code, "client %u can't begin: %s",
@@ -314,8 +323,8 @@ static void send_load(struct client_thread *self)
 {
     struct workload *workload = self->workload;
     const struct experiment_workload *parameters = &workload->parameters;
-    uint32_t process = self->client.index;
-    for (uint64_t slot = 0;; slot++) {
+    uint32_t process = (uint32_t)(self - workload->clients);
+    for (uint64_t slot = self->first_slot;; slot += workload->threads_per_client) {
         uint64_t due = workload->start_ns +
                        workload_slot_due(&self->client, parameters, workload->setup.seed, slot);
         uint64_t next = workload->start_ns + workload_slot_due(&self->client, parameters,
@@ -413,17 +422,20 @@ static struct workload *create(const struct workload_setup *setup)
     pthread_cond_init(&workload->hook, NULL);
     pthread_mutex_init(&workload->lock, NULL);
     workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
-    workload->count =
+    unsigned clients =
         workload->parameters.clients + watchdog_count(&workload->parameters, setup->node_count);
+    workload->threads_per_client = workload->parameters.probes_in_flight ?: 1;
+    workload->count = (size_t)clients * workload->threads_per_client;
     workload->clients = memory_allocate_zeroed(workload->count, sizeof(*workload->clients));
     atomic_init(&workload->stopped_ns, UINT64_MAX);
     atomic_init(&workload->next_process, workload->parameters.clients);
     for (unsigned i = 0; i < workload->count; i++) {
         struct client_thread *client = &workload->clients[i];
         client->workload = workload;
+        client->first_slot = i / clients;
         client->node = i % setup->node_count;
         client->target = locate(setup, client->node);
-        workload_client_init(&client->client, i, setup->seed, workload->parameters.keys);
+        workload_client_init(&client->client, i % clients, setup->seed, workload->parameters.keys);
         if (workload_type_of(workload->parameters.kind)->transactions)
             client->client.txns = client->history.txns =
                 memory_allocate_zeroed(1, sizeof(*client->history.txns));

@@ -7,7 +7,7 @@
 
 #define DEFAULT_INTERVAL_NS (100 * NS_PER_MS)
 #define HOUR_NS (3600 * NS_PER_S)
-enum { PROBE_NAME_MAX = 40 };
+enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 
 static int read_nodes(const struct reader *reader, const struct document_node *value,
                       uint64_t *skipped)
@@ -41,6 +41,7 @@ static int read_request(const struct reader *reader, const struct document_node 
         result = shell->kind == DOCUMENT_SCALAR
                      ? 0
                      : reader_refuse(reader, shell, "shell must be a command in one string");
+    client->shared = true;
     client->answers[EXPERIMENT_REQUEST_READY] = true;
     if (!result)
         result = reader_read_request(reader, shell ? shell : map,
@@ -83,7 +84,12 @@ static int read_probe(const struct reader *reader, const struct document_node *n
             reader_duration(reader, node, "timeout", NS_PER_MS, HOUR_NS, &workload->timeout_ns);
     if (!result && (node = document_get(map, "nodes")))
         result = read_nodes(reader, node, &workload->skipped_nodes);
-    return result;
+    if (result)
+        return result;
+    uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
+    workload->probes_in_flight =
+        needed < PROBES_IN_FLIGHT_MAX ? (unsigned)needed : PROBES_IN_FLIGHT_MAX;
+    return 0;
 }
 
 int reader_read_probes(const struct reader *reader, const struct document_node *node)

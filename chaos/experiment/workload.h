@@ -64,7 +64,8 @@ struct experiment_workload {
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];
     uint64_t interval_ns;
-    uint64_t skipped_nodes; /* one bit for each node that the probe leaves out */
+    unsigned probes_in_flight; /* At most this many wait for one node at the same time. */
+    uint64_t skipped_nodes;    /* one bit for each node that the probe leaves out */
 };
 
 /* A probe is a small workload of its own. Its request is the `ready` of its client. */

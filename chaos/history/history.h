@@ -91,7 +91,9 @@ struct history_operation {
     /* What the server said when it refused, or answered what nobody could expect; "" otherwise. In
      * the file: "error". */
     char reason[96];
-    char *string; /* that an ok get found, else NULL. The history's own, once it is added */
+    bool
+        could_not_start; /* The client's program is missing, or its URL is invalid. Not in the file. */
+    char *string;        /* that an ok get found, else NULL. The history's own, once it is added */
 };
 enum { HISTORY_PIECE_MAX = 24 };
 /* The string of a number from 0: "12,". None is the beginning of another, so that strings made of
@@ -104,6 +106,8 @@ struct history_missed {
     uint64_t due_ns;
     char node[HISTORY_NODE_MAX]; /* whom it would have asked */
     unsigned probe;              /* In a history of probes, this is the index of the probe. */
+    /* The latency of the operation that was in the way, or HISTORY_NEVER if that one failed. */
+    uint64_t blocked_ns;
 };
 
 /* The elements of the set at the end. */

@@ -1,6 +1,5 @@
-/* Each probe runs as a workload of its own (chaos/driver/threads.h), so it has the same schedule
- * and the same record of missed operations as a client. The probes have their own history, which
- * keeps them away from the workload's checkers. */
+/* Each probe runs as a workload of its own (chaos/driver/threads.h). The probes have their own
+ * history, which keeps them away from the workload's checkers. */
 #include "chaos/run/load.h"
 
 #include <errno.h>
@@ -166,13 +165,13 @@ static void collect_probe(struct load *load, size_t index, const struct history 
     struct error error = {0};
     for (size_t i = 0; i < own->count; i++) {
         struct history_operation operation = own->operations[i];
+        succeeded |= operation.outcome == HISTORY_OK;
+        failed = failed ? failed : &own->operations[i];
         if (operation.invoke_ns < report->start_ns)
             continue;
         operation.client += (uint32_t)(index * load->experiment->cluster.node_count);
-        operation.process = operation.client;
+        operation.process = (uint32_t)(operation.process * load->experiment->probe_count + index);
         history_add(&load->probe_history, &operation);
-        succeeded |= operation.outcome == HISTORY_OK;
-        failed = failed ? failed : &own->operations[i];
     }
     for (size_t i = 0; i < own->missed_count; i++) {
         struct history_missed missed = own->missed[i];

@@ -565,3 +565,8 @@ char *process_find_program(const char *name, struct error *error)
                   name);
     return found;
 }
+
+bool process_could_not_execute(int status)
+{
+    return WIFEXITED(status) && (WEXITSTATUS(status) == 126 || WEXITSTATUS(status) == 127);
+}

@@ -92,4 +92,8 @@ const char *process_describe_status(int status, char *buffer, size_t size);
  * PATH. The caller frees it. NULL with -ENOENT in *error. */
 char *process_find_program(const char *name, struct error *error);
 
+/* Returns whether a shell, or a program such as env, reports with this wait status that it could
+ * not find or execute a command. */
+bool process_could_not_execute(int status);
+
 #endif
