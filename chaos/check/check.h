@@ -59,7 +59,8 @@ void check_linearizable_free(struct check_linearizable *result);
 /* Appends the counterexample to *out: one line for each operation with a bar for its time span,
  * then one sentence that says why no order fits. A counterexample that is too large to read, and
  * any result but a failure, takes one line. `width` is the terminal's number of columns, and
- * `origin_ns` is shown as 0. Returns the offset of that sentence in *out, or out->length if there is none. */
+ * `origin_ns` is shown as 0. Returns the offset of that sentence in *out, or out->length if there
+ * is none. */
 size_t check_linearizable_explain(const struct history *history,
                                   const struct check_linearizable *result, uint64_t origin_ns,
                                   unsigned width, struct text *out);
@@ -205,13 +206,5 @@ uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t
  * members belong to no component, and get CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, const bool *alive, const uint8_t *membership, size_t count,
                  uint8_t *side);
-
-/* Checks one expectation that needs no search, as EXPERIMENTS.md defines it. An operation belongs
- * to the node that it asked and to the period in which it began. An expectation that nothing in the
- * run has tested is unknown, and so is a missed deadline that a stall of the machine may
- * explain. */
-void check_expectation(const struct experiment_expectation *expectation,
-                       const struct history *history, const struct check_timeline *timeline,
-                       struct check_result *result);
 
 #endif

@@ -3,12 +3,18 @@
 #define SEVER_CHAOS_CHECK_CHECKER_H
 
 #include "chaos/check/check.h"
+#include "chaos/experiment/expect/type.h"
 #include "proxy/base/monotonic.h"
+
+struct check_settings;
 
 struct checker {
     const struct experiment_expectation *expectation;
     const struct history *history;
     const struct check_timeline *timeline;
+    /* Only the checkers that search for an order need these two. */
+    const struct experiment_workload *workload;
+    const struct check_settings *settings;
     struct check_result *result;
     bool faults; /* one was in force at some time, first at begin_ns, last until end_ns */
     uint64_t begin_ns, end_ns;
@@ -39,9 +45,14 @@ static inline bool checker_is_answered(const struct history_operation *operation
     return operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH;
 }
 
-/* Fills in everything but the result. */
+/* Fills in everything but the workload, the settings and the result. */
 struct checker checker_begin(const struct experiment_expectation *expectation,
                              const struct history *history, const struct check_timeline *timeline);
+/* Checks the expectation as EXPERIMENTS.md defines it. An operation belongs
+ * to the node that it asked and to the period in which it began. An expectation that nothing in the
+ * run has tested is unknown, and so is a missed deadline that a stall of the machine may
+ * explain. */
+void checker_run(struct checker checker, struct check_result *result);
 #define CHECKER_NO_NODE SIZE_MAX
 size_t checker_node_index(const struct checker *checker, const char *name);
 /* Returns the period after the last one that the node spends without a majority from period `begin`

@@ -17,14 +17,14 @@ static void run_checker(struct checker checker, struct check_result *result)
     checkers[checker.expectation->kind](&checker);
 }
 
-void check_expectation(const struct experiment_expectation *expectation,
-                       const struct history *history, const struct check_timeline *timeline,
-                       struct check_result *result)
+void checker_run(struct checker checker, struct check_result *result)
 {
-    struct checker checker = checker_begin(expectation, history, timeline);
+    const struct check_timeline *timeline = checker.timeline;
     run_checker(checker, result);
     if (result->verdict != CHECK_FAIL || timeline->stall_count == 0 || timeline->crash_count > 0)
         return;
+    if (result->explained)
+        return; /* A counterexample does not depend on any deadline. */
     struct check_result first = *result;
     checker.excuses_stalls = true;
     run_checker(checker, result);

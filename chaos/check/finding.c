@@ -1,19 +1,11 @@
 /* Chooses the checker for each kind of history and of expectation, and converts its result. */
 #include "chaos/check/finding.h"
 
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/kv/kv.h"
-
-/* The WebAssembly build leaves out the checkers of strings and transactions to stay small. */
-#ifdef __wasm__
-enum { HAS_ALL_CHECKERS = 0 };
-#else
-enum { HAS_ALL_CHECKERS = 1 };
-#endif
 
 static enum check_cause cause_of(enum check_verdict verdict, bool untested)
 {
@@ -105,13 +97,14 @@ static void check_accounts(const struct txn_history *txns, const struct check_se
 
 /* ---- Registers and strings ------------------------------------------------------------------- */
 
-/* Checks the part's strings if `strings` is set, and otherwise its registers. Returns the size of the counterexample, which may be larger than the evidence. */
+/* Checks the part's strings if `strings` is set, and otherwise its registers. Returns the size of
+ * the counterexample, which may be larger than the evidence. */
 static size_t check_order(const struct history_part *part, bool strings,
                           const struct check_settings *settings, struct check_result *finding)
 {
     struct check_linearizable result = {0};
     struct kv_registers registers = {0};
-    if (HAS_ALL_CHECKERS && strings)
+    if (strings)
         check_kv(&part->strings, &settings->limits, &registers, &result);
     else
         check_linearizable(&part->history, &settings->limits, &result);
@@ -129,16 +122,15 @@ static size_t check_order(const struct history_part *part, bool strings,
                         unknown ? result.reason : "");
     size_t offset = 0, size = result.counterexample_count;
     if (finding->explained && settings->width)
-        offset = HAS_ALL_CHECKERS && strings
-                     ? kv_explain(&part->strings, &registers, &result, &finding->explanation)
-                     : check_linearizable_explain(&part->history, &result, settings->origin_ns,
-                                                  settings->width, &finding->explanation);
+        offset = strings ? kv_explain(&part->strings, &registers, &result, &finding->explanation)
+                         : check_linearizable_explain(&part->history, &result, settings->origin_ns,
+                                                      settings->width, &finding->explanation);
     const char *reason = offset < finding->explanation.length
                              ? text_get(&finding->explanation) + offset
                              : result.reason;
     text_append_bytes(&finding->reason, reason, strcspn(reason, "\n"));
-    if (HAS_ALL_CHECKERS)
-        kv_registers_free(&registers);
+
+    kv_registers_free(&registers);
     check_linearizable_free(&result);
     return size;
 }
@@ -186,7 +178,7 @@ static void check_weaker_model(const struct history *history, const struct check
 static void check_registers(struct history_part *part, const struct check_settings *settings,
                             struct check_result *finding)
 {
-    bool weaker = HAS_ALL_CHECKERS && model_of(settings) != TXN_STRICT_SERIALIZABLE;
+    bool weaker = model_of(settings) != TXN_STRICT_SERIALIZABLE;
     struct check_result linear;
     if (weaker)
         check_weaker_model(&part->history, settings, finding);
@@ -263,20 +255,19 @@ void check_history(enum history_kind kind, struct history_part *part,
 
 /* ---- The expectations of a run --------------------------------------------------------------- */
 
-static void evaluate_linearizable(const struct check_run *run,
-                                  const struct check_settings *settings,
-                                  struct check_result *finding)
+void checker_linearizable(struct checker *checker)
 {
-    struct history_part part = {.history = *run->history};
-    bool strings = HAS_ALL_CHECKERS && run->workload->kind == EXPERIMENT_KV;
+    struct check_result *finding = checker->result;
+    struct history_part part = {.history = *checker->history};
+    bool strings = checker->workload->kind == EXPERIMENT_KV;
     if (strings)
-        kv_from_history(run->history, &part.strings);
-    size_t size = check_order(&part, strings, settings, finding);
+        kv_from_history(checker->history, &part.strings);
+    size_t size = check_order(&part, strings, checker->settings, finding);
     if (strings)
         kv_history_free(&part.strings);
     if (finding->verdict == CHECK_PASS)
         check_result_set(finding, finding->cause, "%zu operations on %zu key%s", finding->count,
-                         CHECK_PLURAL((size_t)run->workload->keys));
+                         CHECK_PLURAL((size_t)checker->workload->keys));
     else if (finding->verdict == CHECK_FAIL)
         check_result_set(finding, finding->cause,
                          "no valid order exists for %zu operation%s on key %s", CHECK_PLURAL(size),
@@ -285,10 +276,12 @@ static void evaluate_linearizable(const struct check_run *run,
         check_result_set(finding, finding->cause, "%s", text_get(&finding->reason));
 }
 
-static void evaluate_transactions(const struct history *history, struct check_settings settings,
-                                  const char *model, struct check_result *finding)
+void checker_transactions(struct checker *checker)
 {
-    settings.model = model;
+    const struct history *history = checker->history;
+    struct check_result *finding = checker->result;
+    struct check_settings settings = *checker->settings;
+    settings.model = checker->expectation->model;
     if (history->txns)
         check_txns(history->txns, &settings, finding);
     else
@@ -301,29 +294,18 @@ static void evaluate_transactions(const struct history *history, struct check_se
         check_result_set(finding, finding->cause, "%s", text_get(&finding->reason));
 }
 
-/* Returns whether a violation can show even in a run that ended early and has no periods. */
-static bool survives_abort(const struct experiment_expectation *expectation)
-{
-    static const bool kinds[EXPERIMENT_EXPECTATIONS] = {
-        [EXPECT_NO_CRASH] = true,   [EXPECT_ONE_LEADER] = true, [EXPECT_LOGS] = true,
-        [EXPECT_INVARIANTS] = true, [EXPECT_BEHIND] = true,     [EXPECT_BALANCES] = true,
-        [EXPECT_ONCE] = true,       [EXPECT_OFFSETS] = true,    [EXPECT_UNIQUE] = true,
-        [EXPECT_ECHOES] = true,     [EXPECT_ADDS_UP] = true,    [EXPECT_SEEN] = true,
-        [EXPECT_COMMAND] = true};
-    return kinds[expectation->kind] && expectation->phase == EXPERIMENT_PHASE_ALL;
-}
-
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
                     struct check_result *finding)
 {
     *finding = (struct check_result){0};
-    if (expectation->kind == EXPECT_LINEARIZABLE)
-        evaluate_linearizable(run, settings, finding);
-    else if (HAS_ALL_CHECKERS && expectation->kind == EXPECT_TRANSACTIONS)
-        evaluate_transactions(run->history, *settings, expectation->model, finding);
-    else if (state != CHECK_RUN_ABORTED || survives_abort(expectation))
-        check_expectation(expectation, run->history, run->timeline, finding);
+    struct checker checker = checker_begin(expectation, run->history, run->timeline);
+    checker.workload = run->workload;
+    checker.settings = settings;
+    bool needs_periods = expectation_type_of(expectation->kind)->survives_abort == EXPECTATION_NO ||
+                         expectation->phase != EXPERIMENT_PHASE_ALL;
+    if (state != CHECK_RUN_ABORTED || !needs_periods)
+        checker_run(checker, finding);
     if (state == CHECK_RUN_COMPLETE)
         check_coverage(expectation, run, finding);
     else if (state == CHECK_RUN_ABORTED && finding->verdict != CHECK_FAIL)

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 #include "proxy/base/array.h"
@@ -220,7 +221,7 @@ void nemesis_note_exits(struct nemesis *nemesis)
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);
-    if (experiment_expects(nemesis->setup.experiment, EXPECT_NO_CRASH))
+    if (expectation_any_demands(nemesis->setup.experiment, DEMAND_SURVIVAL))
         return 0;
     for (size_t i = 0; i < nemesis->exit_count; i++) {
         const struct nemesis_exit *found = &nemesis->exits[i];

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/cluster.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
@@ -73,7 +74,7 @@ static int omit_invariants(struct account *account, struct error *error)
     for (size_t i = experiment->expectation_count; !account->options.simulated && i-- > 0;) {
         struct experiment_expectation *here = &experiment->expectations[i];
         char place[ERROR_PLACE_MAX];
-        if (here->kind != EXPECT_INVARIANTS)
+        if (expectation_type_of(here->kind)->input != INPUT_NODE_STATE)
             continue;
         snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, here->line, here->column);
         if (!here->in_simulation || experiment->expectation_count == 1)
@@ -144,8 +145,7 @@ static int check_model(const struct account *account,
 {
     enum txn_model model;
     char place[ERROR_PLACE_MAX];
-    if (expectation->kind != EXPECT_TRANSACTIONS ||
-        txn_model_parse(expectation->model, &model, error) == 0)
+    if (!expectation->model[0] || txn_model_parse(expectation->model, &model, error) == 0)
         return 0;
     snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, expectation->line,
              expectation->column);

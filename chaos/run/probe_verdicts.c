@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/cluster.h"
 
@@ -30,15 +31,15 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
                                        const struct check_timeline *timeline, uint64_t skipped)
 {
     struct check_period *periods = memory_allocate_zeroed(timeline->count + 1, sizeof(*periods));
-    bool of_minority = expectation->side == EXPERIMENT_SIDE_MINORITY ||
-                       expectation->kind == EXPECT_MINORITY_STOPS ||
-                       expectation->kind == EXPECT_SHUTS_DOWN;
+    enum expectation_demand demand = expectation_type_of(expectation->kind)->demand;
+    bool of_minority = expectation->side == EXPERIMENT_SIDE_MINORITY || demand == DEMAND_SILENCE ||
+                       demand == DEMAND_WITHDRAWAL;
     for (size_t i = 0; i < timeline->count; i++) {
         periods[i] = timeline->periods[i];
         for (size_t node = 0; !of_minority && node < timeline->node_count; node++) {
             if (!(skipped >> node & 1))
                 continue;
-            if (expectation->kind == EXPECT_RECOVERS)
+            if (demand == DEMAND_RECOVERY)
                 periods[i].alive[node] = periods[i].restarting[node] = false;
             else if (periods[i].side[node] == CHECK_SIDE_MINORITY)
                 periods[i].side[node] = CHECK_SIDE_NONE;

@@ -1,6 +1,7 @@
 /* Connects the simulator to the report and the checkers. */
 #include "chaos/run/sim_report.h"
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/sim_logs.h"
 #include "chaos/run/verdicts.h"
@@ -38,7 +39,7 @@ enum report_outcome sim_report_check(const struct sim_setup *setup, struct sim_r
 {
     struct sim_setup logging = *setup;
     struct sim_logs logs = {0};
-    if (experiment_expects(setup->experiment, EXPECT_LOGS)) {
+    if (expectation_any_examines(setup->experiment, INPUT_LOGS)) {
         logging.log = keep_line;
         logging.context = &logs;
     }

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/run/node_logs.h"
@@ -93,17 +94,13 @@ static void explain(struct report *report, bool linearizable, const struct check
         blame_client(report, finding);
 }
 
-/* These expectations would notice lost data, so they pass undeservedly if none could be lost. */
+/* An expectation that would notice lost data passes undeservedly if none could be lost. */
 static void doubt_pass(struct report *report, enum experiment_expectation_kind kind,
                        struct check_result *result)
 {
-    static const bool concerns_data[EXPERIMENT_EXPECTATIONS] = {
-        [EXPECT_LINEARIZABLE] = true, [EXPECT_LOST] = true,     [EXPECT_TRANSACTIONS] = true,
-        [EXPECT_ADDS_UP] = true,      [EXPECT_BALANCES] = true, [EXPECT_SEEN] = true,
-        [EXPECT_ONCE] = true,         [EXPECT_OFFSETS] = true,  [EXPECT_ORDER] = true,
-        [EXPECT_COMMAND] = true};
     const char *doubt = text_get(&report->power_doubt);
-    if (!*doubt || result->cause > CAUSE_DRAWN_FAULTS || !concerns_data[kind])
+    if (!*doubt || result->cause > CAUSE_DRAWN_FAULTS ||
+        expectation_type_of(kind)->concerns_data == EXPECTATION_NO)
         return;
     if (report->data_is_elsewhere) {
         check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", doubt);
@@ -120,7 +117,7 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     struct check_result *result = &report->results[index];
     struct check_log_search search = {0};
     struct text matches = {0};
-    if (expectation->kind == EXPECT_LOGS) {
+    if (expectation_type_of(expectation->kind)->input == INPUT_LOGS) {
         node_logs_search(report, expectation->pattern, &search, &matches);
         timeline.log_search = &search;
     }
@@ -132,11 +129,12 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     result->log = matches;
     doubt_pass(report, expectation->kind, result);
     if (result->explanation.length && report->explanation.length == 0)
-        explain(report, expectation->kind == EXPECT_LINEARIZABLE, result);
+        explain(report, !expectation->model[0], result);
     if (result->log_place.at_ns && settings->width)
         node_logs_append_tail(report, result->log_place.node, result->log_place.at_ns,
                               &result->log);
-    if (expectation->kind == EXPECT_COMMAND && report->command && !report->command->succeeded)
+    if (expectation_type_of(expectation->kind)->input == INPUT_COMMAND && report->command &&
+        !report->command->succeeded)
         node_logs_append_command_tail(report, &result->log);
     text_free(&search.first);
     text_free(&search.gap);

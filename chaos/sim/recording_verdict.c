@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "chaos/check/finding.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/txn.h"
 #include "chaos/nemesis/verdict.h"
@@ -16,12 +17,6 @@
 /* The browser must stay responsive, so a longer search ends as unknown. */
 static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 20,
                                                         .steps = 20000000};
-
-static const bool checked_early[EXPERIMENT_EXPECTATIONS] = {
-    [EXPECT_LINEARIZABLE] = true, [EXPECT_MINORITY_STOPS] = true, [EXPECT_ADDS_UP] = true,
-    [EXPECT_BALANCES] = true,     [EXPECT_SEEN] = true,           [EXPECT_BEHIND] = true,
-    [EXPECT_SHUTS_DOWN] = true,
-};
 
 struct moment {
     const struct recording *recording;
@@ -68,7 +63,8 @@ static void check_so_far(const struct moment *moment,
     bool aborted = recording->run_error.code != 0 && recording->run_error.code != -ECHILD;
     struct check_timeline timeline = moment->timeline;
     struct check_period *past = NULL;
-    if (expectation->kind == EXPECT_SHUTS_DOWN && !moment->over) {
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    if (type->preview == PREVIEW_FROM_PERIODS && !moment->over) {
         while (timeline.count && timeline.periods[timeline.count - 1].begin_ns > moment->at_ns)
             timeline.count--;
         if (timeline.count && timeline.periods[timeline.count - 1].end_ns > moment->at_ns) {
@@ -79,7 +75,7 @@ static void check_so_far(const struct moment *moment,
     const struct check_run run = {&recording->experiment->workload, &moment->history, &timeline};
     const struct check_settings settings = {limits, 80, .origin_ns = recording->result.start_ns};
     enum check_run_state state = moment->over ? CHECK_RUN_COMPLETE : CHECK_RUN_ONGOING;
-    if (aborted && (moment->over || expectation->kind != EXPECT_LINEARIZABLE))
+    if (aborted && (moment->over || type->survives_abort == EXPECTATION_NO))
         state = CHECK_RUN_ABORTED;
     check_evaluate(expectation, &run, state, &settings, finding);
     free(past);
@@ -89,16 +85,10 @@ static void write_expectation(const struct moment *moment,
                               const struct experiment_expectation *expectation, struct text *out)
 {
     struct check_result finding = {.verdict = CHECK_UNKNOWN};
-    bool missing = expectation->kind == EXPECT_TRANSACTIONS ||
-                   (expectation->kind == EXPECT_LINEARIZABLE &&
-                    moment->recording->experiment->workload.kind == EXPERIMENT_KV);
-    if (missing)
-        check_result_append(&finding,
-                            "this checker is not available in the browser: use sever sim");
-    else if (moment->over || checked_early[expectation->kind])
+    if (moment->over || expectation_type_of(expectation->kind)->preview != PREVIEW_NONE)
         check_so_far(moment, expectation, &finding);
-    bool open = !missing && !moment->over && finding.verdict == CHECK_UNKNOWN &&
-                finding.cause != CAUSE_CHECKER_LIMIT;
+    bool open =
+        !moment->over && finding.verdict == CHECK_UNKNOWN && finding.cause != CAUSE_CHECKER_LIMIT;
     sim_json_open(out, NULL, '{');
     sim_json_string(out, "expectation", expectation->text);
     sim_json_string(out, "verdict", open ? "open" : check_verdict_name(finding.verdict));

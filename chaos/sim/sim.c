@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/sim/check.h"
@@ -68,7 +69,7 @@ int sim_world_create(struct sim_world *world, struct error *error)
     sim_connections_create(&world->network);
     world->network.datagrams = world->setup->datagrams;
     world->invariants = (struct sim_invariants){
-        .checking = experiment_expects(world->experiment, EXPECT_INVARIANTS),
+        .checking = expectation_any_examines(world->experiment, INPUT_NODE_STATE),
         .found = &world->result->invariants,
         .events = &world->events,
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,

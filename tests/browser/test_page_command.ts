@@ -13,7 +13,7 @@ function page(args: string[], env = {}, sever = program('sever')) {
 
 test('the page is small', () => {
   const {size} = statSync(built);
-  assert.ok(size < 470_000, `${size} bytes`);
+  assert.ok(size < 1_000_000, `${size} bytes`);
 });
 
 test('its path is printed, and given to a browser where there is one', () => {

@@ -337,8 +337,9 @@ bool coverage_leader_was_lost(struct coverage *coverage)
         return coverage_missing(
             coverage, CAUSE_DRAWN_FAULTS,
             "no node was %s while it reported that it led; add 'isolate: leader'",
-            coverage->checker.expectation->kind == EXPECT_STEPS_DOWN ? "without a majority"
-                                                                     : "cut off, paused or killed");
+            expectation_type_of(coverage->checker.expectation->kind)->demand == DEMAND_WITHDRAWAL
+                ? "without a majority"
+                : "cut off, paused or killed");
     return coverage_met(coverage, "a leader was lost %zu time%s", losses, plural(losses));
 }
 

@@ -102,11 +102,9 @@ bool coverage_missing(struct coverage *coverage, enum check_cause cause, const c
 static bool lacks_window(const struct experiment_expectation *expectation,
                          const struct check_run *run)
 {
-    const struct row *row = rows[expectation->kind];
     return expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE &&
            run->workload->clients >= run->timeline->node_count &&
-           (row == &minority_stops || row == &steps_down || row == &new_leader ||
-            row == &availability || row == &latency);
+           expectation_type_of(expectation->kind)->needs_window == EXPECTATION_YES;
 }
 
 /* Returns why the options of the clients take the meaning from this verdict, or NULL. A node that
@@ -118,11 +116,10 @@ static const char *find_blind_spot(const struct experiment_expectation *expectat
     const struct experiment_workload *workload = run->workload;
     bool of_minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
     bool of_part = of_minority || expectation->side == EXPERIMENT_SIDE_NODE;
-    bool wants_silence = expectation->at_most || expectation->kind == EXPECT_MINORITY_STOPS ||
-                         expectation->kind == EXPECT_WRITES_WAIT;
+    bool demands_silence = expectation_type_of(expectation->kind)->demand == DEMAND_SILENCE;
+    bool wants_silence = expectation->at_most || demands_silence;
     bool shown = verdict == CHECK_FAIL && wants_silence; /* An answer is always the node's own. */
-    bool about_silence = of_minority || expectation->kind == EXPECT_MINORITY_STOPS ||
-                         expectation->kind == EXPECT_WRITES_WAIT;
+    bool about_silence = of_minority || demands_silence;
     for (size_t i = 0; of_part && expectation->at_most && i < run->timeline->count; i++)
         about_silence |= run->timeline->periods[i].partitioned;
     if (workload->side == EXPERIMENT_WITH_MAJORITY && about_silence && !shown)
@@ -211,7 +208,8 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
     /* A cluster that never served cannot be blamed for not serving again, because its client may be
      * at fault. A simulated startup, however, is part of the test, and uses Sever's own clients. */
     bool tests_startup = expectation->simulates_startup && run->timeline->invariants;
-    if (result->verdict == CHECK_FAIL && row == &recovers && !tests_startup)
+    if (result->verdict == CHECK_FAIL &&
+        expectation_type_of(expectation->kind)->demand == DEMAND_RECOVERY && !tests_startup)
         coverage_service_had_begun(&coverage);
     else if (result->verdict == CHECK_PASS || needs_advice)
         check_conditions(row, &coverage);

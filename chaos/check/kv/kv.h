@@ -33,7 +33,8 @@ void kv_registers_free(struct kv_registers *registers);
  * indexes refer to history->operations. */
 void check_kv(const struct kv_history *history, const struct check_linearizable_limits *limits,
               struct kv_registers *registers, struct check_linearizable *result);
-/* Prints the counterexample: a line for each operation, and one that says why no order fits. Returns the offset of the last sentence in *out. */
+/* Prints the counterexample: a line for each operation, and one that says why no order fits.
+ * Returns the offset of the last sentence in *out. */
 size_t kv_explain(const struct kv_history *history, const struct kv_registers *registers,
                   const struct check_linearizable *result, struct text *out);
 

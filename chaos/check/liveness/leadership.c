@@ -293,7 +293,8 @@ static void check_slowest(struct checker *checker, bool election)
 
 size_t checker_count_lost_leaders(const struct checker *checker)
 {
-    struct slowest slowest = find_slowest(checker, checker->expectation->kind == EXPECT_NEW_LEADER);
+    struct slowest slowest = find_slowest(
+        checker, expectation_type_of(checker->expectation->kind)->demand == DEMAND_PROGRESS);
     return slowest.episodes ? slowest.episodes : slowest.excused;
 }
 

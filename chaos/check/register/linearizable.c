@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "chaos/check/checker.h"
+#include "chaos/check/check.h"
 #include "chaos/check/parts.h"
 #include "proxy/base/text.h"
 
@@ -215,14 +215,4 @@ void check_linearizable_free(struct check_linearizable *result)
 {
     free(result->counterexample);
     *result = (struct check_linearizable){0};
-}
-
-void checker_linearizable(struct checker *checker)
-{
-    checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not judged here: check_linearizable does it");
-}
-
-void checker_transactions(struct checker *checker)
-{
-    checker_conclude(checker, CAUSE_CHECKER_LIMIT, "not judged here: txn_check does it");
 }

@@ -7,8 +7,8 @@
 
 #include "proxy/fault/ruleset.h"
 
-/* Each has a row in expectation.c, which says how it is written and what it needs, a judge in
- * chaos/check, and a row of coverage conditions in chaos/check/coverage/coverage.c. */
+/* Each kind needs a descriptor (type.h), a checker in chaos/check, and a row of conditions in
+ * chaos/check/coverage/coverage.c. The build fails if one of them is missing. */
 #define EXPERIMENT_EXPECTATION_LIST(EXPECTATION)                                                   \
     EXPECTATION(LINEARIZABLE, linearizable), EXPECTATION(MINORITY_STOPS, minority_stops),          \
         EXPECTATION(RECOVERS, recovers), EXPECTATION(AVAILABILITY, availability),                  \

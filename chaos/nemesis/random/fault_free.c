@@ -5,6 +5,7 @@
  *
  * A cluster that was disturbed while it started gets a short lull, in which it begins to serve. */
 #include "chaos/check/liveness/owed.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 
@@ -14,13 +15,12 @@ static uint64_t longest_deadline_ns(const struct experiment *experiment)
 {
     uint64_t longest_ns = 0;
     for (size_t i = 0; i < experiment->expectation_count; i++) {
-        enum experiment_expectation_kind kind = experiment->expectations[i].kind;
+        enum expectation_fault_free need =
+            expectation_type_of(experiment->expectations[i].kind)->fault_free;
         uint64_t deadline_ns = 0;
-        if (kind == EXPECT_AVAILABILITY || kind == EXPECT_LATENCY || kind == EXPECT_TERMS)
+        if (need == FAULT_FREE_TO_SETTLE)
             deadline_ns = OWED_SETTLING_NS;
-        else if (kind == EXPECT_RECOVERS || kind == EXPECT_NEW_LEADER ||
-                 kind == EXPECT_STEPS_DOWN || kind == EXPECT_MINORITY_STOPS ||
-                 kind == EXPECT_SHUTS_DOWN)
+        else if (need == FAULT_FREE_FOR_DEADLINE)
             deadline_ns = experiment->expectations[i].within_ns;
         longest_ns = deadline_ns > longest_ns ? deadline_ns : longest_ns;
     }

@@ -4,34 +4,29 @@ WASM_CC ?= clang
 WASM := $(BUILD)/wasm
 SIM_PAGE := $(BUILD)/share/sever/page.html
 
-# chaos/sim and all that it may use, but for what reads files, needs a kernel or checks strings.
+# chaos/sim and all that it may use, except what reads files or needs a kernel.
 WASM_DIRECTORIES := $(addprefix chaos/,sim workload nemesis check check/register disk experiment) proxy/fault \
     proxy/fault/ruleset proxy/fault/stage \
     chaos/experiment/step chaos/nemesis/step chaos/nemesis/random \
     examples/common examples/common/store examples/apkv/core examples/raftkv/core examples/raftkv/node
-WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/liveness experiment/expect)
+WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/kv check/liveness check/txn experiment/expect)
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
     $(patsubst %,proxy/base/%.c,address answer_limit clock_words crc32c date error log memory option plain random text units) \
-    $(patsubst %,chaos/history/%.c,history reads txn) \
+    $(patsubst %,chaos/history/%.c,history kv reads txn) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)
 WASM_FLAGS := --target=wasm32-wasi -msign-ext -flto
 OBJECTS += $(WASM_OBJECTS) $(BUILD)/obj/chaos/web/wasm/examples.o
 
-# Small, but for the files that each message passes through.
-WASM_OPT := -Oz
-$(patsubst %,$(WASM)/%.o,$(addprefix chaos/sim/,events network connection node recording) chaos/web/wasm/sort \
-    examples/common/frame examples/common/bytes examples/raftkv/node/message proxy/base/crc32c): WASM_OPT := -Os
-
 $(WASM)/%.o: %.c $(STAMP)
-	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) $(WASM_OPT) -std=c11 -Wall $(WERROR_FLAG) \
+	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) -O2 -std=c11 -Wall $(WERROR_FLAG) \
 	    $(OWN_CPPFLAGS) -include chaos/web/wasm/sort.h -MMD -MP -c $< -o $@
 
 # With the stack first, its overflow is a trap and spoils no data.
 $(WASM)/sim.wasm: $(WASM_OBJECTS)
 	$(call say,LINK,$@)$(WASM_CC) $(WASM_FLAGS) -mexec-model=reactor $^ -o $@ \
-	    -Wl,--strip-all,--compress-relocations,--stack-first,-z,stack-size=1048576,--max-memory=2147483648
+	    -Wl,--strip-all,--stack-first,-z,stack-size=1048576,--max-memory=2147483648
 
 $(WASM)/list-examples: MODULE = chaos/sim
 $(WASM)/list-examples: $(BUILD)/obj/chaos/web/wasm/examples.o $$(call all_archives,chaos/sim)

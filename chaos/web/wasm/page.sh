@@ -9,7 +9,7 @@ element() { # NAME ATTRIBUTES, around standard input
     printf '</%s>\n' "$1"
 }
 
-while read -r line; do # This drops the indentation.
+while IFS= read -r line; do
     case $line in
     *'<!-- style -->'*) element style '' <"$2" ;;
     *'<!-- script -->'*)

@@ -3,6 +3,7 @@
 #ifndef SEVER_TESTS_CHECK_ORACLE_EXPECTATIONS_H
 #define SEVER_TESTS_CHECK_ORACLE_EXPECTATIONS_H
 
+#include "tests/unit/chaos/check/lib_expectation.h"
 #include "tests/unit/chaos/check/lib_trial.h"
 
 /* ---- stale reads ---- */

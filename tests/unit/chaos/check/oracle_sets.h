@@ -5,6 +5,7 @@
 #include "tests/unit/chaos/check/lib_trial.h"
 
 #include "chaos/history/reads.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 struct set_read {
     uint64_t due_ns; /* The read reflects what was acknowledged before this time. */

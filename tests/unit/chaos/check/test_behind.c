@@ -2,6 +2,7 @@
 #include "tests/unit/chaos/check/lib_lines.h"
 
 #include "chaos/check/check.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 enum { LINES_MAX = 16 };
 

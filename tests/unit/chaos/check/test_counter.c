@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/check/check.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 /* value: of an addition, or what was read. */
 static void take(struct history *history, enum history_function function, int64_t value,

@@ -5,6 +5,7 @@
 
 #include "chaos/check/check.h"
 #include "proxy/base/monotonic.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 enum { NODES = 3 };
@@ -407,19 +408,6 @@ static void what_was_never_begun_was_not_available(void **state)
     history_free(&history);
 }
 
-static void linearizable_is_judged_elsewhere(void **state)
-{
-    (void)state;
-    struct history history = {0};
-    struct check_timeline timeline = {0};
-    struct experiment_expectation expectation = {.kind = EXPECT_LINEARIZABLE};
-    expect(&expectation, &history, &timeline, CHECK_UNKNOWN,
-           "not judged here: check_linearizable does it");
-    expectation.kind = EXPECT_RECOVERS;
-    expect(&expectation, &history, &timeline, CHECK_UNKNOWN,
-           "not tested: the run had no fault; add one to the timeline");
-}
-
 /* Whatever was never answered took for ever. */
 static void latency(void **state)
 {
@@ -470,9 +458,20 @@ static void examples_are_spread_over_the_silence_that_failed(void **state)
     history_free(&history);
 }
 
+static void recovery_is_not_tested_without_a_fault(void **state)
+{
+    (void)state;
+    struct history history = {0};
+    struct check_timeline timeline = {0};
+    struct experiment_expectation expectation = {.kind = EXPECT_RECOVERS};
+    expect(&expectation, &history, &timeline, CHECK_UNKNOWN,
+           "not tested: the run had no fault; add one to the timeline");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(recovery_is_not_tested_without_a_fault),
         cmocka_unit_test(sides_of_a_matrix),
         cmocka_unit_test(a_majority_is_lost_while_an_engine_works),
         cmocka_unit_test(minority_stops),
@@ -485,7 +484,6 @@ int main(void)
         cmocka_unit_test(availability),
         cmocka_unit_test(latency),
         cmocka_unit_test(availability_of_a_part),
-        cmocka_unit_test(linearizable_is_judged_elsewhere),
         cmocka_unit_test(examples_are_spread_over_the_silence_that_failed),
     };
     return cmocka_run_group_tests_name("expectation", tests, NULL, NULL);

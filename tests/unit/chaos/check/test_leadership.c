@@ -5,6 +5,7 @@
 
 #include "chaos/check/check.h"
 #include "proxy/base/monotonic.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 enum { NODES = 3 };
 static const char names[NODES][RULESET_NAME_MAX] = {"n1", "n2", "n3"};

@@ -6,6 +6,7 @@
 #include "chaos/check/check.h"
 #include "chaos/history/txn.h"
 #include "proxy/base/monotonic.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
 enum { NODES = 3 };

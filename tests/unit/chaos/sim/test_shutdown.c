@@ -2,6 +2,7 @@
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
 #include "chaos/nemesis/verdict.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 static void assert_result(const struct check_result *found, enum check_verdict verdict,
                           const char *summary)

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "chaos/check/check.h"
+#include "tests/unit/chaos/check/lib_expectation.h"
 
 static void assert_says(const struct played *played, const char *part)
 {

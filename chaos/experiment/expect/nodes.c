@@ -1,0 +1,89 @@
+/* The expectations about the nodes' processes and the workload's command. */
+#include "chaos/experiment/expect/sentence.h"
+#include "chaos/experiment/expect/type.h"
+
+const struct expectation_type expectation_type_no_crash = {
+    .beginnings = {{"no", " node crashes"}},
+    .input = INPUT_PROCESSES,
+    .demand = DEMAND_SURVIVAL,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};
+
+static int parse_come_back(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    if (!(sentence_take(sentence, "nodes") && sentence_take(sentence, "come") &&
+          sentence_take(sentence, "back")))
+        return sentence_refuse(sentence, "'nodes come back'");
+    return sentence_take(sentence, "within") ? sentence_take_duration(sentence, expectation) : 0;
+}
+
+const struct expectation_type expectation_type_come_back = {
+    .beginnings = {{"all", " nodes come back"}},
+    .parse = parse_come_back,
+    .input = INPUT_PROCESSES,
+    .demand = DEMAND_PROGRESS,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};
+
+static int parse_logs(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    (void)expectation;
+    return sentence_take(sentence, "never") && sentence_take(sentence, "match") && sentence->quoted
+               ? 0
+               : sentence_refuse(sentence, "'never match' and a regular expression in quotes");
+}
+
+const struct expectation_type expectation_type_logs = {
+    .beginnings = {{"logs", " never match \"panic\""}},
+    .parse = parse_logs,
+    .input = INPUT_LOGS,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};
+
+static int parse_invariants(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    if (!sentence_take(sentence, "hold"))
+        return sentence_refuse(sentence, "'hold' or 'hold in simulation'");
+    expectation->in_simulation = sentence_take(sentence, "in");
+    return !expectation->in_simulation || sentence_take(sentence, "simulation")
+               ? 0
+               : sentence_refuse(sentence, "'simulation'");
+}
+
+const struct expectation_type expectation_type_invariants = {
+    .beginnings = {{"invariants", " hold"}},
+    .parse = parse_invariants,
+    .input = INPUT_NODE_STATE,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};
+
+const struct expectation_type expectation_type_command = {
+    .beginnings = {{"command", " succeeds"}},
+    .only = "this expectation applies only to a workload with a 'command'",
+    .workloads = {[EXPERIMENT_COMMAND] = true},
+    .input = INPUT_COMMAND,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};

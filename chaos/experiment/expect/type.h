@@ -1,0 +1,85 @@
+/* Each kind of expectation has one descriptor, which holds all that general code may know about it.
+ * The descriptors are in data.c, liveness.c and nodes.c.
+ *
+ * Zero is not a value of any enum here, so test_expectation_type finds a forgotten property. */
+#ifndef SEVER_CHAOS_EXPERIMENT_EXPECT_TYPE_H
+#define SEVER_CHAOS_EXPERIMENT_EXPECT_TYPE_H
+
+#include "chaos/experiment/expect/expectation.h"
+#include "chaos/experiment/workload.h"
+
+struct experiment;
+struct sentence;
+
+/* This is what the checker examines. */
+enum expectation_input {
+    INPUT_VALUES = 1, /* the values in the responses to the workload */
+    INPUT_REQUESTS,   /* the outcomes and times of requests, or of probes if there are no clients */
+    INPUT_WRITES,     /* the outcomes and times of writes, which probes cannot replace */
+    INPUT_ROLES,
+    INPUT_PROCESSES, /* when the nodes started and exited */
+    INPUT_COMMAND,   /* how the workload's command ended */
+    INPUT_LOGS,
+    INPUT_NODE_STATE, /* the memory of the nodes, which only the simulator can read */
+};
+
+/* This is what the system has to do. */
+enum expectation_demand {
+    DEMAND_SAFETY = 1, /* Something never happens. */
+    DEMAND_SURVIVAL,   /* No node crashes. A crash then fails this instead of ending the run. */
+    DEMAND_PROGRESS,   /* Something happens in time, or often enough. */
+    DEMAND_RECOVERY,   /* The nodes serve again after the faults. */
+    DEMAND_SILENCE,    /* Nodes that are cut off stop acknowledging requests. */
+    DEMAND_WITHDRAWAL, /* Nodes that are cut off exit or stop leading. */
+};
+
+/* Random faults must sometimes leave the cluster alone for this long. */
+enum expectation_fault_free {
+    FAULT_FREE_NOT_NEEDED = 1,
+    FAULT_FREE_FOR_DEADLINE,
+    FAULT_FREE_TO_SETTLE,
+};
+
+/* The simulator page shows a violation before the run has ended if nothing later can undo it. */
+enum expectation_preview { PREVIEW_NONE = 1, PREVIEW_FROM_HISTORY, PREVIEW_FROM_PERIODS };
+
+enum expectation_flag { EXPECTATION_NO = 1, EXPECTATION_YES };
+
+enum { EXPECTATION_BEGINNINGS_MAX = 2 };
+
+struct expectation_type {
+    enum expectation_input input;
+    enum expectation_demand demand;
+    enum expectation_fault_free fault_free;
+    enum expectation_preview preview;
+    /* It would notice lost data, so it must not pass if the power losses missed the data. */
+    enum expectation_flag concerns_data;
+    /* A violation can show even in a run that ended early and therefore has no periods. */
+    enum expectation_flag survives_abort;
+    /* Under random faults, it is checked only in the windows of chaos/check/liveness/owed.h. */
+    enum expectation_flag needs_window;
+
+    /* The rest is for the parser. Only the first beginning is required. */
+    struct {
+        const char *word; /* The sentence begins with this word. */
+        const char *rest; /* Messages show this example of what follows. */
+    } beginnings[EXPECTATION_BEGINNINGS_MAX];
+    bool begins_with_share; /* Any share, such as 99%, may be the first word. */
+    /* Parses the words after the first. If it is NULL, they must be exactly those of `rest`. */
+    int (*parse)(struct sentence *sentence, struct experiment_expectation *expectation);
+    bool needs_leader, needs_terms; /* The cluster must report these. */
+    bool needs_order;               /* The system must return the elements of a set in order. */
+    const char *only;               /* If set, this message rejects all but these workloads: */
+    bool workloads[EXPERIMENT_WORKLOADS];
+};
+
+#define EXPECTATION_TYPE(NAME, name) expectation_type_##name
+extern const struct expectation_type EXPERIMENT_EXPECTATION_LIST(EXPECTATION_TYPE);
+#undef EXPECTATION_TYPE
+
+const struct expectation_type *expectation_type_of(enum experiment_expectation_kind kind);
+/* These return whether any expectation of the experiment has the property. */
+bool expectation_any_examines(const struct experiment *experiment, enum expectation_input input);
+bool expectation_any_demands(const struct experiment *experiment, enum expectation_demand demand);
+
+#endif

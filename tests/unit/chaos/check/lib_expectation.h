@@ -1,0 +1,15 @@
+/* Runs a checker without its coverage conditions. */
+#ifndef SEVER_TESTS_UNIT_CHAOS_CHECK_LIB_EXPECTATION_H
+#define SEVER_TESTS_UNIT_CHAOS_CHECK_LIB_EXPECTATION_H
+
+#include "chaos/check/checker.h"
+
+static inline void check_expectation(const struct experiment_expectation *expectation,
+                                     const struct history *history,
+                                     const struct check_timeline *timeline,
+                                     struct check_result *result)
+{
+    checker_run(checker_begin(expectation, history, timeline), result);
+}
+
+#endif
