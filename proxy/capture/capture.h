@@ -39,10 +39,10 @@
 #include "proxy/match/match.h"
 
 enum {
-    CAPTURE_MAX = 8,                 /* at once */
+    CAPTURE_MAX = 8,                 /* simultaneous captures */
     CAPTURE_SNAPLEN_MIN = 14,        /* an Ethernet header */
-    CAPTURE_SNAPLEN_DEFAULT = 65549, /* and the most: any packet whole */
-    CAPTURE_READ_MIN = 1 << 17,      /* bytes: room for any packet */
+    CAPTURE_SNAPLEN_DEFAULT = 65549, /* This is also the maximum, and fits any packet. */
+    CAPTURE_READ_MIN = 1 << 17,      /* A buffer of this many bytes fits any packet. */
 };
 
 /* --- workers --- */
@@ -51,27 +51,28 @@ enum capture_fate {
     CAPTURE_DROPPED,
     CAPTURE_DELIVERED,
     CAPTURE_ANSWERED, /* severd answered this query for a node's address. */
-    CAPTURE_RESPONSE, /* what severd says to node `to` in the place of node `from` */
+    CAPTURE_RESPONSE, /* severd sent this reply to node `to` on behalf of node `from`. */
 };
 
 /* A packet whose fate is known. */
 struct capture_packet {
-    uint16_t from, to;          /* plan slots; FAULT_NO_NODE: to no node */
-    const unsigned char *bytes; /* from the Ethernet header on */
+    uint16_t from, to; /* plan slots; `to` is FAULT_NO_NODE if the destination is unknown */
+    const unsigned char *bytes; /* the frame, including its Ethernet header */
     uint32_t length;
-    uint32_t network;      /* where the packet begins, behind the Ethernet header and its tags */
-    bool checksum_missing; /* the transport checksum is left to the device (offload) */
-    uint16_t checksum_start, checksum_offset; /* then: where it goes, as in virtio_net_hdr */
-    uint64_t arrived_ns, left_ns;             /* monotonic; left_ns also of a drop */
+    uint32_t network;                         /* the offset of the network header */
+    bool checksum_missing;                    /* The transport checksum is offloaded. */
+    uint16_t checksum_start, checksum_offset; /* the checksum's position, as in virtio_net_hdr */
+    uint64_t arrived_ns, left_ns; /* the monotonic times of arrival and of delivery or drop */
     enum capture_fate fate;
-    enum fault_cause cause; /* of a drop */
-    uint16_t fault_slot;    /* This fault dropped or replied, or UINT16_MAX. */
+    enum fault_cause cause; /* the reason for a drop */
+    uint16_t fault_slot;    /* the fault that dropped or replied, or UINT16_MAX */
 };
 
 /* The set of active captures is published to the workers like a plan. NULL is an empty set. */
 struct capture_set;
 
-/* Any worker, of its own number; only while it is on a publication that has the set. */
+/* Records the packet in every capture that selects it. A worker passes its own number, and may use
+ * only the set that was last published to it. */
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet);
 
 /* --- control thread --- */
@@ -80,49 +81,51 @@ enum capture_kind { CAPTURE_LAB, CAPTURE_NODE, CAPTURE_LINK };
 
 struct capture_spec {
     enum capture_kind kind;
-    const char *from, *to; /* node: from; link: both */
-    bool both_ways;        /* of a link */
-    const char *filter;    /* "": none; shorter than RULESET_MATCH_MAX */
+    const char *from, *to; /* A node capture uses only `from`. */
+    bool both_ways;        /* A link capture includes the reverse direction. */
+    const char *filter;    /* an expression shorter than RULESET_MATCH_MAX, or "" for all packets */
     uint32_t snaplen;      /* CAPTURE_SNAPLEN_MIN to _DEFAULT */
 };
 
-struct captures; /* all of one severd */
+struct captures; /* all captures of one severd */
 struct capture;
 
-/* ring_bytes: of each worker and capture, rounded up to a power of two; 0: 4 MiB. */
+/* Creates an empty list of captures. Each capture has one ring per worker, of ring_bytes rounded up
+ * to a power of two. A size of 0 selects 4 MiB. */
 int captures_create(unsigned workers, uint64_t ring_bytes, struct captures **captures,
                     struct error *error);
-void captures_destroy(struct captures *captures); /* NULL is fine */
-/* Readable when a capture may have something to read that has had nothing, until captures_wake_take
- * is called. */
+void captures_destroy(struct captures *captures); /* Accepts NULL. */
+/* Returns a descriptor that becomes readable when an idle capture may have new data. It stays
+ * readable until captures_wake_take is called. */
 int captures_wake_fd(const struct captures *captures);
 void captures_wake_take(struct captures *captures);
 size_t captures_count(const struct captures *captures);
-/* No more will come: what is in the rings can still be read, then each is over. */
+/* Ends all captures. The packets that are already in the rings can still be read. */
 void captures_end(struct captures *captures);
 
-/* Everything is copied. The next capture_set_create has it. -EINVAL for the filter, place "filter";
- * -EBUSY for one too many; -ENOMEM. */
+/* Opens a capture with a copy of `spec`, which the next capture_set_create includes. Returns 0,
+ * -EINVAL for an invalid filter (at the error location "filter"), -EBUSY if CAPTURE_MAX are
+ * running, or -ENOMEM. */
 int capture_open(struct captures *captures, const struct capture_spec *spec,
                  struct capture **capture, struct error *error);
-/* The next capture_set_create does not have it any more. */
+/* Excludes the capture from the next capture_set_create. */
 void capture_leave(struct capture *capture);
-/* No worker may be on a set that has it. */
+/* Frees the capture. No worker may still use a set that contains it. */
 void capture_close(struct capture *capture);
 
-/* The set of all captures under this plan; NULL when there is none. The ruleset's arrays and the
- * plan are borrowed as long as the set. */
+/* Returns the set of all captures under this plan, or NULL if there are none. The ruleset's arrays
+ * and the plan must outlive the set. */
 struct capture_set *capture_set_create(struct captures *captures, const struct ruleset *ruleset,
                                        const struct fault_plan *plan);
-void capture_set_destroy(struct capture_set *set); /* NULL is fine */
+void capture_set_destroy(struct capture_set *set); /* Accepts NULL. */
 
-/* Writes the next whole blocks of the pcapng file. size: at least CAPTURE_READ_MIN. Returns the
- * bytes written: 0 when nothing is there now. */
+/* Writes the next complete blocks of the pcapng file into a buffer of at least CAPTURE_READ_MIN
+ * bytes. Returns the number of bytes written, which is 0 if no data is ready. */
 size_t capture_read(struct capture *capture, uint64_t now_ns, void *buffer, size_t size);
-/* When capture_read will have something, on the monotonic clock; UINT64_MAX: when the wake
- * descriptor has been readable. */
+/* Returns the monotonic time at which capture_read will have data, or UINT64_MAX if the caller
+ * should wait for the wake descriptor. */
 uint64_t capture_due_ns(struct capture *capture);
-/* It has ended, and all of it was read. */
+/* Returns whether the capture has ended and has been read completely. */
 bool capture_is_over(const struct capture *capture);
 
 #endif

@@ -48,7 +48,7 @@ void captures_wake_take(struct captures *captures)
 {
     uint64_t ignored;
     if (read(captures->wake_fd, &ignored, sizeof(ignored)) < 0)
-        return; /* there was nothing */
+        return; /* No wake-up was pending. */
 }
 
 size_t captures_count(const struct captures *captures)

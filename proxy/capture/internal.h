@@ -7,30 +7,32 @@
 #include "proxy/fault/ruleset.h"
 
 enum {
-    /* Names of nodes that captures have met since there is one; those beyond share the last. */
+    /* This limits the node names that are stored while any capture is open. Further nodes share the
+     * last name. */
     CAPTURE_NAMES_MAX = 1024,
     CAPTURE_NO_NAME = UINT16_MAX,
 };
 
-/* A packet in a ring; its name, then its bytes, follow. */
+/* Describes a packet in a ring. The name of the responsible fault or partition follows the struct,
+ * and then the packet's bytes. */
 struct capture_record {
     uint64_t left_ns, held_ns;
     uint32_t captured, length;
-    uint16_t from, to; /* indices of names; CAPTURE_NO_NAME: to no node */
+    uint16_t from, to; /* indices into the names, or CAPTURE_NO_NAME */
     /* An offloaded checksum covers the bytes from checksum_start on, and belongs at checksum_at. 0
      * means that it is already complete. */
     uint16_t checksum_start, checksum_at;
     uint8_t fate;        /* enum capture_fate */
     uint8_t cause;       /* enum fault_cause */
-    uint8_t name_length; /* of the fault, or of the partition when the cause is a cut; 0: none */
-    uint16_t more;       /* partitions that hold the link besides */
+    uint8_t name_length; /* the length of the fault's or partition's name, or 0 */
+    uint16_t more;       /* the number of other partitions that cut the link */
 };
 
-/* From one worker to the control thread. */
+/* A feed carries records from one worker to the control thread. */
 struct capture_feed {
     struct capture_ring ring;
-    _Atomic uint64_t lost_sum;                /* packets that found no room */
-    _Atomic uint64_t lost[CAPTURE_NAMES_MAX]; /* the same by interface */
+    _Atomic uint64_t lost_sum;                /* packets that overflowed the ring */
+    _Atomic uint64_t lost[CAPTURE_NAMES_MAX]; /* the same count for each interface name */
 };
 
 struct capture {
@@ -40,25 +42,28 @@ struct capture {
     uint16_t from_name, to_name;
     bool both_ways;
     char filter[RULESET_MATCH_MAX];
-    struct match_program *program; /* NULL: all packets */
+    struct match_program *program; /* the filter, or NULL for all packets */
     uint32_t snaplen;
-    struct capture_feed *feeds; /* one a worker */
-    _Atomic bool armed;         /* the reader waits for wake_fd */
+    struct capture_feed *feeds; /* one per worker */
+    _Atomic bool armed;         /* The reader is waiting for wake_fd. */
 
-    /* The control thread's, about the file. */
-    uint64_t wall_offset_ns; /* wall clock less monotonic clock */
-    uint64_t begun_ns;       /* monotonic, as all */
-    uint64_t read_ns;        /* the last read that found something */
-    uint64_t reported_ns;    /* Loss was last reported at this time. */
+    /* The control thread keeps the state of the file here. All times are monotonic. */
+    uint64_t wall_offset_ns; /* the wall clock minus the monotonic clock */
+    uint64_t begun_ns;
+    uint64_t read_ns;     /* the time of the last read that returned data */
+    uint64_t reported_ns; /* Loss was last reported at this time. */
     uint64_t reported_lost;
-    uint64_t ended_ns;         /* once it has ended: younger packets are not its own */
-    bool begun, ended, closed; /* the first, and the last block written */
-    uint16_t first_names;      /* described at the beginning */
-    uint16_t interface_of[CAPTURE_NAMES_MAX];     /* in the file, from 1; 0: not yet */
-    uint16_t name_of[CAPTURE_NAMES_MAX];          /* of interfaces */
+    uint64_t ended_ns; /* Packets after this time are excluded. */
+    /* `begun` and `closed` are set when the first and the last block have been written. */
+    bool begun, ended, closed;
+    uint16_t first_names; /* the number of interfaces that are described at the start */
+    /* This maps a name to its interface number plus 1, or to 0 if it has no interface yet. */
+    uint16_t interface_of[CAPTURE_NAMES_MAX];
+    uint16_t name_of[CAPTURE_NAMES_MAX];          /* the name of each interface */
     uint64_t written[CAPTURE_NAMES_MAX];          /* packets, by interface */
     uint64_t reported_lost_of[CAPTURE_NAMES_MAX]; /* by interface */
-    uint16_t interface_count, statistics_next;    /* statistics_next: of those at the end */
+    /* statistics_next is the next interface whose final statistics must be written. */
+    uint16_t interface_count, statistics_next;
 };
 
 struct captures {
@@ -67,21 +72,21 @@ struct captures {
     int wake_fd;
     struct capture *list[CAPTURE_MAX];
     size_t count;
-    size_t open; /* those that have left the list and are not closed, too */
+    size_t open; /* This includes captures that have left the list but are not closed yet. */
     char names[CAPTURE_NAMES_MAX][RULESET_NAME_MAX];
     uint16_t name_count;
 };
 
-/* Why a link is cut. */
+/* Records which partitions cut a link. */
 struct capture_cut {
-    uint16_t partition; /* the first that holds it, from 1; 0: none */
+    uint16_t partition; /* the first partition's index plus 1, or 0 */
     uint16_t more;
 };
 
-/* What a capture means under the plan of the set. */
-struct capture_meaning {
+/* Holds the nodes that a capture selects under the set's plan. */
+struct capture_selection {
     struct capture *capture;
-    uint16_t from, to; /* slots, FAULT_NO_NODE when there is none of that name */
+    uint16_t from, to; /* plan slots, or FAULT_NO_NODE for an unknown name */
 };
 
 struct capture_set {
@@ -92,14 +97,13 @@ struct capture_set {
     uint16_t name_of[RULESET_NODES_MAX]; /* by slot */
     struct capture_cut cuts[RULESET_NODES_MAX][RULESET_NODES_MAX];
     size_t count;
-    struct capture_meaning meanings[CAPTURE_MAX];
+    struct capture_selection selections[CAPTURE_MAX];
 };
 
-/* The index of this name; it is added when it is new. */
+/* Returns the index of this name, and adds the name if it is new. */
 uint16_t captures_name(struct captures *captures, const char *name);
 
-/* What became of the packet, "n1->n2 delivered after 80.012 ms", in a buffer of
- * CAPTURE_COMMENT_MAX. by: the record's name. */
+/* This is the buffer size for a packet's comment, such as "n1->n2 delivered after 80.012 ms". */
 enum { CAPTURE_COMMENT_MAX = 512 };
 
 #endif

@@ -6,8 +6,8 @@
 #include "proxy/capture/internal.h"
 
 /* Returns the name of the fault or partition that caused a drop or a reply. */
-static const char *blame_of(const struct capture_set *set, const struct capture_packet *packet,
-                            uint16_t *more)
+static const char *cause_name_of(const struct capture_set *set, const struct capture_packet *packet,
+                                 uint16_t *more)
 {
     *more = 0;
     if (packet->fate == CAPTURE_DELIVERED)
@@ -23,18 +23,19 @@ static const char *blame_of(const struct capture_set *set, const struct capture_
     return cut->partition ? set->partitions[cut->partition - 1].name : "";
 }
 
-static bool means(const struct capture_meaning *meaning, const struct capture_packet *packet)
+static bool selects(const struct capture_selection *selection, const struct capture_packet *packet)
 {
-    const struct capture *capture = meaning->capture;
+    const struct capture *capture = selection->capture;
     uint16_t from = packet->from, to = packet->to;
     switch (capture->kind) {
     case CAPTURE_NODE:
-        return meaning->from != FAULT_NO_NODE && (from == meaning->from || to == meaning->from);
+        return selection->from != FAULT_NO_NODE &&
+               (from == selection->from || to == selection->from);
     case CAPTURE_LINK:
-        if (meaning->from == FAULT_NO_NODE || meaning->to == FAULT_NO_NODE)
+        if (selection->from == FAULT_NO_NODE || selection->to == FAULT_NO_NODE)
             return false;
-        return (from == meaning->from && to == meaning->to) ||
-               (capture->both_ways && from == meaning->to && to == meaning->from);
+        return (from == selection->from && to == selection->to) ||
+               (capture->both_ways && from == selection->to && to == selection->from);
     default:
         return true;
     }
@@ -75,11 +76,11 @@ static bool write_record(const struct capture_set *set, const struct capture *ca
                          struct capture_feed *feed, const struct capture_packet *packet)
 {
     uint16_t more;
-    const char *blame = blame_of(set, packet, &more);
-    size_t blame_length = strlen(blame);
+    const char *cause_name = cause_name_of(set, packet, &more);
+    size_t name_length = strlen(cause_name);
     uint32_t captured = packet->length < capture->snaplen ? packet->length : capture->snaplen;
     struct capture_record *record =
-        capture_ring_reserve(&feed->ring, sizeof(*record) + blame_length + captured);
+        capture_ring_reserve(&feed->ring, sizeof(*record) + name_length + captured);
     if (!record)
         return false;
     *record = (struct capture_record){.left_ns = packet->left_ns,
@@ -90,10 +91,10 @@ static bool write_record(const struct capture_set *set, const struct capture *ca
                                       .to = name_of(set, packet->to),
                                       .fate = (uint8_t)packet->fate,
                                       .cause = (uint8_t)packet->cause,
-                                      .name_length = (uint8_t)blame_length,
+                                      .name_length = (uint8_t)name_length,
                                       .more = more};
     set_checksum(record, packet);
-    memcpy(mempcpy(record + 1, blame, blame_length), packet->bytes, captured);
+    memcpy(mempcpy(record + 1, cause_name, name_length), packet->bytes, captured);
     capture_ring_commit(&feed->ring);
     return true;
 }
@@ -103,15 +104,15 @@ static void wake_reader(struct capture *capture)
     const uint64_t one = 1;
     if (atomic_load(&capture->armed) && atomic_exchange(&capture->armed, false) &&
         write(capture->captures->wake_fd, &one, sizeof(one)) < 0)
-        atomic_store(&capture->armed, true); /* interrupted: the next packet does it */
+        atomic_store(&capture->armed, true); /* The next packet retries the wake-up. */
 }
 
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet)
 {
     for (size_t i = 0; set && i < set->count; i++) {
-        struct capture *capture = set->meanings[i].capture;
+        struct capture *capture = set->selections[i].capture;
         struct capture_feed *feed = &capture->feeds[worker];
-        if (!means(&set->meanings[i], packet) || !passes_filter(capture, packet))
+        if (!selects(&set->selections[i], packet) || !passes_filter(capture, packet))
             continue;
         if (!write_record(set, capture, feed, packet)) {
             uint16_t name =

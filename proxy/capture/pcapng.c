@@ -24,7 +24,7 @@ enum {
     ISB_IFRECV = 4,
     ISB_IFDROP = 5,
     NANOSECONDS = 9,
-    /* How it was addressed, bits 2 to 4 of the flags. */
+    /* Bits 2 to 4 of the flags give the reception type. */
     UNICAST = 1 << 2,
     MULTICAST = 2 << 2,
     BROADCAST = 3 << 2,
@@ -32,7 +32,6 @@ enum {
 
 static const uint32_t byte_order_magic = 0x1a2b3c4d;
 
-/* A block being written. */
 struct block {
     struct pcapng_buffer *buffer;
     size_t begin;
@@ -70,7 +69,7 @@ static struct block begin_block(struct pcapng_buffer *buffer, uint32_t type)
 {
     struct block block = {.buffer = buffer, .begin = buffer->used};
     put_u32(&block, type);
-    put_u32(&block, 0); /* the length, as soon as it is known */
+    put_u32(&block, 0); /* end_block fills in the length. */
     return block;
 }
 
@@ -104,7 +103,7 @@ static void end_options(struct block *block)
     put_u16(block, OPTION_END, 0);
 }
 
-/* The format has the upper half first, whatever the byte order. */
+/* The upper 32 bits come first in either byte order. */
 static void put_time(struct block *block, uint64_t time_ns)
 {
     put_u32(block, (uint32_t)(time_ns >> 32));
@@ -130,7 +129,7 @@ bool pcapng_section(struct pcapng_buffer *buffer, const char *application, const
     return end_block(&block);
 }
 
-/* The filter's option begins with a byte that says "text". */
+/* The filter option starts with a zero byte, which marks it as a libpcap expression. */
 static void put_filter(struct block *block, const char *filter)
 {
     char option[1 + PCAPNG_TEXT_MAX] = {0};
@@ -160,7 +159,7 @@ static uint32_t flags_of(const struct pcapng_packet *packet)
     static const unsigned char all[6] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff};
     uint32_t to = UNICAST;
     if (packet->captured < sizeof(all))
-        to = 0; /* not known */
+        to = 0; /* The reception type is unknown. */
     else if (memcmp(packet->bytes, all, sizeof(all)) == 0)
         to = BROADCAST;
     else if (packet->bytes[0] & 1)

@@ -24,7 +24,7 @@ _Static_assert(CAPTURE_READ_MIN >=
                    CAPTURE_SNAPLEN_DEFAULT + PCAPNG_PACKET_OVERHEAD + 4 * PCAPNG_TEXT_MAX,
                "a packet and the description of its interface fit");
 
-/* --- what became of a packet --- */
+/* --- packet comments --- */
 
 static const char *name_at(const struct captures *captures, uint16_t name)
 {
@@ -87,7 +87,7 @@ static void capture_describe(const struct captures *captures, const struct captu
     }
 }
 
-/* --- the beginning, and interfaces --- */
+/* --- section header and interfaces --- */
 
 static void describe_capture(const struct capture *capture, char *buffer, size_t size)
 {
@@ -105,7 +105,8 @@ static void describe_capture(const struct capture *capture, char *buffer, size_t
     }
 }
 
-/* Its interface in the file, which is described when it is new. False when there is no room. */
+/* Writes the interface description for this name unless it has one. Returns false if the buffer is
+ * full. */
 static bool open_interface(struct capture *capture, uint16_t name, struct pcapng_buffer *buffer)
 {
     char description[RULESET_NAME_MAX + 64];
@@ -125,7 +126,8 @@ static bool open_interface(struct capture *capture, uint16_t name, struct pcapng
     return true;
 }
 
-/* The section's header, and the interfaces that are known, so that a reader can begin. */
+/* Writes the section header and the interfaces that are already known, so that a reader can
+ * start. */
 static bool write_beginning(struct capture *capture, struct pcapng_buffer *buffer)
 {
     char what[3 * RULESET_MATCH_MAX];
@@ -149,7 +151,7 @@ static bool write_beginning(struct capture *capture, struct pcapng_buffer *buffe
 
 /* --- packets --- */
 
-/* What the sender left to its device; such a packet was captured whole. */
+/* Computes an offloaded checksum. checksum_at is set only if the whole packet was captured. */
 static void complete_checksum(const struct capture_record *record, unsigned char *bytes)
 {
     if (!record->checksum_at)
@@ -157,7 +159,7 @@ static void complete_checksum(const struct capture_record *record, unsigned char
     uint32_t start = record->checksum_start;
     uint16_t checksum = internet_checksum(bytes + start, record->captured - start);
     if (checksum == 0)
-        checksum = 0xffff; /* which means the same; 0 is none in UDP */
+        checksum = 0xffff; /* This is equivalent, and 0 means "no checksum" in UDP. */
     memcpy(bytes + record->checksum_at, &checksum, sizeof(checksum));
 }
 
@@ -175,7 +177,7 @@ static bool write_packet(struct capture *capture, struct capture_record *record,
     memcpy(by, record + 1, record->name_length);
     capture_describe(captures, record, by, comment);
     complete_checksum(record, bytes);
-    record->checksum_at = 0; /* when it is asked for once more */
+    record->checksum_at = 0; /* A retry must not compute the checksum again. */
     uint16_t interface = (uint16_t)(capture->interface_of[name] - 1);
     struct pcapng_packet packet = {.interface = interface,
                                    .time_ns = record->left_ns + capture->wall_offset_ns,
@@ -191,7 +193,7 @@ static bool write_packet(struct capture *capture, struct capture_record *record,
     return true;
 }
 
-/* The ring with the oldest record; NULL: all are empty. */
+/* Returns the feed with the oldest record, or NULL if all are empty. */
 static struct capture_feed *oldest_feed(const struct capture *capture,
                                         struct capture_record **oldest)
 {
@@ -215,14 +217,14 @@ static bool is_filling(const struct capture *capture)
     return false;
 }
 
-/* How old a record has to be. */
+/* Returns how old a record must be before it is read. */
 static uint64_t settle_ns(const struct capture *capture)
 {
     return capture->captures->workers > 1 && !capture->ended && !is_filling(capture) ? SETTLE_NS
                                                                                      : 0;
 }
 
-/* False when there is more than fits. */
+/* Writes the records that are due. Returns false if they do not all fit. */
 static bool write_packets(struct capture *capture, uint64_t now_ns, struct pcapng_buffer *buffer)
 {
     uint64_t settle = settle_ns(capture);
@@ -316,7 +318,7 @@ size_t capture_read(struct capture *capture, uint64_t now_ns, void *bytes, size_
     return buffer.used;
 }
 
-/* When the oldest record can be taken; UINT64_MAX: there is none. */
+/* Returns when the oldest record can be read, or UINT64_MAX if there is none. */
 static uint64_t record_due_ns(const struct capture *capture)
 {
     struct capture_record *record;

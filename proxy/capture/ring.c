@@ -65,7 +65,7 @@ void *capture_ring_peek(struct capture_ring *ring)
     if (atomic_load(&ring->writer.head) == tail)
         return NULL;
     uint64_t *word = word_at(ring, tail);
-    if (*word & SKIP) { /* a record always follows */
+    if (*word & SKIP) { /* A record always follows the marker. */
         tail += *word & ~SKIP;
         word = word_at(ring, tail);
     }

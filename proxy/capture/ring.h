@@ -16,30 +16,32 @@ struct capture_ring {
     unsigned char *bytes;
     uint64_t size; /* a power of two */
     struct {
-        _Atomic uint64_t head; /* bytes ever written */
+        _Atomic uint64_t head; /* total bytes written */
         uint64_t tail_seen;
-        uint64_t reserved; /* where the record in hand ends */
+        uint64_t reserved; /* the end of the record being written */
     } writer;
-    unsigned char apart[128]; /* the two threads write to other cache lines */
+    unsigned char padding[128]; /* This keeps the two threads on separate cache lines. */
     struct {
-        _Atomic uint64_t tail; /* bytes ever read */
-        uint64_t next;         /* where the record in hand ends */
+        _Atomic uint64_t tail; /* total bytes read */
+        uint64_t next;         /* the end of the record being read */
     } reader;
 };
 
-/* bytes: rounded up to a power of two, at least CAPTURE_RING_MIN. -ENOMEM. Memory is used as it is
- * written. */
+/* Creates a ring of `bytes`, rounded up to a power of two and to at least CAPTURE_RING_MIN. Its
+ * pages become resident only when they are written. Returns 0 or -ENOMEM. */
 int capture_ring_create(struct capture_ring *ring, uint64_t bytes);
-void capture_ring_destroy(struct capture_ring *ring); /* zeroed is fine */
+void capture_ring_destroy(struct capture_ring *ring); /* Accepts a zeroed ring. */
 
-/* The writer: room for a record, or NULL. It can be read once it is committed. */
+/* Returns space for a record, or NULL if the ring is full. The reader sees the record once the
+ * writer commits it. */
 void *capture_ring_reserve(struct capture_ring *ring, size_t size);
 void capture_ring_commit(struct capture_ring *ring);
 
-/* The reader: the oldest record, the reader's until it is released; NULL: there is none. */
+/* Returns the oldest record, or NULL if the ring is empty. The reader owns it until it is
+ * released. */
 void *capture_ring_peek(struct capture_ring *ring);
 void capture_ring_release(struct capture_ring *ring);
-/* Whether more than half is in use. Reader. */
+/* Returns whether the ring is more than half full. Only the reader may call this. */
 bool capture_ring_is_filling(const struct capture_ring *ring);
 
 #endif

@@ -46,7 +46,7 @@ struct capture_set *capture_set_create(struct captures *captures, const struct r
     take_cuts(set, ruleset);
     for (size_t i = 0; i < captures->count; i++) {
         struct capture *capture = captures->list[i];
-        set->meanings[set->count++] = (struct capture_meaning){
+        set->selections[set->count++] = (struct capture_selection){
             capture, capture->kind == CAPTURE_LAB ? 0 : fault_plan_node_slot(plan, capture->from),
             capture->kind == CAPTURE_LINK ? fault_plan_node_slot(plan, capture->to) : 0};
     }

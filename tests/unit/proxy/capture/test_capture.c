@@ -1,5 +1,5 @@
-/* From capture_note to the bytes of the file, which libpcap's own reader is not needed for: blocks
- * are looked at here. */
+/* Tests captures from capture_note to the bytes of the file. The tests parse the pcapng blocks
+ * themselves. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -84,7 +84,7 @@ static struct capture *open_capture(struct rig *rig, enum capture_kind kind, con
     return capture;
 }
 
-/* A UDP datagram to this port, with zero for its checksum. */
+/* Builds a UDP datagram for this port, with a checksum of zero. */
 static void make_frame(unsigned char *frame, uint16_t port)
 {
     static const unsigned char addresses[] = {10, 77, 0, 1, 10, 77, 0, 2};
@@ -120,7 +120,7 @@ static struct capture_packet packet_of(const struct rig *rig, const char *from, 
                                    .fault_slot = UINT16_MAX};
 }
 
-/* Delivered, from worker 0. */
+/* Records a delivered packet from worker 0. */
 static void note(struct rig *rig, const char *from, const char *to, uint16_t port)
 {
     unsigned char frame[FRAME];
@@ -138,7 +138,7 @@ static uint32_t u32(const unsigned char *at)
     return value;
 }
 
-/* The text or number of an option as "text", in what is left of a block. */
+/* Appends a block's comment options to the text, in quotes. */
 static void append_options(struct text *text, const unsigned char *at, const unsigned char *end)
 {
     while (at + 4 <= end && u32(at)) {
@@ -161,8 +161,8 @@ static uint64_t dropped_of(const unsigned char *at, const unsigned char *end)
     return dropped;
 }
 
-/* All that is there now: "section 'the whole lab'; n1; 0 out 'n1->n2 delivered after 0.000 ms';
- * ..." */
+/* Reads all available blocks and summarizes them, for example as ";n1;0 out 'n1->n2 delivered after
+ * 0.000 ms';". */
 static const char *read_all(struct capture *capture, struct text *text)
 {
     static unsigned char buffer[CAPTURE_READ_MIN];
@@ -201,7 +201,7 @@ static const unsigned char *find_packet(const unsigned char *buffer, size_t leng
 
 /* --- tests --- */
 
-static void a_node_sees_both_directions(void **state)
+static void a_node_capture_has_both_directions(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -217,7 +217,7 @@ static void a_node_sees_both_directions(void **state)
     text_free(&text);
 }
 
-static void a_link_and_the_lab_have_senders(void **state)
+static void link_and_lab_captures_have_an_interface_per_sender(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -234,7 +234,7 @@ static void a_link_and_the_lab_have_senders(void **state)
     text_free(&text);
 }
 
-static void each_fate_has_its_words(void **state)
+static void packet_comments_describe_each_fate(void **state)
 {
     struct rig *rig = *state;
     unsigned char frame[FRAME];
@@ -286,8 +286,7 @@ static void each_fate_has_its_words(void **state)
     text_free(&text);
 }
 
-/* A record keeps its names when the plan is another before it is read. */
-static void names_are_those_of_the_moment(void **state)
+static void records_keep_their_names_after_a_plan_change(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -316,7 +315,7 @@ static void names_are_those_of_the_moment(void **state)
     text_free(&text);
 }
 
-static void a_filter_sees_ip_packets(void **state)
+static void a_filter_matches_only_ip_packets(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -342,7 +341,7 @@ static void a_filter_sees_ip_packets(void **state)
     text_free(&unused);
 }
 
-static void what_can_not_be_captured_is_refused(void **state)
+static void invalid_filters_and_excess_captures_are_refused(void **state)
 {
     struct rig *rig = *state;
     struct capture *capture;
@@ -376,10 +375,10 @@ static void a_missing_checksum_is_completed(void **state)
     capture_note(rig->set, 0, &packet);
     size_t length = capture_read(capture, monotonic_now_ns(), buffer, sizeof(buffer));
     const unsigned char *seen = find_packet(buffer, length) + 28;
-    assert_int_equal(internet_checksum(seen + 34, FRAME - 34), 0); /* its sum is right now */
+    assert_int_equal(internet_checksum(seen + 34, FRAME - 34), 0); /* The checksum is valid now. */
     assert_memory_equal(seen, frame, 40);
     assert_memory_equal(seen + 42, frame + 42, FRAME - 42);
-    packet.checksum_offset = FRAME; /* not in the packet */
+    packet.checksum_offset = FRAME; /* This offset is outside the packet. */
     capture_note(rig->set, 0, &packet);
     length = capture_read(capture, monotonic_now_ns() + NS_PER_S, buffer, sizeof(buffer));
     assert_memory_equal(find_packet(buffer, length) + 28, frame, FRAME);
@@ -409,8 +408,7 @@ static void a_short_snaplen_keeps_the_first_bytes(void **state)
     assert_memory_equal(block + 28, frame, 15);
 }
 
-/* Records of both workers come in the order of their times. */
-static void workers_are_merged(void **state)
+static void records_of_all_workers_are_merged_in_time_order(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -420,12 +418,13 @@ static void workers_are_merged(void **state)
     make_frame(frame, 1);
     struct capture *capture = open_capture(rig, CAPTURE_LAB, NULL, NULL, "");
     read_all(capture, &text);
-    for (unsigned i = 0; i < 6; i++) { /* 2, 1, 4, 3, 6, 5 */
+    for (unsigned i = 0; i < 6; i++) { /* The times are in the order 2, 1, 4, 3, 6, 5. */
         struct capture_packet packet = packet_of(rig, i % 2 ? "n2" : "n1", "n3", frame);
         packet.arrived_ns = packet.left_ns = now_ns + (i ^ 1);
         capture_note(rig->set, i % 2, &packet);
     }
-    assert_int_equal(capture_read(capture, now_ns, buffer, sizeof(buffer)), 0); /* too young */
+    /* The records are too recent to be read. */
+    assert_int_equal(capture_read(capture, now_ns, buffer, sizeof(buffer)), 0);
     assert_in_range(capture_due_ns(capture), now_ns + 1, now_ns + 100 * NS_PER_MS);
     size_t length = capture_read(capture, capture_due_ns(capture) + 10, buffer, sizeof(buffer));
     unsigned count = 0;
@@ -441,15 +440,15 @@ static bool is_awake(const struct rig *rig)
     return poll(&wait, 1, 0) == 1;
 }
 
-static void the_first_packet_wakes(void **state)
+static void the_first_packet_wakes_a_waiting_reader(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
     struct capture *capture = open_capture(rig, CAPTURE_NODE, "n1", NULL, "");
-    assert_int_equal(capture_due_ns(capture), 0); /* the file's beginning */
+    assert_int_equal(capture_due_ns(capture), 0); /* The file header is due at once. */
     read_all(capture, &text);
     note(rig, "n1", "n2", 1);
-    assert_false(is_awake(rig)); /* nobody waits */
+    assert_false(is_awake(rig)); /* The reader is not waiting. */
     read_all(capture, &text);
     assert_int_equal(capture_due_ns(capture), UINT64_MAX);
     note(rig, "n2", "n3", 1);
@@ -464,7 +463,7 @@ static void the_first_packet_wakes(void **state)
     text_free(&text);
 }
 
-static void loss_is_counted_and_told(void **state)
+static void ring_overflows_are_counted_and_reported(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -481,7 +480,7 @@ static void loss_is_counted_and_told(void **state)
     assert_compare(seen, <, FLOOD);
     static unsigned char buffer[CAPTURE_READ_MIN];
     size_t length = capture_read(capture, monotonic_now_ns() + NS_PER_S, buffer, sizeof(buffer));
-    if (length) { /* else it was told above */
+    if (length) { /* Otherwise the first read has already reported the overflow. */
         assert_int_equal(u32(buffer), 5);
         snprintf(wanted, sizeof(wanted), "%lu packets are missing", (unsigned long)FLOOD - seen);
         assert_memory_equal(buffer + 24, wanted, strlen(wanted));
@@ -493,7 +492,7 @@ static void loss_is_counted_and_told(void **state)
     text_free(&text);
 }
 
-static void it_ends_with_what_was_there(void **state)
+static void an_ended_capture_flushes_its_packets_and_statistics(void **state)
 {
     struct rig *rig = *state;
     struct text text = {0};
@@ -530,9 +529,8 @@ static void *write_many(void *context)
     return NULL;
 }
 
-/* Every packet is in the file or counted as lost; the reader that waits when nothing is due is
- * always woken. */
-static void none_is_forgotten(void **state)
+/* This also checks that a waiting reader never misses a wake-up. */
+static void concurrent_packets_are_all_written_or_counted_as_lost(void **state)
 {
     struct rig *rig = *state;
     static unsigned char buffer[CAPTURE_READ_MIN];
@@ -572,19 +570,19 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(a_node_sees_both_directions),
-        TEST(a_link_and_the_lab_have_senders),
-        TEST(each_fate_has_its_words),
-        TEST(names_are_those_of_the_moment),
-        TEST(a_filter_sees_ip_packets),
-        TEST(what_can_not_be_captured_is_refused),
+        TEST(a_node_capture_has_both_directions),
+        TEST(link_and_lab_captures_have_an_interface_per_sender),
+        TEST(packet_comments_describe_each_fate),
+        TEST(records_keep_their_names_after_a_plan_change),
+        TEST(a_filter_matches_only_ip_packets),
+        TEST(invalid_filters_and_excess_captures_are_refused),
         TEST(a_missing_checksum_is_completed),
         TEST(a_short_snaplen_keeps_the_first_bytes),
-        TEST(workers_are_merged),
-        TEST(the_first_packet_wakes),
-        TEST(loss_is_counted_and_told),
-        TEST(it_ends_with_what_was_there),
-        TEST(none_is_forgotten),
+        TEST(records_of_all_workers_are_merged_in_time_order),
+        TEST(the_first_packet_wakes_a_waiting_reader),
+        TEST(ring_overflows_are_counted_and_reported),
+        TEST(an_ended_capture_flushes_its_packets_and_statistics),
+        TEST(concurrent_packets_are_all_written_or_counted_as_lost),
     };
     return cmocka_run_group_tests_name("capture", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What is written is read back by libpcap, and by tcpdump. */
+/* Tests the pcapng writer by reading its output with libpcap and tcpdump. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -23,7 +23,7 @@ static void make_frame(unsigned char *bytes, size_t length)
         bytes[i] = (unsigned char)(i * 7);
 }
 
-/* A file of packets of 0 to `count` - 1 bytes behind 14. */
+/* Writes `count` packets, with 0 to count - 1 bytes after the Ethernet header. */
 static void write_file(struct pcapng_buffer *buffer, unsigned count)
 {
     unsigned char bytes[2000];
@@ -58,7 +58,7 @@ static void save(const struct pcapng_buffer *buffer, char *path)
     close(fd);
 }
 
-static void libpcap_reads_it(void **state)
+static void libpcap_reads_the_file(void **state)
 {
     (void)state;
     static unsigned char memory[1 << 16], bytes[2000];
@@ -87,7 +87,7 @@ static void libpcap_reads_it(void **state)
     unlink(path);
 }
 
-static void tcpdump_reads_it(void **state)
+static void tcpdump_reads_the_file(void **state)
 {
     (void)state;
     static unsigned char memory[1 << 16];
@@ -105,8 +105,8 @@ static void tcpdump_reads_it(void **state)
     text_free(&output);
 }
 
-/* Options by their place, for what libpcap does not show. */
-static void options_are_where_they_should_be(void **state)
+/* libpcap does not expose the options, so this checks their bytes. */
+static void packet_flags_and_comments_are_encoded_as_options(void **state)
 {
     (void)state;
     static const unsigned char broadcast[16] = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff},
@@ -128,15 +128,15 @@ static void options_are_where_they_should_be(void **state)
         assert_int_equal(words[17], sizeof(words));
         assert_int_equal(memory[43], 0);               /* padding */
         assert_int_equal(words[11], 2 | 4 << 16);      /* the flags, 4 bytes */
-        assert_int_equal(words[12], (i + 1) << 2 | 1); /* addressed to, inbound */
+        assert_int_equal(words[12], (i + 1) << 2 | 1); /* reception type, inbound */
         assert_int_equal(words[13], 1 | 5 << 16);      /* the comment, 5 bytes */
         assert_memory_equal(&words[14], "abcde\0\0", 8);
         assert_int_equal(words[16], 0);
     }
 }
 
-/* At every size of the buffer: the whole block or nothing, and nothing behind the buffer. */
-static void a_block_is_whole_or_not_there(void **state)
+/* This tries every buffer size, and also checks that the buffer never overflows. */
+static void a_block_is_written_completely_or_not_at_all(void **state)
 {
     (void)state;
     static unsigned char whole[4096];
@@ -168,7 +168,7 @@ static void a_block_is_whole_or_not_there(void **state)
     }
 }
 
-static void long_texts_are_cut(void **state)
+static void long_text_options_are_truncated(void **state)
 {
     (void)state;
     static unsigned char memory[1 << 15], bytes[1000];
@@ -188,11 +188,11 @@ static void long_texts_are_cut(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(libpcap_reads_it),
-        cmocka_unit_test(tcpdump_reads_it),
-        cmocka_unit_test(options_are_where_they_should_be),
-        cmocka_unit_test(a_block_is_whole_or_not_there),
-        cmocka_unit_test(long_texts_are_cut),
+        cmocka_unit_test(libpcap_reads_the_file),
+        cmocka_unit_test(tcpdump_reads_the_file),
+        cmocka_unit_test(packet_flags_and_comments_are_encoded_as_options),
+        cmocka_unit_test(a_block_is_written_completely_or_not_at_all),
+        cmocka_unit_test(long_text_options_are_truncated),
     };
     return cmocka_run_group_tests_name("capture/pcapng", tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@
 
 enum { RECORDS = 200000, RECORD_MAX = 3000 };
 
-/* A record: its number, its size, and that many bytes of its number. */
+/* A test record is followed by `size` copies of its number's lowest byte. */
 struct record {
     uint64_t number;
     uint32_t size;
@@ -52,7 +52,7 @@ static bool take(struct capture_ring *ring, uint64_t number)
     return true;
 }
 
-static void what_goes_in_comes_out(void **state)
+static void records_are_read_intact_and_in_order(void **state)
 {
     (void)state;
     struct capture_ring ring;
@@ -74,8 +74,8 @@ static void what_goes_in_comes_out(void **state)
     capture_ring_destroy(&ring);
 }
 
-/* Full: the record is refused, those in it stay, and half of it is said. */
-static void a_full_ring_refuses(void **state)
+/* The stored records stay intact, and the ring reports when it is more than half full. */
+static void a_full_ring_refuses_new_records(void **state)
 {
     (void)state;
     struct capture_ring ring;
@@ -109,7 +109,7 @@ static void *write_all(void *context)
     return NULL;
 }
 
-static void two_threads(void **state)
+static void records_pass_between_two_threads(void **state)
 {
     (void)state;
     struct capture_ring ring;
@@ -129,9 +129,9 @@ static void two_threads(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_goes_in_comes_out),
-        cmocka_unit_test(a_full_ring_refuses),
-        cmocka_unit_test(two_threads),
+        cmocka_unit_test(records_are_read_intact_and_in_order),
+        cmocka_unit_test(a_full_ring_refuses_new_records),
+        cmocka_unit_test(records_pass_between_two_threads),
     };
     return cmocka_run_group_tests_name("capture/ring", tests, NULL, NULL);
 }
