@@ -71,7 +71,7 @@ void stream_connection_review(struct stream_connection *connection,
     size_t reject_count = 0;
     uint64_t delay_ns = 0;
     if (!connection->admitted || connection->ending)
-        return; /* its turn comes before the dial; or it is over */
+        return; /* It will be checked before the dial, or is already ending. */
     for (size_t i = 0; i < count; i++) {
         if (entries[i].spec->type == RULESET_ACCEPT_DELAY)
             delay_ns += entries[i].spec->accept_delay.delay_ns;
@@ -80,13 +80,13 @@ void stream_connection_review(struct stream_connection *connection,
         if (is_unbounded_reject(entries[i].spec) && !is_spared)
             rejects[reject_count++] = entries[i];
     }
-    description.states = NULL; /* it has been counted, if it is to be */
+    description.states = NULL; /* The connection must not be counted a second time. */
     if (reject_count > 0)
         check_admission(connection, &description, rejects, reject_count, &admission);
     if (admission.refused)
         connection->ending = STREAM_TO_RESET;
     if (connection->dial_ns > connection->begun_ns + delay_ns)
-        connection->dial_ns = connection->begun_ns + delay_ns; /* some of it has been removed */
+        connection->dial_ns = connection->begun_ns + delay_ns; /* The delay has been reduced. */
     if (admission.refused || connection->state == STREAM_HELD)
         loop_timer_set(loop, &connection->flows[STREAM_UP].timer, loop_now_ns(loop));
 }

@@ -38,7 +38,7 @@ static void chunk_give(struct stream_flow *flow, struct stream_chunk *chunk)
     pool_give(pool, chunk);
 }
 
-/* In a block of the right size, if that is a smaller one and there is one. */
+/* Moves the chunk to a smaller block if its data fits into one that is available. */
 static struct stream_chunk *chunk_shrink(struct stream_flow *flow, struct stream_chunk *chunk,
                                          uint32_t length)
 {

@@ -20,7 +20,7 @@ static void flow_close(struct stream_flow *flow, bool reset)
     struct stream_plane *plane = flow->connection->plane;
     flow->piped = false;
     stream_plane_leave_starved(plane, flow);
-    stream_flow_forget(flow);
+    stream_flow_release_copies(flow);
     if (reset) {
         stream_flow_discard(flow, FAULT_CAUSE_DISCARD);
         flow->reset_due = true;
@@ -45,7 +45,7 @@ void stream_connection_close(struct stream_connection *connection)
     struct stream_flow *flows = connection->flows;
     assert(connection->ending && connection->state != STREAM_CLOSING);
     if (flows[STREAM_UP].reset_due || flows[STREAM_DOWN].reset_due)
-        connection->ending = STREAM_TO_RESET; /* a peer's own, held back by a cut */
+        connection->ending = STREAM_TO_RESET; /* A cut has held back a peer's own reset. */
     if (connection->state != STREAM_OPEN) {
         stream_connection_stop_dialling(connection);
         stream_end_close(&connection->ends[STREAM_SERVER], true);
@@ -66,7 +66,7 @@ bool stream_connection_settle(struct stream_connection *connection)
         if (ends[i].in->ended && ends[i].out->fin_sent)
             stream_end_close(&ends[i], false);
     if (connection->state == STREAM_CLOSING)
-        finished = false; /* what the peers still send is waited for */
+        finished = false; /* Wait for the peers to finish sending. */
     if (!finished && (ends[STREAM_CLIENT].fd >= 0 || ends[STREAM_SERVER].fd >= 0))
         return true;
     stream_connection_end(connection, false, "both sides have closed");
@@ -92,7 +92,7 @@ void stream_connection_stop_lingering(struct stream_connection *connection)
 {
     for (int i = 0; i < STREAM_FLOWS; i++)
         if (connection->flows[i].cut && connection->flows[i].sink->fd >= 0) {
-            set_linger(connection); /* its end has not come through yet */
+            set_linger(connection); /* The cut still holds back the FIN or RST. */
             return;
         }
     stream_connection_end(connection, false, "the peers did not close in time");

@@ -32,7 +32,7 @@ void stream_connection_update(struct stream_connection *connection)
         if (!end->watch.loop || (i == STREAM_SERVER && connection->state == STREAM_DIALLING))
             continue;
         if (end->in->ended && end->out->fin_sent) {
-            loop_watch_remove(&end->watch); /* nothing more can come or go */
+            loop_watch_remove(&end->watch); /* Both directions have finished. */
             continue;
         }
         uint32_t events = stream_flow_wants_write(end->out) ? EPOLLOUT : 0u;
@@ -110,7 +110,8 @@ bool stream_end_broken(struct stream_end *end)
 {
     struct stream_flow *in = end->in;
     int first = end->broken ? STREAM_BROKEN_READS : 0;
-    end->broken = true; /* nothing is read for it any more: two that are broken end at that */
+    /* This stops reading for this end, which ends the recursion if both ends are broken. */
+    end->broken = true;
     for (int reads = first; reads < STREAM_BROKEN_READS && end->fd >= 0; reads++) {
         if (end->connection->state != STREAM_OPEN || !stream_flow_wants_read(in) ||
             socket_pending_bytes(end->fd) == 0)
@@ -184,12 +185,12 @@ static void connection_apply_flows(struct stream_connection *connection, uint16_
     stream_connection_watch_idle(connection);
 }
 
-/* A flow that is cut by this is still watched as before: its next event finds it cut. */
+/* A newly cut flow keeps its epoll events for now, and notices the cut at its next event. */
 void stream_connection_apply(struct stream_connection *connection)
 {
     connection_apply_flows(connection, connection_from(connection));
     if (connection->state == STREAM_DIALLING)
-        stream_connection_put_off(connection);
+        stream_connection_postpone(connection);
 }
 
 static void connection_init(struct stream_connection *connection, struct stream_listener *listener,

@@ -215,7 +215,7 @@ static void on_resolved(struct resolver_waiter *waiter, const struct address *ad
 
 /* --- the connection --- */
 
-bool stream_connection_put_off(struct stream_connection *connection)
+bool stream_connection_postpone(struct stream_connection *connection)
 {
     assert(connection->state == STREAM_DIALLING);
     if (!is_cut(connection) || has_attempt(connection, socket_is_connected))
@@ -274,7 +274,7 @@ void stream_end_dialled(struct stream_end *end)
     int error = socket_take_error(end->fd);
     if (error < 0 && error != -ECONNRESET) {
         attempt_close(end);
-        if (stream_connection_put_off(connection))
+        if (stream_connection_postpone(connection))
             return;
         note_failure(connection, error);
         advance(connection);
@@ -286,7 +286,7 @@ void stream_end_dialled(struct stream_end *end)
     }
     stream_connection_stop_dialling(connection);
     stream_connection_enter(connection, STREAM_OPEN);
-    stream_end_filter(server);                   /* the size of its segments is known */
-    if (error == 0 || stream_end_broken(server)) /* it has answered, and reset it since */
+    stream_end_filter(server);                   /* The segment size is known now. */
+    if (error == 0 || stream_end_broken(server)) /* The upstream may have reset after accepting. */
         stream_connection_update(connection);
 }

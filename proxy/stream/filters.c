@@ -39,7 +39,7 @@
 enum { PROGRAMS_MAX = 64, SOURCES_MAX = RULESET_NODES_MAX * RULESET_NODE_ADDRESSES_MAX };
 #define COUNT_NS (200 * NS_PER_MS)
 
-/* What identifies a program: a hash of 128 bits of what it does. */
+/* A program is identified by a 128-bit hash of its effect. */
 struct program_key {
     uint64_t words[2];
 };
@@ -47,7 +47,7 @@ struct program_key {
 struct cached_program {
     struct program_key key;
     struct filter_program program;
-    uint64_t used; /* when, in uses of the cache; 0: slot not in use */
+    uint64_t used; /* the value of `uses` at its last use, or 0 in an empty slot */
 };
 
 struct stream_filters {
@@ -55,8 +55,8 @@ struct stream_filters {
     uint64_t uses;
     struct loop_timer timer;
     struct stream_plane *plane;
-    struct filter_source sources[SOURCES_MAX]; /* scratch */
-    bool failed;                               /* said so in the log already */
+    struct filter_source sources[SOURCES_MAX]; /* scratch space */
+    bool failed;                               /* A failure has already been logged. */
 };
 
 static void count_on_timer(struct loop_timer *timer);
@@ -93,7 +93,7 @@ static bool same_key(struct program_key a, struct program_key b)
     return a.words[0] == b.words[0] && a.words[1] == b.words[1];
 }
 
-/* The slot of this key, or the one to put it in: the least recently used. */
+/* Returns the slot with this key, or else the least recently used one. */
 static struct cached_program *find_slot(struct stream_filters *filters, struct program_key key)
 {
     struct cached_program *oldest = &filters->programs[0];
@@ -107,23 +107,24 @@ static struct cached_program *find_slot(struct stream_filters *filters, struct p
     return oldest;
 }
 
-/* The program for these sources, with the loss of everybody else. NULL: it is too large. */
+/* Returns the program for filters->sources, which applies loss_ppb to all other senders. Returns
+ * NULL if it is too large. */
 static const struct filter_program *get_program(struct stream_filters *filters,
                                                 struct program_key key, uint32_t loss_ppb,
                                                 uint32_t segment_bytes, size_t source_count)
 {
     struct cached_program *slot = find_slot(filters, key);
-    bool there = slot->used && same_key(slot->key, key);
-    if (!there && slot->used)
+    bool cached = slot->used && same_key(slot->key, key);
+    if (!cached && slot->used)
         filter_free(&slot->program);
-    if (!there) {
+    if (!cached) {
         struct filter_spec spec = {.loss_ppb = loss_ppb, .segment_bytes = segment_bytes};
         slot->used = 0;
         if (source_count == 0)
             filter_compile(&spec, &slot->program);
         else if (filter_compile_sources(filters->sources, source_count, loss_ppb, &slot->program))
             return NULL;
-        filter_load(&slot->program); /* refused: attaching is slower, that is all */
+        filter_load(&slot->program); /* If this fails, attaching is merely slower. */
         slot->key = key;
     }
     slot->used = ++filters->uses;
@@ -139,8 +140,8 @@ static void fail(struct stream_filters *filters, int code)
     filters->failed = true;
 }
 
-/* Attaches what the key says, or takes off what is there when nothing is lost, and also when the
- * new one can't be had: an old one must not outlive its cut. */
+/* Attaches the program for this key. It removes the old filter if there is nothing to drop, and
+ * also if attaching fails, because a filter must not outlive its cut. */
 static int set_filter(struct stream_filters *filters, int fd, struct program_key key,
                       uint32_t loss_ppb, uint32_t segment_bytes, size_t source_count)
 {
@@ -149,7 +150,7 @@ static int set_filter(struct stream_filters *filters, int fd, struct program_key
     const struct filter_program *program =
         get_program(filters, key, loss_ppb, segment_bytes, source_count);
     int result = program ? filter_attach(fd, program) : -E2BIG;
-    if (result == -ENOMEM && filter_detach(fd) == 0) /* there may be room for one, not for two */
+    if (result == -ENOMEM && filter_detach(fd) == 0) /* There may be room for only one filter. */
         result = filter_attach(fd, program);
     if (result) {
         fail(filters, result);
@@ -177,7 +178,8 @@ static struct program_key key_of_loss(uint32_t loss_ppb, uint32_t segment_bytes)
 
 /* --- probing --- */
 
-/* RST is not sent twice: a cut may have lost it. */
+/* Enables keep-alive probes, because the cut may have dropped a RST, which is never
+ * retransmitted. */
 static void start_probing(struct stream_end *end)
 {
     if (!end->probing_prepared)
@@ -261,7 +263,7 @@ static void count_from_now_on(struct stream_filters *filters)
 
 /* --- connections --- */
 
-/* What the end should lose of what comes in; RANDOM_PPB_ONE: everything. */
+/* Returns the probability with which the socket should drop incoming segments. */
 static uint32_t wanted_ppb(const struct stream_end *end)
 {
     return end->in->cut ? RANDOM_PPB_ONE : end->in->loss_ppb;
@@ -317,7 +319,7 @@ void stream_end_unfilter(struct stream_end *end)
 
 /* --- listeners --- */
 
-/* The loss that meets every SYN from `from` for sure, by its long-run mean. */
+/* Returns the mean loss rate of the faults that apply unconditionally to SYNs from `from`. */
 static uint32_t syn_loss_ppb(const struct stream_listener *listener, uint16_t from, uint16_t *slot)
 {
     const struct route_spec *spec = listener->spec;
@@ -337,7 +339,7 @@ static uint32_t syn_loss_ppb(const struct stream_listener *listener, uint16_t fr
     return ppb;
 }
 
-/* What SYNs from this node lose. */
+/* Returns the probability with which SYNs from this node are dropped. */
 static uint32_t syn_ppb(struct stream_listener *listener, uint16_t from, bool *cut, bool losses)
 {
     const struct fault_plan *plan = listener->plane->plan;
@@ -348,7 +350,8 @@ static uint32_t syn_ppb(struct stream_listener *listener, uint16_t from, bool *c
     return losses ? syn_loss_ppb(listener, from, &listener->loss_slot) : 0;
 }
 
-/* Fills filters->sources with those that lose something else than everybody; how many. */
+/* Fills filters->sources with the sources whose loss differs from others_ppb, and returns their
+ * number. */
 static size_t list_sources(struct stream_listener *listener, uint32_t others_ppb,
                            struct program_key *key)
 {
@@ -364,13 +367,13 @@ static size_t list_sources(struct stream_listener *listener, uint32_t others_ppb
         if (ppb == others_ppb)
             continue;
         filters->sources[count++] = (struct filter_source){.host = source->host, .loss_ppb = ppb};
-        /* the node's slot and the number among its addresses stand for the host */
+        /* The table's serial and the source's index identify the host. */
         *key = fold(fold(*key, ppb), table->sources_serial << 20 ^ i);
     }
     return count;
 }
 
-/* Fills filters->sources with those of these nodes. */
+/* Fills filters->sources with the addresses of these nodes, and returns their number. */
 static size_t list_nodes(struct stream_filters *filters, const uint64_t nodes[FAULT_NODE_WORDS])
 {
     const struct route_table *table = filters->plane->table;

@@ -22,7 +22,8 @@
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
-/* The fault that dropped what was in front, and with it the reason to hold this one, is gone. */
+/* Returns whether a fault has dropped earlier data, in which case this chunk must not be
+ * delivered. */
 static bool is_behind_gap(const struct stream_flow *flow, const struct stream_chunk *chunk)
 {
     return chunk->kind == STREAM_DATA && flow->gap > 0 && chunk->number > flow->gap;
@@ -82,12 +83,12 @@ static bool sink_flip(void *context, struct fault_unit *unit, uint64_t bit)
 static void sink_end(void *context, enum fault_end how, uint16_t fault_slot)
 {
     struct stream_connection *connection = ((struct stream_flow *)context)->connection;
-    if (connection->ending == STREAM_GOES_ON)
+    if (connection->ending == STREAM_NOT_ENDING)
         stream_report(connection, "fault '%s' is ending it",
                       fault_plan_fault_name(connection->plane->plan, fault_slot));
     if (how == FAULT_END_RESET)
         connection->ending = STREAM_TO_RESET;
-    else if (connection->ending == STREAM_GOES_ON)
+    else if (connection->ending == STREAM_NOT_ENDING)
         connection->ending = STREAM_TO_CLOSE;
 }
 
@@ -119,8 +120,8 @@ static void flow_set_loss(struct stream_flow *flow)
                                     &flow->loss_slot, &flow->loss_change_ns);
 }
 
-/* Due units, more to write, an end, a loss that begins, or a plan that has changed something for
- * this flow. */
+/* Runs when chunks are due, more can be written, the connection must end, the loss rate changes, or
+ * a new plan affects the flow. */
 static void flow_on_timer(struct loop_timer *timer)
 {
     struct stream_flow *flow = loop_container(timer, struct stream_flow, timer);
@@ -177,7 +178,7 @@ void stream_flow_update_cut(struct stream_flow *flow)
     if (cut && !flow->cut) {
         relaxed_add(&flow->counters->held_connections, 1);
         relaxed_add(&flow->counters->held_bytes, flow->queued_bytes);
-        flow->pending_seen = 0; /* what waits in the socket is counted by the timer */
+        flow->pending_seen = 0; /* The timer counts the socket's unread bytes. */
     }
     if (cut != flow->cut)
         loop_timer_set(plane->loop, &flow->timer, loop_now_ns(plane->loop));
@@ -218,12 +219,11 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     bool up = flow->way == STREAM_UP;
     flow->from = from;
     flow->to = to;
-    flow->log_pending =
-        log_shows(LOG_LEVEL_DEBUG); /* by its timer: a change doesn't wait for the log */
+    flow->log_pending = log_shows(LOG_LEVEL_DEBUG); /* The timer logs, to keep the change fast. */
     flow->counters = fault_counters_link(plane->counters, from, to);
     stream_flow_update_cut(flow);
     if (connection->state == STREAM_CLOSING)
-        return; /* its pipelines are empty already */
+        return; /* Its pipelines are already empty. */
     size_t count = fault_plan_chain(plane->plan, from, to, connection->listener->spec->slot,
                                     up ? RULESET_UPSTREAM : RULESET_DOWNSTREAM, entries);
     if (up)
@@ -232,7 +232,6 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     flow_set_loss(flow);
 }
 
-/* Whether it takes bytes. */
 static bool sink_is_open(const struct stream_flow *flow)
 {
     enum stream_state state = flow->connection->state;
@@ -266,7 +265,7 @@ void stream_flow_push_end(struct stream_flow *flow, enum stream_chunk_kind kind)
     flow->ended = true;
     if (kind == STREAM_FIN)
         stream_report(flow->connection, "%s sent FIN", stream_end_name(flow->source));
-    stream_flow_forget(flow);
+    stream_flow_release_copies(flow);
     if (flow->piped)
         fault_pipeline_push(flow->pipeline, &chunk->unit,
                             loop_arrival_ns(flow->connection->plane->loop));
@@ -277,7 +276,7 @@ void stream_flow_push_end(struct stream_flow *flow, enum stream_chunk_kind kind)
 void stream_flow_discard(struct stream_flow *flow, enum fault_cause cause)
 {
     stream_plane_leave_starved(flow->connection->plane, flow);
-    stream_flow_forget(flow);
+    stream_flow_release_copies(flow);
     if (flow->connection->pipelines_ready)
         fault_pipeline_clear(flow->pipeline, cause);
     while (flow->ready_head) {
@@ -289,7 +288,7 @@ void stream_flow_discard(struct stream_flow *flow, enum fault_cause cause)
     assert(flow->charge == 0 && flow->queued_bytes == 0);
 }
 
-/* When there is something to do for the flow, without any event. */
+/* Returns when the flow's timer must fire next, or FAULT_NEVER. */
 static uint64_t flow_next_due(struct stream_flow *flow, bool more)
 {
     uint64_t now_ns = loop_now_ns(flow->connection->plane->loop);
@@ -306,7 +305,7 @@ bool stream_flow_pump(struct stream_flow *flow)
     struct stream_connection *connection = flow->connection;
     bool more = false;
     if (connection->ending == STREAM_TO_RESET && connection->state != STREAM_CLOSING) {
-        stream_connection_close(connection); /* no FIN goes before the reset */
+        stream_connection_close(connection); /* No FIN may be sent before the reset. */
         return true;
     }
     if (!flow->cut && sink_is_open(flow)) {

@@ -13,103 +13,105 @@
 #include "proxy/stream/stream.h"
 
 enum {
-    STREAM_SCRATCH_BYTES = 256 * 1024, /* one read, or all reads of one event */
-    STREAM_CHUNK_BYTES = 64 * 1024,    /* data in one chunk */
-    STREAM_CHUNKS_PER_READ = 64,       /* pieces read at one event */
+    STREAM_SCRATCH_BYTES = 256 * 1024, /* the most that is read for one event */
+    STREAM_CHUNK_BYTES = 64 * 1024,    /* the most data in one chunk */
+    STREAM_CHUNKS_PER_READ = 64,       /* the most chunks read for one event */
     STREAM_WRITE_VECTORS = 32,
-    STREAM_WRITE_BUDGET = 512 * 1024, /* bytes of queue written in one go */
-    STREAM_WRITE_CALLS = 64,          /* and system calls, when pieces are small */
-    STREAM_ACCEPTS = 64,              /* per listener and event */
-    STREAM_BROKEN_READS = 64,         /* of an end that has been reset */
+    STREAM_WRITE_BUDGET = 512 * 1024, /* the most bytes written in one pass */
+    STREAM_WRITE_CALLS = 64,          /* the most system calls in one pass */
+    STREAM_ACCEPTS = 64,              /* the most accepts per listener and event */
+    STREAM_BROKEN_READS = 64,         /* the most reads from a socket that has been reset */
     STREAM_SLOW_BYTES = 256 * 1024,   /* see STREAM_SLOW_NS */
 };
-#define STREAM_LINGER_NS (2 * NS_PER_S) /* from a close to the end of reading */
-/* A sink is slow when it has been full for so long, and for so long again for as many bytes that
- * wait behind it as that is worth a copy of. */
+#define STREAM_LINGER_NS (2 * NS_PER_S) /* A lingering close reads for this long. */
+/* A sink counts as slow when it has been blocked for this long, plus this long again for every
+ * STREAM_SLOW_BYTES that wait in the source's socket. */
 #define STREAM_SLOW_NS NS_PER_MS
 
-/* Data, or the end of a stream. Data chunks are pool blocks with their bytes behind the struct;
- * ends are embedded in the flow. An end counts as one byte in a pipeline and carries none. */
+/* A chunk holds data or marks the end of a stream. A data chunk is a pool block with its bytes
+ * after the struct. End markers are embedded in the flow and carry no data, but count as one byte
+ * in a pipeline. */
 enum stream_chunk_kind { STREAM_DATA, STREAM_FIN, STREAM_RESET };
 
 struct stream_chunk {
-    struct fault_unit unit; /* first; outside a pipeline unit.next links the ready queue */
+    struct fault_unit unit; /* This must be first. unit.next also links the ready queue. */
     enum stream_chunk_kind kind;
-    uint64_t number;         /* in its flow, from 1 on */
-    uint32_t offset, length; /* unsent bytes: [offset, length) of the data */
+    uint64_t number;         /* its position in the flow, starting at 1 */
+    uint32_t offset, length; /* The bytes in [offset, length) are still unsent. */
 };
 
 /* One socket of a connection. */
 struct stream_end {
     struct loop_watch watch;
-    int fd;                       /* -1: gone */
-    struct stream_flow *in, *out; /* the flow read from it, the flow written to it */
+    int fd;                       /* the socket, or -1 if it is closed */
+    struct stream_flow *in, *out; /* the flows that read from it and write to it */
     struct stream_connection *connection;
-    /* filters.c: what the kernel drops of what comes in. */
-    uint32_t filtered_ppb;     /* 0: nothing */
-    uint32_t filtered_segment; /* bytes, when it is a part */
+    /* These describe the socket's input filter (filters.c). */
+    uint32_t filtered_ppb;     /* the drop probability, or 0 without a filter */
+    uint32_t filtered_segment; /* the segment size in bytes, for partial loss */
     bool filtered_cut;
-    bool refused;                   /* the kernel has no room for the filter that it should have */
-    bool probing, probing_prepared; /* after a cut; the latter once */
-    bool inherited; /* from the listener, as it was at the handshake: not known what, if anything */
+    bool refused; /* The kernel has refused the filter. */
+    /* Keep-alive probes run after a cut. Their options are set only once. */
+    bool probing, probing_prepared;
+    bool inherited; /* The socket may have inherited an unknown filter from its listener. */
     bool tcp;
-    bool broken;            /* a write has failed */
+    bool broken;            /* A write has failed. */
     uint32_t segments_seen; /* It had received this many at the last check (idle.c). */
-    int64_t dropped_seen;   /* by the kernel's count, and counted here */
+    int64_t dropped_seen;   /* the kernel's drop count when it was last read */
 };
 
-/* One direction. */
+/* A flow is one direction of a connection. */
 struct stream_flow {
     struct stream_connection *connection;
     struct stream_end *source, *sink;
     struct fault_link_counters *counters;
-    struct fault_route_counters *route; /* with `way`, its direction there */
-    struct fault_pipeline *pipeline;    /* storage; units cross it while `piped` */
-    struct loop_timer timer;            /* the pipeline's next due time, or more to write */
+    struct fault_route_counters *route; /* Its arrays are indexed by `way`. */
+    struct fault_pipeline *pipeline;    /* Chunks pass through it only while `piped` is set. */
+    struct loop_timer timer; /* It fires when a chunk is due or there is more to write. */
     struct stream_chunk *ready_head, *ready_tail;
     struct stream_chunk fin, reset;
     struct stream_flow *starved_next;
-    struct stream_kept *kept_head, *kept_tail; /* copies of what waits in the source (keep.c) */
+    struct stream_kept *kept_head, *kept_tail; /* copies of the source's unread bytes (keep.c) */
     size_t kept_bytes;
-    uint64_t slow_ns;        /* no fault is on the flow: when its sink is slow; 0: it takes all */
-    uint64_t charge;         /* pool bytes held, in the pipeline and in the ready queue */
-    uint64_t queued_bytes;   /* data bytes of the same */
-    uint64_t filled;         /* chunks so far */
-    uint64_t gap;            /* number of the first chunk that a fault has dropped; 0: none */
-    unsigned pending_seen;   /* while cut: bytes known to wait in the source's receive buffer */
-    uint16_t from, to;       /* link */
+    uint64_t slow_ns; /* the time at which a blocked sink without faults counts as slow, or 0 */
+    uint64_t charge;  /* pool bytes held, in the pipeline and in the ready queue */
+    uint64_t queued_bytes;   /* the data bytes in those chunks */
+    uint64_t filled;         /* the number of chunks created so far */
+    uint64_t gap;            /* the number of the first chunk that a fault dropped, or 0 */
+    unsigned pending_seen;   /* the source's unread bytes already counted during a cut */
+    uint16_t from, to;       /* the node slots of the link */
     uint64_t logged;         /* Identifies the faults last logged. */
-    uint64_t loss_change_ns; /* when loss_ppb will be another one */
-    uint32_t loss_ppb;       /* of what comes in from the source, by its socket's filter */
-    uint16_t loss_slot;      /* of the fault that this counts for */
+    uint64_t loss_change_ns; /* the time at which loss_ppb changes next */
+    uint32_t loss_ppb;       /* the packet loss that the source's filter applies */
+    uint16_t loss_slot;      /* the fault to which that loss is attributed */
     uint8_t way;             /* STREAM_UP or STREAM_DOWN */
-    bool slow_checked;       /* slow_ns has been put off for what waits */
-    bool chained;            /* the pipeline has stages */
-    bool piped;              /* and units must cross them */
+    bool slow_checked;       /* slow_ns has already been extended for the unread bytes. */
+    bool chained;            /* The pipeline has stages. */
+    bool piped;              /* Chunks must pass through the pipeline. */
     bool cut;
     bool forgotten; /* An idle timeout has cut this flow. */
-    bool blocked;   /* the sink takes no more until epoll says so */
-    bool starved;   /* wants to read, has no memory to; on the plane's list */
-    bool ended;     /* FIN or RST has come: nothing more to read */
-    bool stopped;   /* the last chunk that a fault lets pass has been delivered */
+    bool blocked;   /* The sink is full until epoll reports it writable. */
+    bool starved;   /* The flow is on the plane's list of flows that wait for memory. */
+    bool ended;     /* FIN or RST has arrived, so there is nothing more to read. */
+    bool stopped;   /* The last chunk that a fault allows has been delivered. */
     bool reset_due;
-    bool fin_due; /* FIN is in the ready queue, or sent */
+    bool fin_due; /* FIN is in the ready queue or has been sent. */
     bool fin_sent;
     bool log_pending; /* Its current faults are not logged yet. */
 };
 
 enum stream_state {
-    STREAM_FREE, /* on the free list */
-    STREAM_HELD, /* accepted on a cut link or with an accept delay, not dialled */
+    STREAM_FREE, /* The slot is on the free list. */
+    STREAM_HELD, /* The client is accepted, but a cut or an accept delay postpones the dial. */
     STREAM_DIALLING,
     STREAM_OPEN,
-    STREAM_CLOSING, /* a fault ends it */
+    STREAM_CLOSING, /* A fault is ending the connection. */
 };
 enum { STREAM_UP, STREAM_DOWN, STREAM_FLOWS }; /* client->server, server->client */
 enum { STREAM_CLIENT, STREAM_SERVER, STREAM_ENDS };
 
-/* What a fault wants done with a connection. */
-enum stream_ending { STREAM_GOES_ON, STREAM_TO_CLOSE, STREAM_TO_RESET };
+/* Specifies how a fault has asked to end a connection. */
+enum stream_ending { STREAM_NOT_ENDING, STREAM_TO_CLOSE, STREAM_TO_RESET };
 
 /* The addresses of a named upstream, and the attempts to connect to them (dial.c). */
 struct stream_race {
@@ -124,24 +126,24 @@ struct stream_race {
 struct stream_connection {
     struct stream_plane *plane;
     struct stream_connection *next, *previous; /* live list; next also links the free list */
-    enum stream_state state;                   /* set by stream_connection_enter alone */
-    uint64_t number;                           /* in the log */
-    const char *why;                           /* it has ended, for the log */
-    enum stream_ending ending; /* done by the next stream_flow_pump of either flow */
-    bool admitted;             /* no reject fault has refused it when it began */
-    bool pipelines_ready;      /* they were initialised for this connection */
+    enum stream_state state;                   /* Only stream_connection_enter sets this. */
+    uint64_t number;                           /* the connection's number in the log */
+    const char *why;                           /* the reason for its end, for the log */
+    enum stream_ending ending; /* The next stream_flow_pump of either flow acts on this. */
+    bool admitted;             /* The admission check has run. */
+    bool pipelines_ready;      /* The pipelines have been initialised for this connection. */
     struct stream_listener *listener;
-    uint64_t serial; /* of the route, when the connection began */
+    uint64_t serial; /* the route's serial when the connection began */
     struct address peer;
-    uint64_t sources_serial;          /* of the table in which the peer was looked up */
+    uint64_t sources_serial;          /* the serial of the table in which the peer was looked up */
     uint64_t flow_key;                /* ordinal among the connections of its source and route */
-    uint64_t begun_ns, begun_version; /* when, and under which plan */
-    uint64_t dial_ns;                 /* not dialled before */
-    uint16_t node;                    /* the client */
-    struct resolver_waiter waiter;    /* DIALLING by name */
+    uint64_t begun_ns, begun_version; /* the start time, and the plan's version then */
+    uint64_t dial_ns;                 /* the earliest time to dial */
+    uint16_t node;                    /* the client's node slot */
+    struct resolver_waiter waiter;    /* the lookup of the upstream's name */
     struct stream_race *race;         /* It is set while DIALLING, once the name is resolved. */
     int dial_error;                   /* This is the -errno of the first attempt that failed. */
-    /* HELD: dial_ns. CLOSING: when to stop waiting for the peers. */
+    /* In HELD, this fires at dial_ns. In CLOSING, it ends the wait for the peers. */
     struct loop_timer timer;
     struct loop_timer idle_timer; /* It runs while an idle timeout applies. */
     uint64_t active_ns;           /* The connection was last seen to carry traffic then. */
@@ -152,16 +154,16 @@ struct stream_connection {
 struct stream_listener {
     struct stream_plane *plane;
     struct loop_watch watch;
-    const struct route_spec *spec; /* NULL: slot not in use */
+    const struct route_spec *spec; /* This is NULL in an unused slot. */
     uint64_t serial;
-    bool seen;     /* scratch of apply */
-    bool refusing; /* the kernel refuses all connections */
+    bool seen;     /* The table being applied still has this route. */
+    bool refusing; /* The kernel refuses all connections. */
     bool tcp;
-    bool filtered, filtered_cut; /* SYNs: some are lost; some by a cut */
-    bool refused;                /* as of an end */
-    bool small_segments;         /* are announced, for a loss may come */
-    uint16_t loss_slot;          /* of the fault that loses SYNs */
-    uint64_t filter_key[2];      /* identifies the program */
+    bool filtered, filtered_cut; /* A filter drops SYNs, and a cut is among the reasons. */
+    bool refused;                /* The kernel has refused the filter. */
+    bool small_segments;         /* It announces Ethernet's MSS, because packet loss may apply. */
+    uint16_t loss_slot;          /* the fault that drops SYNs */
+    uint64_t filter_key[2];      /* the key of the attached program */
     int64_t dropped_seen;
     struct upstream_log failures;
     uint32_t ordinals[ROUTE_NODE_SLOTS]; /* connections so far, by source node */
@@ -178,33 +180,33 @@ struct stream_plane {
     const struct fault_plan *plan;
     const struct route_table *table;
     struct stream_connection *connections, *free, *live;
-    struct fault_pipeline *pipelines;       /* two per connection, untouched until a fault is met */
+    struct fault_pipeline *pipelines; /* two per connection, untouched until a fault applies */
     struct stream_race *races, *free_races; /* There is room for one per connection. */
     uint32_t races_used;                    /* The others have never been touched. */
     uint32_t connections_max;
-    uint32_t listed; /* so many are free or live; the rest is untouched until they are needed */
+    uint32_t listed;                   /* Connections from this index on have never been touched. */
     struct stream_listener *listeners; /* by route slot */
-    uint32_t listeners_end;            /* above the highest slot ever in use */
+    uint32_t listeners_end;            /* one more than the highest slot ever used */
     bool accept_paused;
-    struct loop_timer accept_timer; /* tries again when descriptors had run out */
-    uint64_t accept_logged_ns;      /* when that was last in the log */
+    struct loop_timer accept_timer; /* This retries accepting after a pause. */
+    uint64_t accept_logged_ns;      /* the time at which a pause was last logged */
     struct stream_flow *starved;
     struct loop_timer starved_timer;
     uint64_t kept_charge;           /* pool bytes of all flows' copies */
-    struct stream_filters *filters; /* NULL: cuts are stalls only */
+    struct stream_filters *filters; /* If this is NULL, a cut only stalls connections. */
     _Atomic uint64_t open_count, total_count;
     unsigned char scratch[STREAM_SCRATCH_BYTES];
 };
 
-/* Functions that return bool return false when the connection is gone, unless they say something
- * else. */
+/* Unless stated otherwise, a function that returns bool returns false if the connection has ended
+ * and was freed. */
 
 /* state.c */
 
 void stream_connection_enter(struct stream_connection *connection, enum stream_state state);
 /* Logs a debug line about the connection. */
 #define stream_report(connection, ...) log_report((connection)->number, __VA_ARGS__)
-/* What the flow meets, if that is something else than before. */
+/* Logs the faults that affect the flow, if they have changed. */
 void stream_flow_report(struct stream_flow *flow);
 const char *stream_end_name(const struct stream_end *end); /* "client" or "server" */
 
@@ -215,20 +217,21 @@ void stream_connection_watch_idle(struct stream_connection *connection);
 
 /* connection.c */
 
-/* Takes an accepted socket. The table must have room (plane->free). */
+/* Starts a connection, which takes ownership of the accepted socket. The table must have room
+ * (plane->free). */
 void stream_connection_begin(struct stream_listener *listener, int fd, const struct address *peer);
-/* Links, cuts and faults from the plane's plan and table. */
+/* Applies the links, cuts and faults of the plane's current plan and table. */
 void stream_connection_apply(struct stream_connection *connection);
-/* Both sockets closed (reset: with RST), everything held is dropped, the slot is free. why: for the
- * log. */
+/* Closes both sockets (with RST if `reset` is set), drops all held data and frees the slot. `why`
+ * is the reason for the log. */
 void stream_connection_end(struct stream_connection *connection, bool reset, const char *why);
-/* What each socket is watched for, from the state; after every change of state. */
+/* Updates the events for which each socket is watched. Call it after every change of state. */
 void stream_connection_update(struct stream_connection *connection);
-/* The socket is closed; the flows stay. Fine when it is gone already. */
+/* Closes the socket unless it is closed already. The flows are unchanged. */
 void stream_end_close(struct stream_end *end, bool reset);
-/* Watches its socket. 0 or -errno. */
+/* Adds the socket to the event loop. Returns 0 or -errno. */
 int stream_end_watch(struct stream_end *end, uint32_t events);
-/* The peer of `end` has reset it, or it failed. */
+/* Handles a reset from the peer of `end`, or an error on its socket. */
 bool stream_end_reset(struct stream_end *end);
 /* Handles a reset that a write discovered. The peer's earlier data is read first, as it would have
  * been if the event had come first. */
@@ -239,9 +242,9 @@ bool stream_end_broken(struct stream_end *end);
 /* Dials the upstream of a held connection unless the link is cut, the accept delay is not over, or
  * a reject fault refuses it. The connection may be gone after. */
 void stream_connection_dial(struct stream_connection *connection);
-/* The plan has cut the link of a connection that is DIALLING: HELD again, unless the upstream has
- * answered already. True: it is HELD. */
-bool stream_connection_put_off(struct stream_connection *connection);
+/* Returns a DIALLING connection to HELD if its link is cut and the upstream has not accepted yet.
+ * Returns whether it did so. */
+bool stream_connection_postpone(struct stream_connection *connection);
 /* Handles the result of a connection attempt. The connection may be gone afterwards. */
 void stream_end_dialled(struct stream_end *end);
 /* Cancels the lookup and closes all attempts except the one in the server end. */
@@ -251,24 +254,25 @@ void stream_connection_stop_dialling(struct stream_connection *connection);
 
 /* Describes the flow for its pipeline and for admission. */
 struct fault_flow stream_connection_describe(const struct stream_connection *connection);
-/* Once, before dialling: false when it is refused, which is counted. Sets dial_ns. */
+/* Checks a connection once, before it is dialled, and sets dial_ns. If a fault rejects it, this
+ * counts the rejection and returns false. */
 bool stream_connection_admit(struct stream_connection *connection);
-/* A new plan's chain of the upstream direction: what does it do to a connection that is there? */
+/* Applies the reject and accept_delay faults of a new upstream chain to an existing connection. */
 void stream_connection_review(struct stream_connection *connection,
                               const struct fault_entry *entries, size_t count);
-/* Whether the fault refuses each and every connection that meets it. */
+/* Returns whether the fault rejects every connection to which it applies. */
 bool stream_fault_refuses_all(const struct ruleset_fault *fault);
 
 /* close.c */
 
-/* Begins what connection->ending says. The connection is CLOSING afterwards, its flows' timers are
- * armed for the rest. */
+/* Starts the close or reset that connection->ending requests. The connection enters CLOSING, and
+ * its flows' timers do the rest. */
 void stream_connection_close(struct stream_connection *connection);
-/* Closes what has nothing more to do; ends the connection when that is both sockets. */
+/* Closes each socket that has finished, and ends the connection once both have. */
 bool stream_connection_settle(struct stream_connection *connection);
-/* Reads and throws away what the source still sends. */
+/* Reads and discards further input from the source. */
 bool stream_flow_drain(struct stream_flow *flow);
-/* The peers have had their time. */
+/* Ends a lingering close that has timed out, unless a cut still holds back its FIN or RST. */
 void stream_connection_stop_lingering(struct stream_connection *connection);
 
 /* flow.c */
@@ -277,18 +281,20 @@ void stream_connection_stop_lingering(struct stream_connection *connection);
 void stream_flow_update_cut(struct stream_flow *flow);
 void stream_flow_init(struct stream_flow *flow, struct stream_connection *connection, uint8_t way,
                       struct stream_end *source, struct stream_end *sink);
-/* Takes the link's counters, cut and faults. Makes no system call: what follows from a change (to
- * write, to watch for something else, to count) is left to the flow's timer in this turn. */
+/* Applies the link's counters, cut and faults without making a system call. The flow's timer does
+ * any resulting I/O later in the same loop iteration. */
 void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to);
-bool stream_flow_wants_read(const struct stream_flow *flow);  /* true: it does */
-bool stream_flow_wants_write(const struct stream_flow *flow); /* the same */
-/* Runs the flow's end if it has come, writes what is ready unless it is blocked, arms the timer. */
+/* These two return whether the flow is waiting to read or to write. */
+bool stream_flow_wants_read(const struct stream_flow *flow);
+bool stream_flow_wants_write(const struct stream_flow *flow);
+/* Carries out a pending close or reset, writes the ready chunks unless the sink is blocked, and
+ * arms the timer. */
 bool stream_flow_pump(struct stream_flow *flow);
-/* Queues the end of the stream behind what is in flight. */
+/* Queues FIN or RST behind the data in flight. */
 void stream_flow_push_end(struct stream_flow *flow, enum stream_chunk_kind kind);
-/* Gives back all it holds. cause: of the drop; FAULT_CAUSES when no fault did it. */
+/* Drops everything that the flow holds. `cause` is FAULT_CAUSES if no fault is responsible. */
 void stream_flow_discard(struct stream_flow *flow, enum fault_cause cause);
-/* Counts bytes that have come in while cut. */
+/* Counts the bytes that have arrived during a cut. */
 void stream_flow_count_held(struct stream_flow *flow);
 
 /* read.c */
@@ -297,48 +303,51 @@ bool stream_flow_read(struct stream_flow *flow);
 
 /* keep.c */
 
-/* Whether what comes in is held back in the source's socket by a fault, a cut or a slow sink. */
+/* Returns whether a fault, a cut or a slow sink holds back input in the source's socket. */
 bool stream_flow_keeps(const struct stream_flow *flow);
-/* Copies what waits there, if so. */
+/* Copies the source's unread bytes if stream_flow_keeps is true. */
 void stream_flow_keep(struct stream_flow *flow);
-/* slow_ns has come: much that waits puts it off. */
+/* When slow_ns is first reached, extends it in proportion to the source's unread bytes. */
 void stream_flow_check_slow(struct stream_flow *flow);
-/* The next bytes of the source are in the buffer, peeked at or consumed: what was kept of them
- * takes their place. */
+/* Overwrites bytes that were just read or peeked from the source with their saved copies. If they
+ * were `consumed`, the copies are released. */
 void stream_flow_restore(struct stream_flow *flow, unsigned char *bytes, size_t length,
                          bool consumed);
-/* Gives back all that the flow, or every flow, has kept. */
-void stream_flow_forget(struct stream_flow *flow);
-void stream_plane_forget(struct stream_plane *plane);
+/* These release the copies of one flow, or of all flows. */
+void stream_flow_release_copies(struct stream_flow *flow);
+void stream_plane_release_copies(struct stream_plane *plane);
 
 /* write.c */
 
-/* Writes from the ready queue; *more: there is more to write at once. */
+/* Writes from the ready queue. Sets *more if it stopped only because its budget ran out. */
 bool stream_flow_write(struct stream_flow *flow, bool *more);
-/* Whether a result of send or recv (-errno) means: later. */
+/* Returns whether this -errno from send or recv means that the call should be retried later. */
 bool stream_would_block(ssize_t result);
 
 /* chunk.c */
 
 unsigned char *stream_chunk_data(struct stream_chunk *chunk);
 struct stream_chunk *stream_chunk_of(struct fault_unit *unit);
-/* An empty chunk with room for so many bytes, charged to the flow. NULL: no memory. */
+/* Allocates an empty chunk for `room` bytes and charges it to the flow. Returns NULL if memory runs
+ * out. */
 struct stream_chunk *stream_chunk_take(struct stream_flow *flow, uint32_t room);
-/* The chunk holds `length` bytes now. It may move to a smaller block. Returns it. */
+/* Records that the chunk holds `length` bytes. Returns the chunk, which may have moved to a smaller
+ * block. */
 struct stream_chunk *stream_chunk_fill(struct stream_flow *flow, struct stream_chunk *chunk,
                                        uint32_t length);
-/* A filled chunk with a copy of the bytes. The caller has made sure that there is a block for
- * `room` (>= length) bytes, if not one of just the right size. */
+/* Returns a new chunk with a copy of the bytes. The caller must ensure that the pool has a block
+ * for `room` (>= length) bytes, which is used if no smaller one is available. */
 struct stream_chunk *stream_chunk_copy(struct stream_flow *flow, const unsigned char *bytes,
                                        uint32_t length, uint32_t room);
-/* What is left of its bytes was not sent and never will be. Ends are left alone. */
+/* Counts the chunk's unsent bytes as dropped, and releases it. End markers are ignored. */
 void stream_chunk_drop(struct stream_flow *flow, struct stream_chunk *chunk,
                        enum fault_cause cause);
 /* Drops only the bytes from `length` on, and keeps the chunk. */
 void stream_chunk_truncate(struct stream_flow *flow, struct stream_chunk *chunk, uint32_t length);
-/* Gives the block back. */
+/* Returns the chunk's block to the pool. */
 void stream_chunk_release(struct stream_flow *flow, struct stream_chunk *chunk);
-/* Bytes that were received and are not sent; cause FAULT_CAUSES: no fault's doing. */
+/* Counts received bytes that will not be sent. `cause` is FAULT_CAUSES if no fault is
+ * responsible. */
 void stream_flow_count_dropped(struct stream_flow *flow, uint64_t bytes, enum fault_cause cause);
 
 void stream_ready_append(struct stream_flow *flow, struct stream_chunk *chunk);
@@ -349,42 +358,44 @@ void stream_ready_pop(struct stream_flow *flow);
 
 /* Finishes the work that must happen under the active plan before another replaces it. */
 void stream_listeners_leave_plan(struct stream_plane *plane);
-/* Listeners of the table's routes, and whether they refuse. */
+/* Updates the listeners to match the route table, and decides which of them refuse connections. */
 void stream_listeners_apply(struct stream_plane *plane);
 void stream_plane_resume_accept(struct stream_plane *plane);
 void stream_plane_on_accept_timer(struct loop_timer *timer);
 
 /* filters.c */
 
-struct stream_filters *stream_filters_create(struct stream_plane *plane); /* NULL: no memory */
-void stream_filters_destroy(struct stream_filters *filters);              /* NULL is fine */
-/* Sets the filter that the cut and the loss of end->in ask for. */
+/* Returns NULL if memory runs out. */
+struct stream_filters *stream_filters_create(struct stream_plane *plane);
+void stream_filters_destroy(struct stream_filters *filters); /* Accepts NULL. */
+/* Sets the socket's filter according to the cut and the packet loss of end->in. */
 void stream_end_filter(struct stream_end *end);
-/* Before it is closed. */
+/* Removes the filter. Call it before closing the socket. */
 void stream_end_unfilter(struct stream_end *end);
 /* Stops the keep-alive probes that severd sends after a cut. */
 void stream_end_stop_probing(struct stream_end *end);
-/* Counts what the kernel has dropped; before the socket is closed. */
+/* Counts the segments that the filter has dropped. Call it before closing the socket. */
 void stream_end_count_dropped(struct stream_end *end);
-/* Leaves the socket as it was found. */
+/* Removes the listener's filter. */
 void stream_listener_unfilter(struct stream_listener *listener);
 
-/* segments.c; for TCP */
-/* Has new connections of the listener use segments of Ethernet when a loss may meet one of them, or
- * (losses: whether the plan has any) not any more; and leaves the socket as it was found. */
+/* segments.c (TCP only) */
+/* Makes the listener announce Ethernet's MSS while packet loss may affect its connections. `losses`
+ * says whether the plan has any loss fault. The second function restores the default MSS. */
 void stream_listener_announce(struct stream_listener *listener, bool losses);
 void stream_listener_unannounce(struct stream_listener *listener);
 /* Announces the segment size on an end that is about to be connected. */
 void stream_end_announce(struct stream_end *end);
-/* The segments that losses of the end are drawn for, in bytes. */
+/* Returns the segment size in bytes for which the socket's filter makes one loss decision. */
 uint32_t stream_end_segment_bytes(const struct stream_end *end);
 
 /* plane.c */
 
-/* The flow wants to read and finds no memory: it is tried again when there may be some. */
+/* Suspends a flow that has no memory to read into. It is retried when some may be available. */
 void stream_plane_starve(struct stream_plane *plane, struct stream_flow *flow);
 void stream_plane_leave_starved(struct stream_plane *plane, struct stream_flow *flow);
-/* Memory was given back: flows that wait for it are tried again in this turn. */
+/* Retries the flows that wait for memory in this loop iteration. Call it after releasing a
+ * block. */
 void stream_plane_feed_starved(struct stream_plane *plane);
 
 #endif

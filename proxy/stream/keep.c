@@ -21,15 +21,15 @@
 #include "proxy/stream/internal.h"
 
 enum {
-    SKIPS_MAX = 128,                             /* scratch buffers to peek over */
-    BLOCKS_MAX = 64,                             /* in one go */
-    KEPT_MAX = SKIPS_MAX * STREAM_SCRATCH_BYTES, /* no socket has more by default */
+    SKIPS_MAX = 128,                             /* the most scratch buffers that a peek skips */
+    BLOCKS_MAX = 64,                             /* the most blocks added for one peek */
+    KEPT_MAX = SKIPS_MAX * STREAM_SCRATCH_BYTES, /* No default socket buffer is larger. */
     BLOCK_BYTES_MAX = STREAM_CHUNK_BYTES,
 };
 
 struct stream_kept {
     struct stream_kept *next;
-    uint32_t offset, length, room; /* bytes: [offset, length) of what is behind the struct */
+    uint32_t offset, length, room; /* The data follows the struct, and [offset, length) is valid. */
 };
 
 static unsigned char *kept_bytes(struct stream_kept *kept)
@@ -56,7 +56,7 @@ static void kept_pop(struct stream_flow *flow)
         stream_plane_feed_starved(plane);
 }
 
-/* NULL: no memory. */
+/* Allocates a block for a copy. Returns NULL if memory runs out. */
 static struct stream_kept *kept_take(struct stream_plane *plane, size_t length)
 {
     if (plane->kept_charge + pool_used_bytes(plane->pool) >= pool_limit_bytes(plane->pool))
@@ -84,13 +84,13 @@ static void add_room(struct stream_flow *flow, size_t length)
     }
 }
 
-/* Has peeks begin behind so many bytes; -1: at the first again. */
+/* Makes peeks skip this many bytes. An offset of -1 restores the default. */
 static bool set_peek_offset(int fd, int bytes)
 {
     return setsockopt(fd, SOL_SOCKET, SO_PEEK_OFF, &bytes, sizeof(bytes)) == 0;
 }
 
-/* first: the first block with room. How many bytes have come into these blocks. */
+/* Peeks into the blocks from `first` on, and returns the number of bytes added. */
 static size_t peek_into(struct stream_flow *flow, struct stream_kept *first)
 {
     struct iovec vectors[SKIPS_MAX + BLOCKS_MAX + 1];
@@ -112,8 +112,8 @@ static size_t peek_into(struct stream_flow *flow, struct stream_kept *first)
     return got > 0 && (size_t)got > again ? (size_t)got - again : 0;
 }
 
-/* The sink of a bulk stream is full now and then, for some milliseconds where cores are few, with
- * megabytes behind it: to copy these each time would take more than the stream does. */
+/* On a machine with few cores, a bulk stream's sink often blocks for a few milliseconds while
+ * megabytes are waiting. Copying them each time would cost more than relaying the stream. */
 void stream_flow_check_slow(struct stream_flow *flow)
 {
     uint64_t now_ns = loop_now_ns(flow->connection->plane->loop);
@@ -137,7 +137,7 @@ bool stream_flow_keeps(const struct stream_flow *flow)
            !stream_flow_wants_read(flow);
 }
 
-/* False: nothing more can be kept now. */
+/* Copies more of the pending bytes. Returns false if it made no progress. */
 static bool keep_more(struct stream_flow *flow, size_t pending)
 {
     struct stream_kept *first = flow->kept_tail;
@@ -183,19 +183,19 @@ void stream_flow_restore(struct stream_flow *flow, unsigned char *bytes, size_t 
     }
 }
 
-void stream_flow_forget(struct stream_flow *flow)
+void stream_flow_release_copies(struct stream_flow *flow)
 {
     while (flow->kept_head)
         kept_pop(flow);
     flow->kept_bytes = 0;
 }
 
-void stream_plane_forget(struct stream_plane *plane)
+void stream_plane_release_copies(struct stream_plane *plane)
 {
     for (struct stream_connection *connection = plane->live; connection && plane->kept_charge > 0;
          connection = connection->next)
         for (int i = 0; i < STREAM_FLOWS; i++)
-            stream_flow_forget(&connection->flows[i]);
+            stream_flow_release_copies(&connection->flows[i]);
 }
 
 uint64_t stream_plane_kept_bytes(const struct stream_plane *plane)

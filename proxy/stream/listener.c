@@ -62,7 +62,8 @@ void stream_plane_on_accept_timer(struct loop_timer *timer)
     stream_plane_resume_accept(plane);
 }
 
-/* Until a connection ends, here or elsewhere in the process. */
+/* Stops accepting until a connection ends. A timer also retries, because another worker may free
+ * descriptors. */
 static void pause_accepting(struct stream_plane *plane, const char *why)
 {
     uint64_t now_ns = loop_now_ns(plane->loop);
@@ -74,7 +75,7 @@ static void pause_accepting(struct stream_plane *plane, const char *why)
     loop_timer_set(plane->loop, &plane->accept_timer, now_ns + ACCEPT_RETRY_NS);
 }
 
-/* True: more may wait. */
+/* Accepts a batch of connections. Returns whether more may be waiting. */
 static bool listener_accept(struct stream_listener *listener)
 {
     struct stream_plane *plane = listener->plane;
@@ -100,7 +101,7 @@ static bool listener_accept(struct stream_listener *listener)
             pause_accepting(plane, strerror(-fd));
             return false;
         }
-        /* else: that connection was gone before it was accepted */
+        /* Any other error means that the client left before it was accepted. */
     }
     return true;
 }
@@ -143,10 +144,11 @@ static void listener_refuse(struct stream_listener *listener)
 {
     int result = socket_refuse(listener->spec->fd);
     if (result)
-        return;                          /* then each connection is accepted and reset */
-    loop_watch_remove(&listener->watch); /* it would report a hang-up in each turn */
+        return;                          /* Each connection will be accepted and reset instead. */
+    loop_watch_remove(&listener->watch); /* epoll would keep reporting a hang-up. */
     listener->refusing = true;
-    listener->small_segments = false; /* the kernel forgets; set again by stream_plane_settle */
+    /* The kernel resets the MSS, so stream_plane_settle must set it again. */
+    listener->small_segments = false;
     relaxed_add(&listener->plane->counters->routes[listener->spec->slot].refusing, 1);
 }
 
@@ -190,7 +192,7 @@ static void listener_apply(struct stream_listener *listener)
         listener_revive(listener);
 }
 
-/* The socket is left as it was found: another route may take it over. */
+/* Restores the socket's original state, because another route may reuse it. */
 static void listener_leave(struct stream_listener *listener)
 {
     if (listener->refusing)
@@ -201,7 +203,8 @@ static void listener_leave(struct stream_listener *listener)
     listener->spec = NULL;
 }
 
-/* Gone and changed listeners close before new ones open: the new may have the same descriptor. */
+/* Removed and changed listeners close before new ones open, because a new one may have the same
+ * descriptor. */
 static void apply_table(struct stream_plane *plane, const struct route_table *table)
 {
     for (uint32_t i = 0; i < plane->listeners_end; i++)

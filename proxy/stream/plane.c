@@ -15,7 +15,7 @@
 #include "proxy/stream/internal.h"
 
 enum { DEFAULT_CONNECTIONS = 8192 };
-#define STARVED_RETRY_NS (10 * NS_PER_MS) /* memory may come back from another plane, too */
+#define STARVED_RETRY_NS (10 * NS_PER_MS) /* Another plane may also free memory. */
 
 static void starved_on_timer(struct loop_timer *timer);
 
@@ -83,7 +83,7 @@ uint64_t stream_plane_total(const struct stream_plane *plane)
     return atomic_load_explicit(&plane->total_count, memory_order_relaxed);
 }
 
-/* Each starved flow is tried again; one that still finds no memory is back on the list. */
+/* Retries each starved flow. A flow that still gets no memory rejoins the list. */
 static void starved_on_timer(struct loop_timer *timer)
 {
     struct stream_plane *plane = loop_container(timer, struct stream_plane, starved_timer);
@@ -92,7 +92,7 @@ static void starved_on_timer(struct loop_timer *timer)
     while (flow) {
         struct stream_flow *next = flow->starved_next;
         flow->starved = false;
-        stream_connection_update(flow->connection); /* level-triggered: it is read next turn */
+        stream_connection_update(flow->connection); /* The next loop iteration reads from it. */
         flow = next;
     }
 }

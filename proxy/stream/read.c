@@ -23,11 +23,11 @@
 #include "proxy/stream/internal.h"
 
 enum {
-    PIECE_BYTES = 4096,                 /* below: a small one */
+    PIECE_BYTES = 4096,                 /* A piece below this size counts as small. */
     PIECES_CHARGE_MAX = 8 * 1024 * 1024 /* pool bytes */
 };
 
-/* How many pool bytes the flow may take now. */
+/* Returns how many more pool bytes the flow may allocate. */
 static uint64_t flow_allowance(const struct stream_flow *flow, uint32_t piece_bytes)
 {
     const struct stream_plane *plane = flow->connection->plane;
@@ -42,7 +42,8 @@ static uint64_t flow_allowance(const struct stream_flow *flow, uint32_t piece_by
     return limit > flow->charge ? limit - flow->charge : 0;
 }
 
-/* What recv said: bytes to go on with (> 0), or 0 with *alive. */
+/* Handles the result of recv, and returns the number of bytes to process. *alive is set to whether
+ * the connection still exists. */
 static size_t flow_received(struct stream_flow *flow, ssize_t received, bool *alive)
 {
     *alive = true;
@@ -59,8 +60,8 @@ static size_t flow_received(struct stream_flow *flow, ssize_t received, bool *al
     return 0;
 }
 
-/* Sends from the scratch buffer. *sent: what the sink took. False: the connection is gone, or at
- * least its sink. */
+/* Sends from the scratch buffer, and sets *sent to the number of bytes accepted. Returns false if
+ * the sink has failed. */
 static bool flow_send_scratch(struct stream_flow *flow, size_t length, size_t *sent)
 {
     struct stream_plane *plane = flow->connection->plane;
@@ -81,7 +82,7 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     struct stream_plane *plane = flow->connection->plane;
     size_t sent;
     bool alive;
-    assert(!flow->cut && !flow->ready_head); /* what is read overtakes nothing */
+    assert(!flow->cut && !flow->ready_head); /* New data must not overtake queued data. */
     flow->slow_ns = 0;
     flow->slow_checked = false;
     if (room > STREAM_SCRATCH_BYTES)
@@ -105,7 +106,8 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     return !flow->blocked || stream_flow_pump(flow);
 }
 
-/* Without memory: the bytes stay in the source's socket until the sink has them. */
+/* Relays without pool memory, by leaving the bytes in the source's socket until the sink has
+ * accepted them. */
 static bool flow_read_peek(struct stream_flow *flow)
 {
     struct stream_plane *plane = flow->connection->plane;
@@ -123,13 +125,14 @@ static bool flow_read_peek(struct stream_flow *flow)
         ssize_t consumed = recv(flow->source->fd, plane->scratch, sent, MSG_DONTWAIT);
         relaxed_add(&flow->route->received[flow->way], sent);
         stream_flow_restore(flow, plane->scratch, sent, true);
-        if (consumed != (ssize_t)sent) /* never seen; going on would repeat what was sent */
+        /* This is unexpected, and continuing would duplicate data. */
+        if (consumed != (ssize_t)sent)
             return stream_end_reset(flow->source);
     }
     return true;
 }
 
-/* How many whole chunks the flow may take now. */
+/* Returns how many full-size chunks the flow may allocate. */
 static uint64_t flow_room_chunks(const struct stream_flow *flow)
 {
     const struct pool *pool = flow->connection->plane->pool;
@@ -139,7 +142,7 @@ static uint64_t flow_room_chunks(const struct stream_flow *flow)
     return count < available ? count : available;
 }
 
-/* A chunk with room for the next piece; NULL when the flow has to wait for memory. */
+/* Allocates a chunk for the next piece. Returns NULL if the flow must wait for memory. */
 static struct stream_chunk *flow_take_piece(struct stream_flow *flow, uint32_t room)
 {
     struct stream_plane *plane = flow->connection->plane;
@@ -147,7 +150,7 @@ static struct stream_chunk *flow_take_piece(struct stream_flow *flow, uint32_t r
     if (flow_allowance(flow, room) >= pool_block_bytes(sizeof(*chunk) + room)) {
         chunk = stream_chunk_take(flow, room);
         if (!chunk && plane->kept_charge > 0) {
-            stream_plane_forget(plane);
+            stream_plane_release_copies(plane);
             chunk = stream_chunk_take(flow, room);
         }
     }

@@ -15,7 +15,7 @@
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
-enum { ETHERNET_SEGMENT_MAX = 16384 }; /* no frame is larger, and loopback's segments are */
+enum { ETHERNET_SEGMENT_MAX = 16384 }; /* Only loopback has larger segments. */
 
 static bool chain_loses(const struct stream_listener *listener, uint16_t from, uint16_t to,
                         enum ruleset_direction direction)
@@ -29,7 +29,8 @@ static bool chain_loses(const struct stream_listener *listener, uint16_t from, u
     return false;
 }
 
-/* Now or later: some losses spare connections, or wait. */
+/* Returns whether either direction has a loss fault, even one that starts later or spares some
+ * connections. */
 static bool node_may_lose(const struct stream_listener *listener, uint16_t node)
 {
     uint16_t to = listener->spec->to;
@@ -77,7 +78,7 @@ void stream_end_announce(struct stream_end *end)
 uint32_t stream_end_segment_bytes(const struct stream_end *end)
 {
     int bytes = socket_segment_bytes(end->fd);
-    if (bytes <= 0) /* it is being connected */
+    if (bytes <= 0) /* The socket is still connecting. */
         return FILTER_SEGMENT_DEFAULT;
     return bytes > ETHERNET_SEGMENT_MAX ? FILTER_SEGMENT_PACKET : (uint32_t)bytes;
 }

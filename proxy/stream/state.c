@@ -89,11 +89,11 @@ const char *stream_end_name(const struct stream_end *end)
 void stream_flow_report(struct stream_flow *flow)
 {
     const struct stream_connection *connection = flow->connection;
-    char meets[FAULT_MEETS_MAX];
+    char faults[FAULT_MEETS_MAX];
     flow->log_pending = false;
-    if (connection->state != STREAM_CLOSING && /* its pipelines are left behind */
+    if (connection->state != STREAM_CLOSING && /* A closing connection's pipelines are stale. */
         fault_pipeline_report(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,
-                              &flow->logged, meets))
+                              &flow->logged, faults))
         stream_report(connection, "%s to %s is affected by %s", stream_end_name(flow->source),
-                      stream_end_name(flow->sink), meets);
+                      stream_end_name(flow->sink), faults);
 }

@@ -40,47 +40,49 @@
 
 struct stream_plane;
 
-struct stream_options {              /* 0 in a field: its default */
-    uint32_t connections_max;        /* 8192 */
-    uint64_t flow_bytes_max;         /* in flight in one direction of one connection; half of the
-                                        pool. Many flows get less each (read.c) */
-    struct loop *loop;               /* borrowed */
-    struct pool *pool;               /* borrowed; may be shared with other planes of the thread */
-    struct fault_counters *counters; /* borrowed; this worker's */
-    struct descriptors *descriptors; /* borrowed, all workers'; two a connection; NULL: no bound */
-    struct fault_states *states;     /* borrowed, all workers'; NULL: no fault counts connections or
-                                        shares a rate */
-    struct resolver *resolver;       /* borrowed; NULL: no host name has an address */
-    bool filters;                    /* the kernel lets this process filter TCP sockets: cuts and
-                                        losses are real */
+struct stream_options {       /* A limit of 0 selects its default. All pointers are borrowed. */
+    uint32_t connections_max; /* The default is 8192. */
+    /* This limits the bytes in flight in one direction of a connection, and is half of the pool by
+     * default. Each flow gets less when there are many (read.c). */
+    uint64_t flow_bytes_max;
+    struct loop *loop;
+    struct pool *pool;               /* Other planes of the thread may share it. */
+    struct fault_counters *counters; /* this worker's counters */
+    /* Each connection takes two descriptors from this budget, which all workers share. NULL means
+     * no limit. */
+    struct descriptors *descriptors;
+    /* All workers share these. If this is NULL, no fault counts connections or shares a rate. */
+    struct fault_states *states;
+    struct resolver *resolver; /* If this is NULL, no host name resolves. */
+    bool filters; /* The process may filter TCP sockets, so cuts and loss drop real segments. */
 };
 
-/* A plane without routes. -ENOMEM. */
+/* Creates a plane without routes. Returns 0 or -ENOMEM. */
 int stream_plane_create(const struct stream_options *options, struct stream_plane **plane,
                         struct error *error);
-/* Ends every connection with RST. NULL is fine. */
+/* Ends every connection with RST, and frees the plane. Accepts NULL. */
 void stream_plane_destroy(struct stream_plane *plane);
 
-/* Takes over a plan and the routes that this plane serves. Both are borrowed until the next call
- * returns (a plane must be given others, or destroyed, before they are freed). When it returns, no
- * byte that arrives later crosses a link that the plan cuts; what was written before is the
- * kernel's, and still on its way. Connections of a route that is gone, or has another serial, end
- * with RST; routes that stay keep theirs. When the plan before has a timeout fault, clients that
- * wait are accepted first: it has met them. */
+/* Applies a plan and this plane's routes, and borrows both until the next call returns or the plane
+ * is destroyed. On return, no further byte crosses a link that the plan cuts, although the kernel
+ * still delivers what was already written. Connections are reset if their route was removed or has
+ * a new serial, and are kept otherwise. If the previous plan has a timeout fault, waiting clients
+ * are accepted first, so that it applies to them. */
 void stream_plane_apply(struct stream_plane *plane, const struct fault_plan *plan,
                         const struct route_table *table);
 
-/* The rest of taking over a plan, once every plane of the process has: socket filters. When it
- * returns, no segment of a cut link is answered, and no SYN, where options.filters is set. (A
- * client that has connected, but waits to be accepted, has no filter of its own until then.) At
- * most some system calls for each socket whose cut or loss has changed. */
+/* Updates the socket filters, once every plane of the process has applied the plan. If
+ * options.filters is set, no segment or SYN on a cut link gets a reply after this returns. (A
+ * client in the accept queue gets its own filter only when it is accepted.) It costs a few system
+ * calls for each socket whose cut or loss has changed. */
 void stream_plane_settle(struct stream_plane *plane);
 
-/* Connections in the table now, and ever. Any thread. */
+/* These return the number of open connections and of all connections so far. Any thread may call
+ * them. */
 uint64_t stream_plane_open(const struct stream_plane *plane);
 uint64_t stream_plane_total(const struct stream_plane *plane);
-/* Bytes that wait unread in sockets and have a copy: they arrive as they were sent, whatever
- * becomes of the sender's memory. */
+/* Returns how many unread bytes in sockets have a saved copy. These arrive intact even if the
+ * sender overwrites its pages. */
 uint64_t stream_plane_kept_bytes(const struct stream_plane *plane);
 
 #endif

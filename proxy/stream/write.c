@@ -21,15 +21,15 @@ bool stream_would_block(ssize_t result)
 
 static void ready_done(struct stream_flow *flow, struct stream_chunk *chunk)
 {
-    if (chunk->length > 0) /* a limit may have left nothing of it */
+    if (chunk->length > 0) /* A data limit may have truncated it to nothing. */
         relaxed_add(&flow->counters->units, 1);
-    if (chunk->unit.last && flow->connection->ending == STREAM_GOES_ON)
+    if (chunk->unit.last && flow->connection->ending == STREAM_NOT_ENDING)
         flow->connection->ending = STREAM_TO_CLOSE;
     stream_ready_pop(flow);
     stream_chunk_release(flow, chunk);
 }
 
-/* Takes the sent bytes, and chunks that have none, off the ready queue. */
+/* Removes the sent bytes and any empty chunks from the ready queue. */
 static void ready_consume(struct stream_flow *flow, size_t sent)
 {
     relaxed_add(&flow->counters->bytes, sent);
@@ -49,7 +49,8 @@ static void ready_consume(struct stream_flow *flow, size_t sent)
     assert(sent == 0);
 }
 
-/* One write from the ready queue, whose head is data. Bytes sent, or -errno. */
+/* Makes one write from the ready queue, which must start with data. Returns the bytes sent, or
+ * -errno. */
 static ssize_t ready_send(struct stream_flow *flow, size_t *offered)
 {
     struct iovec vectors[STREAM_WRITE_VECTORS];
@@ -70,7 +71,7 @@ static ssize_t ready_send(struct stream_flow *flow, size_t *offered)
     return sent < 0 ? -errno : sent;
 }
 
-/* The FIN is at the head of the ready queue: the sink gets it. */
+/* Sends the FIN at the head of the ready queue. */
 static bool flow_finish(struct stream_flow *flow)
 {
     stream_ready_pop(flow);

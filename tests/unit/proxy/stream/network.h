@@ -1,5 +1,5 @@
-/* A network namespace for tests that change what is the machine's. A process that has entered one
- * stays there: such a test is the last of its program. */
+/* Provides a network namespace for tests that change sysctls. The process cannot leave it again, so
+ * such a test must be the last in its program. */
 #ifndef SEVER_TESTS_STREAM_NETWORK_H
 #define SEVER_TESTS_STREAM_NETWORK_H
 
@@ -16,7 +16,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* With a loopback device. Skips the test where this process may not have one. */
+/* Enters a new network namespace and brings up loopback. Skips the test if that is not
+ * permitted. */
 static inline void network_enter(void)
 {
     struct ifreq request = {.ifr_name = "lo", .ifr_flags = IFF_UP};
@@ -29,7 +30,7 @@ static inline void network_enter(void)
     close(fd);
 }
 
-/* name: below /proc/sys/net. False: it is not this namespace's own. */
+/* Writes a sysctl below /proc/sys/net. Returns false if it cannot be set in this namespace. */
 static inline bool network_set(const char *name, const char *value)
 {
     char path[128];

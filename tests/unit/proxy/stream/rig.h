@@ -1,8 +1,8 @@
-/* A stream plane in this process with one route in front of one upstream listener:
+/* This fixture runs a stream plane with one route: client (node a) -> route "r" -> upstream (node
+ * b).
  *
- *   client (node a) -> route "r" -> upstream (node b)
- *
- * One thread: the test's sockets are non-blocking, and every wait turns the plane's loop. */
+ * Everything runs in one thread. The test's sockets are non-blocking, and every wait runs the
+ * plane's loop. */
 #ifndef SEVER_TESTS_STREAM_RIG_H
 #define SEVER_TESTS_STREAM_RIG_H
 
@@ -31,32 +31,32 @@ struct rig {
     struct resolver *resolver;
     struct ruleset ruleset;
     struct fault_plan *plan;
-    int listener; /* the route's */
-    int upstream; /* the listener behind it */
+    int listener; /* the route's listening socket */
+    int upstream; /* the upstream's listening socket */
     struct address route_address, upstream_address;
     struct route_spec spec;
     struct route_table table;
-    unsigned turns; /* so far */
+    unsigned turns; /* the number of loop iterations so far */
 };
 
 struct rig_options {
-    const char *listen, *upstream; /* NULL: free ports of 127.0.0.1 */
+    const char *listen, *upstream; /* NULL selects a free port of 127.0.0.1. */
     uint32_t connections_max;
     uint64_t pool_bytes;
-    uint64_t flow_bytes_max; /* 0: default */
-    bool filters;            /* real cuts and losses; only where filter_allowed() */
-    bool names;              /* the upstream may be a name */
+    uint64_t flow_bytes_max; /* 0 selects the default. */
+    bool filters;            /* Use socket filters, which requires filter_allowed(). */
+    bool names;              /* The upstream may be a host name. */
 };
 
-/* A turn waits for a millisecond at most: that something comes without waiting for long is told by
- * the number of turns, which is none the greater on a busy machine. */
+/* Runs one loop iteration, which waits at most a millisecond. Tests check promptness by counting
+ * iterations, because that count does not grow on a busy machine. */
 static inline void rig_turn(struct rig *rig)
 {
     rig->turns++;
     assert_int_equal(loop_turn(rig->loop, monotonic_now_ns() + NS_PER_MS), 0);
 }
 
-/* Puts rig->ruleset in force. */
+/* Compiles rig->ruleset and applies it to the plane. */
 static inline void rig_apply(struct rig *rig)
 {
     struct fault_plan *plan = rig_compile(&rig->ruleset, rig->plan, rig->states);
@@ -136,7 +136,7 @@ static inline const struct fault_route_counters *rig_route(const struct rig *rig
     return &rig->counters->routes[rig->spec.slot];
 }
 
-/* Bytes that the route has received and neither sent nor dropped. */
+/* Returns the bytes that the route has received but neither sent nor dropped. */
 static inline uint64_t rig_held(const struct rig *rig, int way)
 {
     const struct fault_route_counters *route = rig_route(rig);
@@ -145,7 +145,8 @@ static inline uint64_t rig_held(const struct rig *rig, int way)
     return fault_counter_get(&route->received[way]) - gone;
 }
 
-/* The upstream refuses from now on, and keeps its port: it is bound, and no listener. */
+/* Makes the upstream refuse connections. Its port stays reserved by a socket that is bound but not
+ * listening. */
 static inline void rig_refuse(struct rig *rig)
 {
     struct sockaddr *address = (struct sockaddr *)&rig->upstream_address.storage;
@@ -156,11 +157,11 @@ static inline void rig_refuse(struct rig *rig)
     assert_int_equal(bind(rig->upstream, address, rig->upstream_address.length), 0);
 }
 
-/* In each test: every byte and every connection is accounted for. */
+/* Frees the rig, and checks that every byte, pool block and connection is accounted for. */
 static inline void rig_close(struct rig *rig)
 {
     stream_plane_destroy(rig->plane);
-    assert_int_equal(pool_used_bytes(rig->pool), 0); /* every block came back */
+    assert_int_equal(pool_used_bytes(rig->pool), 0);
     assert_int_equal(rig_held(rig, 0), 0);
     assert_int_equal(rig_held(rig, 1), 0);
     assert_int_equal(fault_counter_get(&rig_route(rig)->connections),
@@ -177,7 +178,7 @@ static inline void rig_close(struct rig *rig)
         close(rig->upstream);
 }
 
-/* With the ends of a connection that are left. */
+/* Closes the two sockets and then the rig. */
 static inline void rig_close_ends(struct rig *rig, int client, int server)
 {
     close(client);
@@ -198,14 +199,14 @@ static inline bool rig_try_accept(struct rig *rig, int *fd)
     return *fd >= 0;
 }
 
-/* A connection through the route: both its far ends. */
+/* Opens a connection through the route, and returns the client's and the server's socket. */
 static inline void rig_pair(struct rig *rig, int *client, int *server)
 {
     *client = rig_connect(rig);
     await(rig, rig_try_accept(rig, server));
 }
 
-/* The socket that severd has of this connection. */
+/* Returns the plane's socket that is connected to `fd`, or -1. */
 static inline int rig_other_end(int fd)
 {
     struct sockaddr_storage own = {0}, peer = {0};
@@ -260,7 +261,8 @@ static inline void rig_remove_fault(struct rig *rig, const char *name)
     rig_apply(rig);
 }
 
-/* A fault on the route, both directions; change what is to be another way, and set it. */
+/* Returns a fault for both directions of the route, which the test can adjust and pass to
+ * rig_set_fault. */
 static inline struct ruleset_fault rig_fault(const char *name, enum ruleset_fault_type type)
 {
     struct ruleset_fault fault = {.type = type, .route = "r"};
@@ -268,7 +270,7 @@ static inline struct ruleset_fault rig_fault(const char *name, enum ruleset_faul
     return fault;
 }
 
-/* Puts the fault in force, in the place of the one of this name if there is one. */
+/* Applies the fault, replacing any with the same name. */
 static inline void rig_set_fault(struct rig *rig, const struct ruleset_fault *fault)
 {
     struct ruleset_fault *there = ruleset_find_fault(&rig->ruleset, fault->name);
@@ -293,7 +295,7 @@ static inline struct fault_link_counters *rig_link(struct rig *rig, const char *
                                fault_plan_node_slot(rig->plan, to));
 }
 
-/* Byte k of the test pattern of a stream. */
+/* Returns byte k of a stream's test pattern. */
 static inline unsigned char rig_byte(uint64_t stream, uint64_t k)
 {
     return (unsigned char)((k * UINT64_C(2654435761) + stream * 40503) >> 13);
@@ -304,12 +306,13 @@ struct rig_stream {
     uint64_t id, total; /* bytes to send */
     int from, to;
     uint64_t sent, received;
-    bool shut;     /* FIN sent */
-    bool finished; /* FIN received, after exactly `total` good bytes */
+    bool shut;     /* FIN has been sent. */
+    bool finished; /* FIN has arrived after exactly `total` correct bytes. */
     size_t write_max, read_max;
 };
 
-/* Writes and reads what goes, in random pieces; shuts down when all is written. */
+/* Writes and reads one piece of random size without blocking. Sends FIN once everything is
+ * written. */
 static inline void rig_stream_step(struct rig_stream *stream, uint64_t *seed, bool reading)
 {
     static unsigned char buffer[256 * 1024];
@@ -343,7 +346,7 @@ static inline void rig_stream_step(struct rig_stream *stream, uint64_t *seed, bo
     }
 }
 
-/* Whether nothing can be read now; a byte or an end fails the test. */
+/* Returns whether the socket has no data, FIN or error to read. */
 static inline bool rig_is_silent(int fd)
 {
     char byte;
@@ -356,7 +359,7 @@ static inline bool rig_has_reset(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) < 0 && errno == ECONNRESET;
 }
 
-/* The stream has ended, with FIN, and nothing is left to read. */
+/* Returns whether FIN has arrived and all data has been read. */
 static inline bool rig_has_end(int fd)
 {
     char byte;

@@ -1,10 +1,10 @@
-/* Faults that meet a connection as a whole: reject and accept_delay. */
+/* Tests the faults that act on a whole connection: reject and accept_delay. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <poll.h>
 
-/* What became of a connect that has been answered. */
-static bool is_answered(int fd)
+/* Returns whether a non-blocking connect has succeeded or failed. */
+static bool connect_finished(int fd)
 {
     struct pollfd poll_fd = {.fd = fd, .events = POLLOUT};
     return poll(&poll_fd, 1, 0) == 1;
@@ -13,7 +13,7 @@ static bool is_answered(int fd)
 static bool is_refused(struct rig *rig)
 {
     int fd = rig_connect(rig);
-    await(rig, is_answered(fd));
+    await(rig, connect_finished(fd));
     int result = socket_take_error(fd);
     close(fd);
     assert_true(result == 0 || result == -ECONNREFUSED);
@@ -27,10 +27,10 @@ static struct ruleset_fault reject_with(uint32_t probability_ppb)
     return fault;
 }
 
-static void a_sure_reject_is_the_kernels(void **state)
+static void an_unconditional_reject_makes_the_kernel_refuse_connections(void **state)
 {
     (void)state;
-    for (int i = 0; i < 2; i++) { /* on the route; on its only link */
+    for (int i = 0; i < 2; i++) { /* The fault is first on the route, and then on its only link. */
         struct rig rig;
         int client, server;
         struct ruleset_fault fault = reject_with(RULESET_PROBABILITY_MAX);
@@ -46,13 +46,13 @@ static void a_sure_reject_is_the_kernels(void **state)
             assert_int_equal(fault_counter_get(&rig_route(&rig)->refusing), 1);
             assert_true(is_refused(&rig));
             assert_true(is_refused(&rig));
-            /* the loop sleeps */
+            /* The loop must not spin. */
             unsigned turns = 0;
             uint64_t end_ns = monotonic_now_ns() + 20 * NS_PER_MS;
             for (; monotonic_now_ns() < end_ns; turns++)
                 assert_int_equal(loop_turn(rig.loop, end_ns), 0);
             assert_compare(turns, <, 5);
-            rig_remove_fault(&rig, "no"); /* the same port listens again */
+            rig_remove_fault(&rig, "no"); /* The same port listens again. */
             assert_int_equal(fault_counter_get(&rig_route(&rig)->refusing), 0);
             rig_pair(&rig, &client, &server);
             close(client);
@@ -62,8 +62,7 @@ static void a_sure_reject_is_the_kernels(void **state)
     }
 }
 
-/* Also when the route in the slot, and on the socket, becomes another one meanwhile. */
-static void a_refusing_listener_is_handed_on_as_it_was(void **state)
+static void a_refusing_listener_can_be_reused_by_another_route(void **state)
 {
     (void)state;
     struct rig rig;
@@ -71,7 +70,7 @@ static void a_refusing_listener_is_handed_on_as_it_was(void **state)
     struct ruleset_fault fault = reject_with(RULESET_PROBABILITY_MAX);
     rig_open(&rig, 8, 8 << 20);
     rig_set_fault(&rig, &fault);
-    rig.spec.serial = 2; /* another route on the same socket, still refused */
+    rig.spec.serial = 2; /* A new route on the same socket still refuses. */
     rig_apply(&rig);
     assert_true(is_refused(&rig));
     rig.table.route_count = 0;
@@ -83,7 +82,7 @@ static void a_refusing_listener_is_handed_on_as_it_was(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_sure_reject_resets_what_is_open(void **state)
+static void an_unconditional_reject_resets_open_connections(void **state)
 {
     (void)state;
     struct rig rig;
@@ -95,7 +94,7 @@ static void a_sure_reject_resets_what_is_open(void **state)
         rig_pair(&rig, &clients[i], &servers[i]);
     assert_int_equal(send(clients[1], "hello", 5, 0), 5);
     await(&rig, rig_has_bytes(servers[1], 5));
-    clients[2] = rig_connect(&rig); /* not accepted yet */
+    clients[2] = rig_connect(&rig); /* This one is not accepted yet. */
     rig_set_fault(&rig, &fault);
     await(&rig, rig_has_reset(clients[0]));
     await(&rig, rig_has_reset(servers[0]));
@@ -113,7 +112,7 @@ static void a_sure_reject_resets_what_is_open(void **state)
     rig_close(&rig);
 }
 
-/* One bit for each connection that was refused. */
+/* Opens `count` connections, and returns a bit mask of those that were refused. */
 static uint64_t refusals(struct rig *rig, int count)
 {
     uint64_t refused = 0;
@@ -128,7 +127,7 @@ static uint64_t refusals(struct rig *rig, int count)
     return refused;
 }
 
-static void a_probable_reject_judges_new_connections_alone(void **state)
+static void a_probabilistic_reject_affects_only_new_connections(void **state)
 {
     (void)state;
     uint64_t seen[3];
@@ -151,12 +150,12 @@ static void a_probable_reject_judges_new_connections_alone(void **state)
         assert_true(rig_is_silent(server));
         rig_close_ends(&rig, client, server);
     }
-    assert_int_equal(seen[0], seen[1]); /* the seed decides */
+    assert_int_equal(seen[0], seen[1]); /* The seed determines the result. */
     assert_int_not_equal(seen[0], seen[2]);
 }
 
-/* With a toxicity the listener stays, and of the open connections it resets those that it meets. */
-static void a_reject_spares_who_is_spared(void **state)
+/* The listener keeps accepting, and only the selected open connections are reset. */
+static void a_reject_with_toxicity_spares_the_same_connections_in_every_plan(void **state)
 {
     (void)state;
     enum { PAIRS = 40 };
@@ -171,7 +170,7 @@ static void a_reject_spares_who_is_spared(void **state)
     rig_turn_for(&rig, 5 * NS_PER_MS);
     uint64_t open = stream_plane_open(rig.plane);
     assert_in_range(open, 8, 32);
-    for (int i = 0; i < 5; i++) { /* nobody is judged anew */
+    for (int i = 0; i < 5; i++) { /* Unrelated changes must not repeat the draw. */
         rig_latency(&rig, "slow", NS_PER_MS);
         rig_remove_fault(&rig, "slow");
         rig_turn_for(&rig, 2 * NS_PER_MS);
@@ -189,8 +188,7 @@ static void a_reject_spares_who_is_spared(void **state)
     rig_close(&rig);
 }
 
-/* A cut cable refuses nothing. */
-static void a_cut_hides_a_reject(void **state)
+static void a_reject_waits_until_the_cut_heals(void **state)
 {
     (void)state;
     struct rig rig;
@@ -222,7 +220,7 @@ static struct ruleset_fault delay_of(uint64_t delay_ns)
     return fault;
 }
 
-static void an_accept_delay_holds_the_dial(void **state)
+static void an_accept_delay_postpones_the_upstream_connection(void **state)
 {
     (void)state;
     struct rig rig;
@@ -236,21 +234,21 @@ static void an_accept_delay_holds_the_dial(void **state)
     int client = rig_connect(&rig);
     assert_int_equal(send(client, "early", 5, 0), 5);
     shutdown(client, SHUT_WR);
-    assert_int_equal(send(before, "x", 1, 0), 1); /* older ones go on */
+    assert_int_equal(send(before, "x", 1, 0), 1); /* Existing connections are unaffected. */
     await(&rig, rig_has_bytes(before_server, 1));
     assert_compare(rig.turns - begin, <, 200);
     await(&rig, rig_try_accept(&rig, &server));
     assert_compare(monotonic_now_ns() - begin_ns, >=, 400 * NS_PER_MS);
     await(&rig, rig_has_bytes(server, 5));
     assert_int_equal(rig_touched(&rig, "late"), 1);
-    assert_int_equal(send(server, "y", 1, 0), 1); /* half-closed, as ever */
+    assert_int_equal(send(server, "y", 1, 0), 1); /* The half-closed connection still works. */
     await(&rig, rig_has_bytes(client, 1));
     close(before);
     close(before_server);
     rig_close_ends(&rig, client, server);
 }
 
-static void a_removed_accept_delay_holds_nobody(void **state)
+static void removing_an_accept_delay_releases_waiting_clients(void **state)
 {
     (void)state;
     struct rig rig;
@@ -262,9 +260,9 @@ static void a_removed_accept_delay_holds_nobody(void **state)
     await(&rig, stream_plane_open(rig.plane) == 2);
     rig_turn_for(&rig, 10 * NS_PER_MS);
     assert_false(rig_try_accept(&rig, &server));
-    socket_close_reset(gone); /* who gives up is forgotten */
+    socket_close_reset(gone); /* A client that resets frees its slot. */
     await(&rig, stream_plane_open(rig.plane) == 1);
-    rig_latency(&rig, "slow", NS_PER_MS); /* another change releases nobody */
+    rig_latency(&rig, "slow", NS_PER_MS); /* An unrelated change does not end the delay. */
     rig_turn_for(&rig, 10 * NS_PER_MS);
     assert_false(rig_try_accept(&rig, &server));
     rig_remove_fault(&rig, "late");
@@ -272,8 +270,8 @@ static void a_removed_accept_delay_holds_nobody(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* Counted from its accept, whatever a cut adds. */
-static void an_accept_delay_and_a_cut_run_together(void **state)
+/* The delay is measured from the accept. */
+static void an_accept_delay_elapses_during_a_cut(void **state)
 {
     (void)state;
     struct rig rig;
@@ -294,7 +292,7 @@ static void an_accept_delay_and_a_cut_run_together(void **state)
 }
 
 /* A unix socket cannot be shut down and revived: each connection is accepted and closed. */
-static void a_unix_route_rejects_too(void **state)
+static void reject_closes_connections_on_a_unix_route(void **state)
 {
     (void)state;
     struct rig rig;
@@ -317,14 +315,14 @@ static void a_unix_route_rejects_too(void **state)
     unlink(listen + strlen("unix:"));
 }
 
-/* A dial that nobody answers keeps nobody waiting. */
-static void a_hanging_dial_delays_nobody(void **state)
+static void a_hanging_connect_does_not_delay_other_connections(void **state)
 {
     (void)state;
     struct rig rig;
     int fillers[8], answered = 0, client, server, far;
     rig_open(&rig, 16, 8 << 20);
-    assert_int_equal(listen(rig.upstream, 0), 0); /* room for one; further SYNs go unanswered */
+    /* The queue holds one, and further SYNs are ignored. */
+    assert_int_equal(listen(rig.upstream, 0), 0);
     for (int i = 0; i < 8; i++)
         fillers[i] = rig_connect(&rig);
     await(&rig, stream_plane_open(rig.plane) == 8);
@@ -339,7 +337,7 @@ static void a_hanging_dial_delays_nobody(void **state)
     await(&rig, rig_has_bytes(server, 1));
     for (; rig_try_accept(&rig, &far); answered++)
         close(far);
-    assert_compare(answered, <, 8); /* some really hung */
+    assert_compare(answered, <, 8); /* Some connects did hang. */
     for (int i = 0; i < 8; i++)
         close(fillers[i]);
     rig.spec.upstream = kept;
@@ -347,8 +345,7 @@ static void a_hanging_dial_delays_nobody(void **state)
     rig_close_ends(&rig, server, other);
 }
 
-/* A connection waits no longer than the delays that are left. */
-static void one_of_two_accept_delays_goes(void **state)
+static void removing_one_of_two_accept_delays_shortens_the_wait(void **state)
 {
     (void)state;
     struct rig rig;
@@ -370,18 +367,18 @@ static void one_of_two_accept_delays_goes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_of_two_accept_delays_goes),
-        cmocka_unit_test(a_sure_reject_is_the_kernels),
-        cmocka_unit_test(a_refusing_listener_is_handed_on_as_it_was),
-        cmocka_unit_test(a_sure_reject_resets_what_is_open),
-        cmocka_unit_test(a_probable_reject_judges_new_connections_alone),
-        cmocka_unit_test(a_reject_spares_who_is_spared),
-        cmocka_unit_test(a_cut_hides_a_reject),
-        cmocka_unit_test(an_accept_delay_holds_the_dial),
-        cmocka_unit_test(a_removed_accept_delay_holds_nobody),
-        cmocka_unit_test(an_accept_delay_and_a_cut_run_together),
-        cmocka_unit_test(a_unix_route_rejects_too),
-        cmocka_unit_test(a_hanging_dial_delays_nobody),
+        cmocka_unit_test(removing_one_of_two_accept_delays_shortens_the_wait),
+        cmocka_unit_test(an_unconditional_reject_makes_the_kernel_refuse_connections),
+        cmocka_unit_test(a_refusing_listener_can_be_reused_by_another_route),
+        cmocka_unit_test(an_unconditional_reject_resets_open_connections),
+        cmocka_unit_test(a_probabilistic_reject_affects_only_new_connections),
+        cmocka_unit_test(a_reject_with_toxicity_spares_the_same_connections_in_every_plan),
+        cmocka_unit_test(a_reject_waits_until_the_cut_heals),
+        cmocka_unit_test(an_accept_delay_postpones_the_upstream_connection),
+        cmocka_unit_test(removing_an_accept_delay_releases_waiting_clients),
+        cmocka_unit_test(an_accept_delay_elapses_during_a_cut),
+        cmocka_unit_test(reject_closes_connections_on_a_unix_route),
+        cmocka_unit_test(a_hanging_connect_does_not_delay_other_connections),
     };
     return cmocka_run_group_tests_name("proxy/stream admission", tests, NULL, NULL);
 }

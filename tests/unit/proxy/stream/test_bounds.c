@@ -1,6 +1,6 @@
 #include "tests/unit/proxy/stream/rig.h"
 
-static void a_full_table_pushes_back(void **state)
+static void a_full_connection_table_pauses_accepting(void **state)
 {
     (void)state;
     struct rig rig;
@@ -9,11 +9,11 @@ static void a_full_table_pushes_back(void **state)
     rig_pair(&rig, &clients[0], &servers[0]);
     rig_pair(&rig, &clients[1], &servers[1]);
     clients[2] = rig_connect(&rig);
-    assert_int_equal(send(clients[2], "x", 1, 0), 1); /* the kernel's backlog has it */
+    assert_int_equal(send(clients[2], "x", 1, 0), 1); /* It waits in the kernel's backlog. */
     rig_turn_for(&rig, 20 * NS_PER_MS);
     assert_false(rig_try_accept(&rig, &servers[2]));
     assert_int_equal(stream_plane_open(rig.plane), 2);
-    /* the others go on, and the loop sleeps */
+    /* The other connections still work, and the loop does not spin. */
     assert_int_equal(send(clients[0], "y", 1, 0), 1);
     await(&rig, rig_has_bytes(servers[0], 1));
     unsigned turns = 0;
@@ -44,8 +44,9 @@ static bool step_all(struct rig *rig, struct rig_stream *streams, int count, uin
     return before != after;
 }
 
-/* Far more is sent into a long delay than the pool can hold: senders wait, nothing is lost. */
-static void an_exhausted_pool_pushes_back(void **state)
+/* Far more is sent into a long delay than the pool can hold. The senders must block, and no data
+ * may be lost. */
+static void an_exhausted_pool_applies_backpressure(void **state)
 {
     (void)state;
     enum { PAIRS = 12, POOL = 6 << 20 };
@@ -70,7 +71,7 @@ static void an_exhausted_pool_pushes_back(void **state)
         assert_compare(pool_used_bytes(rig.pool), <=, POOL);
         assert_compare(monotonic_now_ns(), <, deadline_ns);
     }
-    assert_compare(pool_used_bytes(rig.pool), >, POOL / 3); /* the bound was really met */
+    assert_compare(pool_used_bytes(rig.pool), >, POOL / 3); /* The limit was really reached. */
     rig_remove_fault(&rig, "slow");
     rig_latency(&rig, "short", NS_PER_MS);
     for (int finished = 0; finished < PAIRS;) {
@@ -90,8 +91,7 @@ static void an_exhausted_pool_pushes_back(void **state)
     rig_close(&rig);
 }
 
-/* Peers that read nothing: their flows fill up and stop; one that reads is served as ever. */
-static void stuck_peers_delay_nobody(void **state)
+static void peers_that_never_read_do_not_block_other_connections(void **state)
 {
     (void)state;
     enum { STUCK = 60 };
@@ -102,7 +102,7 @@ static void stuck_peers_delay_nobody(void **state)
     for (int i = 0; i < STUCK; i++)
         rig_pair(&rig, &clients[i], &servers[i]);
     uint64_t sent = 1, quiet = 0;
-    while (quiet < 20) { /* until nobody can send any more */
+    while (quiet < 20) { /* Send until every client is blocked. */
         uint64_t before = sent;
         for (int i = 0; i < STUCK; i++) {
             ssize_t done = send(clients[i], bytes, sizeof(bytes), MSG_DONTWAIT | MSG_NOSIGNAL);
@@ -127,8 +127,8 @@ static void stuck_peers_delay_nobody(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* With no memory at all, flows without faults still relay, and lose nothing; and so do those that a
- * fault spares. */
+/* Checks that a flow relays all data while the pool is empty, if it has no fault or its fault
+ * spares it. */
 static void bytes_cross_without_memory(bool spared)
 {
     struct rig rig;
@@ -159,32 +159,32 @@ static void bytes_cross_without_memory(bool spared)
     rig_close_ends(&rig, client, server);
 }
 
-static void without_memory_bytes_still_cross(void **state)
+static void flows_without_faults_relay_with_an_empty_pool(void **state)
 {
     (void)state;
     bytes_cross_without_memory(false);
     bytes_cross_without_memory(true);
 }
 
-static void a_slow_rate_does_not_eat_the_pool(void **state)
+static void a_low_rate_does_not_exhaust_the_pool(void **state)
 {
     (void)state;
     struct rig rig;
     int client, server;
     static char bytes[1 << 20];
     rig_open(&rig, 2, 64 << 20);
-    rig_rate(&rig, "narrow", 100); /* chunks of one byte */
+    rig_rate(&rig, "narrow", 100); /* At this rate each chunk has one byte. */
     rig_pair(&rig, &client, &server);
     for (int i = 0; i < 300; i++) {
         ssize_t done = send(client, bytes, sizeof(bytes), MSG_DONTWAIT | MSG_NOSIGNAL);
-        (void)done; /* as much as goes */
+        (void)done; /* A partial or failed send is fine. */
         rig_turn(&rig);
     }
     assert_compare(pool_used_bytes(rig.pool), <=, 8 << 20);
     rig_close_ends(&rig, client, server);
 }
 
-/* Sends into an endless delay until nobody can any more. */
+/* Sends until every client is blocked. */
 static void fill_all(struct rig *rig, const int *clients, int count)
 {
     static char bytes[1 << 20];
@@ -210,8 +210,9 @@ static void fill_pool(struct rig *rig, const int *clients, int count, uint64_t l
     } while (pool_used_bytes(rig->pool) < least_bytes);
 }
 
-/* One flow has half of the pool; many share it, and leave as much as each of them has. */
-static void the_pool_is_shared_by_who_needs_it(void **state)
+/* One flow gets half of the pool. Several flows share the rest, and leave as much free as each of
+ * them holds. */
+static void flows_share_the_pool_by_a_dynamic_threshold(void **state)
 {
     (void)state;
     enum { POOL = 64 << 20, PAIRS = 7, SLACK = 2 << 20 };
@@ -223,7 +224,7 @@ static void the_pool_is_shared_by_who_needs_it(void **state)
         rig_pair(&rig, &clients[i], &servers[i]);
     fill_pool(&rig, clients, 1, POOL / 2 - SLACK);
     assert_in_range(rig_held(&rig, 0), POOL / 2 - 2 * SLACK, POOL / 2);
-    uint64_t left = POOL / 2 / PAIRS; /* as much as each of the others has */
+    uint64_t left = POOL / 2 / PAIRS; /* the share of each later flow */
     fill_pool(&rig, clients, PAIRS, POOL - left - SLACK);
     assert_in_range(rig_held(&rig, 0), POOL - left - 4 * SLACK, POOL - left + SLACK);
     for (int i = 0; i < PAIRS; i++) {
@@ -233,8 +234,9 @@ static void the_pool_is_shared_by_who_needs_it(void **state)
     rig_close(&rig);
 }
 
-/* The sender feels the rate, however large the pool is; a change of the bound is felt, too. */
-static void a_rate_holds_its_queue_and_no_more(void **state)
+/* The sender gets backpressure however large the pool is, and a new queue size takes effect at
+ * once. */
+static void a_rate_fault_buffers_only_its_queue_size(void **state)
 {
     (void)state;
     enum { CHUNK = 65536 };
@@ -242,7 +244,7 @@ static void a_rate_holds_its_queue_and_no_more(void **state)
     int client, server;
     rig_open(&rig, 2, 64 << 20);
     struct ruleset_fault fault = rig_fault("narrow", RULESET_RATE);
-    rig_set_fault(&rig, &fault); /* nothing passes: 64 KiB by default */
+    rig_set_fault(&rig, &fault); /* The rate is 0, and the default queue is 64 KiB. */
     rig_pair(&rig, &client, &server);
     fill_all(&rig, &client, 1);
     assert_in_range(rig_held(&rig, 0), 65536, 65536 + CHUNK);
@@ -250,7 +252,7 @@ static void a_rate_holds_its_queue_and_no_more(void **state)
     rig_set_fault(&rig, &fault);
     fill_all(&rig, &client, 1);
     assert_in_range(rig_held(&rig, 0), 1000000, 1000000 + CHUNK);
-    /* a link trace has a queue, too: here one opportunity in an hour */
+    /* A link trace also has a queue. This trace has one delivery opportunity per hour. */
     int32_t hour_ms = 3600000;
     struct ruleset_table table = {.name = "hourly", .values = &hour_ms, .count = 1};
     ruleset_set_table(&rig.ruleset, &table);
@@ -282,7 +284,7 @@ static void a_removed_route_resets_its_connections(void **state)
     await(&rig, rig_has_reset(client));
     await(&rig, rig_has_reset(server));
     assert_int_equal(stream_plane_open(rig.plane), 0);
-    /* the same slot with another serial serves again, on the same socket */
+    /* A route with a new serial reuses the slot and the socket. */
     rig.table.route_count = 1;
     rig.spec.serial = 9;
     rig_apply(&rig);
@@ -295,7 +297,7 @@ static void a_removed_route_resets_its_connections(void **state)
     rig_close_ends(&rig, again, server_again);
 }
 
-static void many_short_connections_leave_nothing(void **state)
+static void many_short_connections_leak_no_slots(void **state)
 {
     (void)state;
     struct rig rig;
@@ -317,9 +319,9 @@ static void many_short_connections_leave_nothing(void **state)
     rig_close(&rig);
 }
 
-/* On a cut link nobody reads what a client sends, its end included: those that have left are found
- * when there is no place for another. */
-static void held_clients_that_left_make_room(void **state)
+/* A cut link does not read a client's FIN, so disconnected clients are detected only when the table
+ * is full. */
+static void a_full_table_evicts_held_clients_that_disconnected(void **state)
 {
     (void)state;
     struct rig rig;
@@ -331,7 +333,7 @@ static void held_clients_that_left_make_room(void **state)
     close(first);
     int third = rig_connect(&rig);
     await(&rig, stream_plane_total(rig.plane) == 3);
-    assert_int_equal(stream_plane_open(rig.plane), 2); /* the second is still there */
+    assert_int_equal(stream_plane_open(rig.plane), 2); /* The second client keeps its slot. */
     rig_heal(&rig, "cut");
     await(&rig, rig_try_accept(&rig, &server));
     close(server);
@@ -343,16 +345,16 @@ static void held_clients_that_left_make_room(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_table_pushes_back),
-        cmocka_unit_test(held_clients_that_left_make_room),
-        cmocka_unit_test(an_exhausted_pool_pushes_back),
-        cmocka_unit_test(stuck_peers_delay_nobody),
-        cmocka_unit_test(without_memory_bytes_still_cross),
-        cmocka_unit_test(a_slow_rate_does_not_eat_the_pool),
-        cmocka_unit_test(the_pool_is_shared_by_who_needs_it),
-        cmocka_unit_test(a_rate_holds_its_queue_and_no_more),
+        cmocka_unit_test(a_full_connection_table_pauses_accepting),
+        cmocka_unit_test(a_full_table_evicts_held_clients_that_disconnected),
+        cmocka_unit_test(an_exhausted_pool_applies_backpressure),
+        cmocka_unit_test(peers_that_never_read_do_not_block_other_connections),
+        cmocka_unit_test(flows_without_faults_relay_with_an_empty_pool),
+        cmocka_unit_test(a_low_rate_does_not_exhaust_the_pool),
+        cmocka_unit_test(flows_share_the_pool_by_a_dynamic_threshold),
+        cmocka_unit_test(a_rate_fault_buffers_only_its_queue_size),
         cmocka_unit_test(a_removed_route_resets_its_connections),
-        cmocka_unit_test(many_short_connections_leave_nothing),
+        cmocka_unit_test(many_short_connections_leak_no_slots),
     };
     return cmocka_run_group_tests_name("proxy/stream bounds", tests, NULL, NULL);
 }

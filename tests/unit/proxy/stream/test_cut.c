@@ -1,6 +1,6 @@
 #include "tests/unit/proxy/stream/rig.h"
 
-static void a_cut_stalls_and_a_heal_goes_on(void **state)
+static void a_cut_stalls_a_stream_and_a_heal_resumes_it(void **state)
 {
     (void)state;
     struct rig rig;
@@ -15,7 +15,7 @@ static void a_cut_stalls_and_a_heal_goes_on(void **state)
         rig_turn(&rig);
     }
     rig_cut(&rig, "p", true, true);
-    /* what severd had written before the cut may still arrive; then it is quiet */
+    /* Data that severd wrote before the cut may still arrive. */
     uint64_t at_cut = up.sent, before;
     do {
         before = up.received;
@@ -31,8 +31,7 @@ static void a_cut_stalls_and_a_heal_goes_on(void **state)
     }
     struct fault_link_counters *link = rig_link(&rig, "a", "b");
     rig_turn(&rig);
-    /* all that was sent and not delivered waits in severd, in its receive buffer, or at the sender
-     */
+    /* Undelivered data waits in severd, in its receive buffer, or at the sender. */
     assert_compare(fault_counter_get(&link->held_bytes), >, 0);
     assert_compare(fault_counter_get(&link->held_bytes), <=, up.sent - frozen);
     assert_int_equal(fault_counter_get(&link->held_connections), 1);
@@ -62,7 +61,7 @@ static void held_bytes_are_counted_exactly(void **state)
     await(&rig, fault_counter_get(&link->held_bytes) == 5);
     assert_int_equal(send(client, "world!", 6, 0), 6);
     await(&rig, fault_counter_get(&link->held_bytes) == 11);
-    /* the other direction is open */
+    /* The other direction is open. */
     assert_int_equal(send(server, "back", 4, 0), 4);
     await(&rig, rig_has_bytes(client, 4));
     assert_true(rig_is_silent(server));
@@ -75,7 +74,7 @@ static void held_bytes_are_counted_exactly(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void partitions_overlap(void **state)
+static void a_link_stays_cut_until_all_its_partitions_heal(void **state)
 {
     (void)state;
     struct rig rig;
@@ -123,7 +122,7 @@ static void a_new_connection_waits_for_the_heal(void **state)
     }
 }
 
-static void a_held_client_that_gives_up_is_forgotten(void **state)
+static void a_held_client_that_resets_is_never_connected_upstream(void **state)
 {
     (void)state;
     struct rig rig;
@@ -140,7 +139,7 @@ static void a_held_client_that_gives_up_is_forgotten(void **state)
     rig_close(&rig);
 }
 
-static void ends_are_held_back_by_a_cut(void **state)
+static void a_cut_holds_back_fin_and_rst(void **state)
 {
     (void)state;
     for (int reset = 0; reset < 2; reset++) {
@@ -170,7 +169,7 @@ static void ends_are_held_back_by_a_cut(void **state)
     }
 }
 
-static void held_chunks_in_the_pipeline_wait_too(void **state)
+static void a_cut_holds_back_delayed_chunks(void **state)
 {
     (void)state;
     struct rig rig;
@@ -181,7 +180,8 @@ static void held_chunks_in_the_pipeline_wait_too(void **state)
     rig_pair(&rig, &client, &server);
     rig_turn_for(&rig, 2 * NS_PER_MS);
     assert_int_equal(send(client, "abc", 3, 0), 3);
-    /* in the turn that it has come in: however long ago that was, the chunk is not due there */
+    /* The wait ends in the iteration that reads the chunk, so even a slow machine cannot deliver it
+     * before the cut. */
     await(&rig, fault_counter_get(&rig_route(&rig)->received[0]) == 3);
     rig_cut(&rig, "p", true, false);
     assert_int_equal(fault_counter_get(&rig_link(&rig, "a", "b")->held_bytes), 3);
@@ -196,8 +196,8 @@ static void held_chunks_in_the_pipeline_wait_too(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* A stalled loop must sleep: an end or a backlog on a cut link does not keep it awake. */
-static void a_cut_does_not_spin(void **state)
+/* Pending data, FIN or RST on a cut link must not keep waking the loop. */
+static void the_event_loop_does_not_spin_during_a_cut(void **state)
 {
     (void)state;
     struct rig rig;
@@ -225,7 +225,7 @@ static void a_cut_does_not_spin(void **state)
     rig_close(&rig);
 }
 
-static void the_source_is_known_by_its_address(void **state)
+static void the_source_node_is_identified_by_its_address(void **state)
 {
     (void)state;
     struct rig rig;
@@ -254,7 +254,7 @@ static void the_source_is_known_by_its_address(void **state)
     ruleset_partition_free(&partition);
     rig_apply(&rig);
     assert_int_equal(send(client, "x", 1, 0), 1);
-    /* a peer that is no node is on no link */
+    /* The cut does not affect a client that is not a node. */
     int other_server, other = rig_connect(&rig);
     await(&rig, rig_try_accept(&rig, &other_server));
     assert_int_equal(send(other, "x", 1, 0), 1);
@@ -270,15 +270,15 @@ static void the_source_is_known_by_its_address(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cut_stalls_and_a_heal_goes_on),
+        cmocka_unit_test(a_cut_stalls_a_stream_and_a_heal_resumes_it),
         cmocka_unit_test(held_bytes_are_counted_exactly),
-        cmocka_unit_test(partitions_overlap),
+        cmocka_unit_test(a_link_stays_cut_until_all_its_partitions_heal),
         cmocka_unit_test(a_new_connection_waits_for_the_heal),
-        cmocka_unit_test(a_held_client_that_gives_up_is_forgotten),
-        cmocka_unit_test(ends_are_held_back_by_a_cut),
-        cmocka_unit_test(held_chunks_in_the_pipeline_wait_too),
-        cmocka_unit_test(a_cut_does_not_spin),
-        cmocka_unit_test(the_source_is_known_by_its_address),
+        cmocka_unit_test(a_held_client_that_resets_is_never_connected_upstream),
+        cmocka_unit_test(a_cut_holds_back_fin_and_rst),
+        cmocka_unit_test(a_cut_holds_back_delayed_chunks),
+        cmocka_unit_test(the_event_loop_does_not_spin_during_a_cut),
+        cmocka_unit_test(the_source_node_is_identified_by_its_address),
     };
     return cmocka_run_group_tests_name("proxy/stream cut", tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* Plans that change while an upstream is looked up or dialled, and dials that fail. */
+/* Tests failed connections to the upstream, and plan changes while it is being resolved or
+ * dialled. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <fcntl.h>
@@ -27,8 +28,8 @@ static void open_named(struct rig *rig, const char *name)
     rig_apply(rig);
 }
 
-/* The text of the name belongs to the table of routes, and goes with it. */
-static void a_look_up_outlives_its_table(void **state)
+/* The route table owns the name's string, so the lookup must not refer to it. */
+static void a_lookup_outlives_its_route_table(void **state)
 {
     (void)state;
     struct rig rig;
@@ -36,7 +37,7 @@ static void a_look_up_outlives_its_table(void **state)
     int server;
     open_named(&rig, before);
     int client = rig_connect(&rig);
-    await(&rig, stream_plane_total(rig.plane) == 1); /* it is answered in a later turn */
+    await(&rig, stream_plane_total(rig.plane) == 1); /* The lookup finishes in a later iteration. */
     rig.spec.upstream_name = "127.0.0.1";
     rig_apply(&rig);
     memset(before, 'x', sizeof(before) - 1);
@@ -44,7 +45,7 @@ static void a_look_up_outlives_its_table(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_cut_puts_off_a_look_up(void **state)
+static void a_cut_during_a_lookup_postpones_the_connect(void **state)
 {
     (void)state;
     struct rig rig;
@@ -116,7 +117,7 @@ static void localhost_may_be_ipv6(void **state)
     rig_close(&rig);
 }
 
-static void a_silent_address_is_overtaken(void **state)
+static void an_unresponsive_address_falls_back_to_the_next(void **state)
 {
     (void)state;
     struct rig rig;
@@ -146,7 +147,7 @@ static void a_slow_address_is_not_abandoned(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_cut_stops_the_race(void **state)
+static void a_cut_cancels_parallel_connection_attempts(void **state)
 {
     (void)state;
     struct rig rig;
@@ -198,7 +199,8 @@ static void failures_reset_the_client_and_are_logged_once(void **state)
     }
 }
 
-/* The upstream gets no SYN for now; then the link is cut. */
+/* Starts a dial whose SYN the upstream drops, and then cuts the link. Returns the client's
+ * socket. */
 static int dial_a_silent_upstream(struct rig *rig)
 {
     struct rig_options options = {.connections_max = 4, .pool_bytes = 8 << 20};
@@ -220,7 +222,7 @@ static int dial_a_silent_upstream(struct rig *rig)
 }
 
 /* TCP would send the SYN again after a second. */
-static void a_cut_puts_off_a_dial(void **state)
+static void a_cut_postpones_a_pending_connect(void **state)
 {
     (void)state;
     struct rig rig;
@@ -248,8 +250,8 @@ static void a_refusal_waits_for_the_heal(void **state)
     rig_close(&rig);
 }
 
-/* Elsewhere it is reset: test_relay. */
-static void a_refused_upstream_closes_the_client_where_the_route_says_so(void **state)
+/* test_relay.c covers the default, which is a reset. */
+static void close_unreached_closes_the_client_of_a_refusing_upstream(void **state)
 {
     (void)state;
     struct rig rig;
@@ -264,8 +266,8 @@ static void a_refused_upstream_closes_the_client_where_the_route_says_so(void **
     rig_close(&rig);
 }
 
-/* Before anybody has seen that it answered. */
-static void an_upstream_that_resets_at_once_has_answered(void **state)
+/* The reset arrives before the plane has noticed that the connect succeeded. */
+static void an_immediate_upstream_reset_is_not_a_failed_connect(void **state)
 {
     (void)state;
     struct rig rig;
@@ -292,18 +294,18 @@ static void an_upstream_that_resets_at_once_has_answered(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_look_up_outlives_its_table),
-        cmocka_unit_test(a_cut_puts_off_a_look_up),
+        cmocka_unit_test(a_lookup_outlives_its_route_table),
+        cmocka_unit_test(a_cut_during_a_lookup_postpones_the_connect),
         cmocka_unit_test(the_sixth_address_is_tried),
         cmocka_unit_test(localhost_may_be_ipv6),
-        cmocka_unit_test(a_silent_address_is_overtaken),
+        cmocka_unit_test(an_unresponsive_address_falls_back_to_the_next),
         cmocka_unit_test(a_slow_address_is_not_abandoned),
-        cmocka_unit_test(a_cut_stops_the_race),
+        cmocka_unit_test(a_cut_cancels_parallel_connection_attempts),
         cmocka_unit_test(failures_reset_the_client_and_are_logged_once),
-        cmocka_unit_test(a_cut_puts_off_a_dial),
+        cmocka_unit_test(a_cut_postpones_a_pending_connect),
         cmocka_unit_test(a_refusal_waits_for_the_heal),
-        cmocka_unit_test(a_refused_upstream_closes_the_client_where_the_route_says_so),
-        cmocka_unit_test(an_upstream_that_resets_at_once_has_answered),
+        cmocka_unit_test(close_unreached_closes_the_client_of_a_refusing_upstream),
+        cmocka_unit_test(an_immediate_upstream_reset_is_not_a_failed_connect),
     };
     return cmocka_run_group_tests_name("proxy/stream dial", tests, NULL, NULL);
 }

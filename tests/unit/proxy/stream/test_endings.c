@@ -1,10 +1,11 @@
-/* Faults that end a stream or hold its end: limit_data, timeout, reset_peer, slow_close. */
+/* Tests the faults that end a stream or delay its end: limit_data, timeout, reset_peer and
+ * slow_close. */
 #include "tests/unit/proxy/stream/rig.h"
 
 enum { UP, DOWN };
 static const enum ruleset_direction directions[2] = {RULESET_UPSTREAM, RULESET_DOWNSTREAM};
 
-/* A fault in one direction, and the ends of a connection seen from it. */
+/* Returns a fault for one direction of the route. */
 static struct ruleset_fault one_way(const char *name, enum ruleset_fault_type type, int way)
 {
     struct ruleset_fault fault = rig_fault(name, type);
@@ -21,7 +22,7 @@ static void pair_way(struct rig *rig, int way, int *source, int *sink)
     rig_turn_for(rig, 2 * NS_PER_MS);
 }
 
-/* A plane and a connection. */
+/* Opens the rig and one connection, whose sockets are named for the direction `way`. */
 static void open_ends(struct rig *rig, int way, int *source, int *sink)
 {
     rig_open(rig, 8, 8 << 20);
@@ -48,7 +49,7 @@ static void send_pattern(struct rig *rig, int fd, uint64_t stream, uint64_t *at,
     }
 }
 
-/* Reads up to the end of the stream, which is the pattern and a FIN. Returns how many bytes. */
+/* Reads until FIN, verifies the pattern, and returns the number of bytes. */
 static uint64_t read_to_end(struct rig *rig, int fd, uint64_t stream)
 {
     unsigned char bytes[7000];
@@ -68,9 +69,9 @@ static uint64_t read_to_end(struct rig *rig, int fd, uint64_t stream)
     return at;
 }
 
-/* To the byte, whatever the chunks are, and the end is a FIN at both ends although the sender has
- * sent more than was wanted. */
-static void limit_data_passes_so_many_bytes(void **state)
+/* Chunk boundaries do not matter. Both peers get FIN, although the sender has exceeded the
+ * limit. */
+static void limit_data_delivers_exactly_its_limit(void **state)
 {
     (void)state;
     static const uint64_t limits[] = {0, 1, 999, 65536, 70001, 300000};
@@ -83,7 +84,7 @@ static void limit_data_passes_so_many_bytes(void **state)
         fault.limit_data.bytes = limit;
         rig_set_fault(&rig, &fault);
         pair_way(&rig, way, &source, &sink);
-        /* the other direction has no limit */
+        /* The other direction has no limit. */
         assert_int_equal(send(sink, "request", 7, 0), 7);
         await(&rig, rig_has_bytes(source, 7));
         send_pattern(&rig, source, 1, &sent, limit + 50000);
@@ -101,8 +102,8 @@ static void limit_data_passes_so_many_bytes(void **state)
     }
 }
 
-/* Counted over changes of the limit; what has passed has passed. */
-static void a_limit_can_change_and_go(void **state)
+/* The byte count carries over when the limit changes. */
+static void a_data_limit_can_be_changed_and_removed(void **state)
 {
     (void)state;
     struct rig rig;
@@ -111,7 +112,7 @@ static void a_limit_can_change_and_go(void **state)
     open_ends(&rig, UP, &client, &server);
     struct ruleset_fault fault = one_way("limit", RULESET_LIMIT_DATA, UP);
     fault.limit_data.bytes = 1000;
-    rig_set_fault(&rig, &fault); /* on a live connection */
+    rig_set_fault(&rig, &fault); /* The connection is already open. */
     send_pattern(&rig, client, 1, &sent, 600);
     fault.limit_data.bytes = 2000;
     rig_set_fault(&rig, &fault);
@@ -120,15 +121,15 @@ static void a_limit_can_change_and_go(void **state)
     rig_remove_fault(&rig, "limit");
     send_pattern(&rig, client, 1, &sent, 5000);
     await(&rig, rig_has_bytes(server, 6200));
-    rig_set_fault(&rig, &fault); /* a new fault counts anew */
+    rig_set_fault(&rig, &fault); /* A new fault counts from zero. */
     send_pattern(&rig, client, 1, &sent, 2001);
     assert_int_equal(read_to_end(&rig, server, 1), 8200);
     rig_close_ends(&rig, client, server);
 }
 
-/* What a limit has cut off leaves a gap, and nothing may come behind it, even when the last bytes
- * are still on their way when the limit is removed. */
-static void nothing_passes_behind_a_removed_limit(void **state)
+/* Data after the limit has been dropped, so later data would leave a gap. This holds even if the
+ * limit is removed while the last permitted bytes are still delayed. */
+static void removing_an_exceeded_limit_does_not_resume_the_stream(void **state)
 {
     (void)state;
     struct rig rig;
@@ -140,19 +141,19 @@ static void nothing_passes_behind_a_removed_limit(void **state)
     limit.limit_data.bytes = 1000;
     slow.latency.delay_ns = 30 * NS_PER_MS;
     rig_set_fault(&rig, &limit);
-    rig_set_fault(&rig, &slow); /* behind the limit */
+    rig_set_fault(&rig, &slow); /* The latency follows the limit in the chain. */
     send_pattern(&rig, client, 1, &sent, 1500);
     await(&rig, fault_counter_get(&rig_route(&rig)->received[UP]) == 1500);
     rig_remove_fault(&rig, "limit");
     send_pattern(&rig, client, 1, &sent, 700);
     rig_turn_for(&rig, 5 * NS_PER_MS);
-    rig_remove_fault(&rig, "slow"); /* all that is held is ready at once */
+    rig_remove_fault(&rig, "slow"); /* This releases all held data at once. */
     assert_int_equal(read_to_end(&rig, server, 1), 1000);
     await(&rig, rig_has_end(client));
     rig_close_ends(&rig, client, server);
 }
 
-/* A FIN before the limit is an ordinary one: the answer still comes. */
+/* A FIN before the limit is forwarded normally, so the response still arrives. */
 static void half_close_survives_a_limit(void **state)
 {
     (void)state;
@@ -175,9 +176,8 @@ static void half_close_survives_a_limit(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* Peers that keep their sockets open do not keep the slot for ever, and one that never reads does
- * not either. */
-static void lingering_ends(void **state)
+/* Peers that never close or never read must not occupy a slot forever. */
+static void a_lingering_close_times_out(void **state)
 {
     (void)state;
     struct rig rig;
@@ -186,7 +186,7 @@ static void lingering_ends(void **state)
     rig_open(&rig, 8, 32 << 20);
     pair_way(&rig, UP, &client, &server);
     uint64_t quiet = 0;
-    while (quiet < 20) { /* until the server's socket is full */
+    while (quiet < 20) { /* Send until the server's socket is full. */
         ssize_t done = send(client, bytes, sizeof(bytes), MSG_DONTWAIT | MSG_NOSIGNAL);
         quiet = done > 0 ? 0 : quiet + 1;
         rig_turn(&rig);
@@ -202,7 +202,7 @@ static void lingering_ends(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_timeout_discards_then_closes(void **state)
+static void a_timeout_discards_data_and_then_closes(void **state)
 {
     (void)state;
     for (int way = 0; way < 2; way++) {
@@ -215,7 +215,7 @@ static void a_timeout_discards_then_closes(void **state)
         rig_set_fault(&rig, &fault);
         uint64_t begin_ns = loop_now_ns(rig.loop);
         send_pattern(&rig, source, 1, &sent, 12000);
-        assert_int_equal(send(sink, "back", 4, 0), 4); /* the other direction has its bytes */
+        assert_int_equal(send(sink, "back", 4, 0), 4); /* The other direction still delivers. */
         await(&rig, rig_has_bytes(source, 4));
         await(&rig, discarded(&rig, way) == 12000);
         assert_true(rig_is_silent(sink));
@@ -235,8 +235,8 @@ static void a_timeout_discards_then_closes(void **state)
     }
 }
 
-/* Without a time it discards until it is removed; its removal closes what it was on. */
-static void removing_a_timeout_closes(void **state)
+/* A timeout of 0 discards data until the fault is removed. */
+static void removing_a_timeout_closes_its_connections(void **state)
 {
     (void)state;
     struct rig rig;
@@ -253,7 +253,7 @@ static void removing_a_timeout_closes(void **state)
     rig_remove_fault(&rig, "stop");
     await(&rig, rig_has_end(client));
     await(&rig, rig_has_end(server));
-    pair_way(&rig, UP, &later, &later_server); /* new ones are untouched */
+    pair_way(&rig, UP, &later, &later_server); /* New connections are unaffected. */
     assert_int_equal(send(later_server, "x", 1, 0), 1);
     await(&rig, rig_has_bytes(later, 1));
     close(client);
@@ -261,8 +261,9 @@ static void removing_a_timeout_closes(void **state)
     rig_close_ends(&rig, later, later_server);
 }
 
-/* Who has connected before the removal is on the timeout, accepted or not, however many wait. */
-static void removing_a_timeout_closes_what_waits_to_be_accepted(void **state)
+/* The fault applies to every client that connected before its removal, even if they exceed one
+ * batch of accepts. */
+static void removing_a_timeout_closes_clients_in_the_accept_queue(void **state)
 {
     (void)state;
     enum { WAITING = 100 };
@@ -272,7 +273,7 @@ static void removing_a_timeout_closes_what_waits_to_be_accepted(void **state)
     struct ruleset_fault fault = one_way("stop", RULESET_TIMEOUT, UP);
     rig_set_fault(&rig, &fault);
     for (int i = 0; i < WAITING; i++)
-        clients[i] = rig_connect(&rig); /* and no turn of the loop */
+        clients[i] = rig_connect(&rig); /* The loop does not run, so none is accepted. */
     assert_int_equal(stream_plane_open(rig.plane), 0);
     rig_remove_fault(&rig, "stop");
     for (int i = 0; i < WAITING; i++) {
@@ -282,8 +283,8 @@ static void removing_a_timeout_closes_what_waits_to_be_accepted(void **state)
     rig_close(&rig);
 }
 
-/* At both ends, whether bytes flow or not, before and after it was dialled. */
-static void reset_peer_resets_idle_busy_and_new_ones(void **state)
+/* Both peers get the reset, whether it is due before or after the dial. */
+static void reset_peer_resets_idle_busy_and_new_connections(void **state)
 {
     (void)state;
     for (int way = 0; way < 2; way++)
@@ -299,7 +300,7 @@ static void reset_peer_resets_idle_busy_and_new_ones(void **state)
             struct ruleset_fault fault = one_way("rst", RULESET_RESET_PEER, way);
             fault.reset_peer.timeout_ns = timeout_ns;
             rig_set_fault(&rig, &fault);
-            uint64_t begin_ns = loop_now_ns(rig.loop); /* the fault met them then */
+            uint64_t begin_ns = loop_now_ns(rig.loop); /* The fault took effect at this time. */
             await(&rig, rig_has_reset(idle));
             assert_compare(monotonic_now_ns() - begin_ns, >=, timeout_ns);
             await(&rig, rig_has_reset(idle_server));
@@ -322,8 +323,7 @@ static void reset_peer_resets_idle_busy_and_new_ones(void **state)
         }
 }
 
-/* A removed one resets nobody. */
-static void a_removed_reset_peer_is_harmless(void **state)
+static void removing_reset_peer_cancels_the_reset(void **state)
 {
     (void)state;
     struct rig rig;
@@ -332,15 +332,15 @@ static void a_removed_reset_peer_is_harmless(void **state)
     struct ruleset_fault fault = rig_fault("rst", RULESET_RESET_PEER);
     fault.reset_peer.timeout_ns = 60 * NS_PER_MS;
     rig_set_fault(&rig, &fault);
-    rig_remove_fault(&rig, "rst"); /* before any turn, so it is not due on a busy machine either */
+    rig_remove_fault(&rig, "rst"); /* The loop has not run, so the reset cannot have fired. */
     rig_turn_for(&rig, 80 * NS_PER_MS);
     assert_int_equal(send(client, "x", 1, 0), 1);
     await(&rig, rig_has_bytes(server, 1));
     rig_close_ends(&rig, client, server);
 }
 
-/* Neither a close nor a reset crosses a cut link: each end learns of it when its link heals. */
-static void endings_wait_for_the_heal(void **state)
+/* Each peer gets its FIN or RST only when the link towards it is open. */
+static void a_close_or_reset_by_a_fault_waits_for_the_heal(void **state)
 {
     (void)state;
     for (int reset = 0; reset < 2; reset++) {
@@ -355,7 +355,7 @@ static void endings_wait_for_the_heal(void **state)
             fault.timeout.timeout_ns = NS_PER_MS;
         rig_set_fault(&rig, &fault);
         await(&rig, reset ? rig_has_reset(client) : rig_has_end(client));
-        /* longer than a close waits for peers that could answer */
+        /* Wait for longer than the lingering close's timeout. */
         rig_turn_for(&rig, reset ? 20 * NS_PER_MS : 2200 * NS_PER_MS);
         assert_true(rig_is_silent(server));
         rig_heal(&rig, "p");
@@ -367,7 +367,7 @@ static void endings_wait_for_the_heal(void **state)
     }
 }
 
-static void slow_close_holds_the_end_alone(void **state)
+static void slow_close_delays_fin_and_rst_but_not_data(void **state)
 {
     (void)state;
     for (int reset = 0; reset < 2; reset++) {
@@ -388,7 +388,7 @@ static void slow_close_holds_the_end_alone(void **state)
             socket_close_reset(client);
         else
             shutdown(client, SHUT_WR);
-        if (!reset) { /* the other direction goes on meanwhile */
+        if (!reset) { /* The other direction keeps working meanwhile. */
             assert_int_equal(send(server, "y", 1, 0), 1);
             await(&rig, rig_has_bytes(client, 1));
         }
@@ -402,7 +402,7 @@ static void slow_close_holds_the_end_alone(void **state)
     }
 }
 
-static void a_removed_slow_close_lets_the_end_go(void **state)
+static void removing_slow_close_releases_the_fin(void **state)
 {
     (void)state;
     struct rig rig;
@@ -419,9 +419,9 @@ static void a_removed_slow_close_lets_the_end_go(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* What a latency holds behind what a timeout has dropped goes nowhere when both are removed at
- * once. */
-static void no_stream_goes_on_with_a_gap(void **state)
+/* A timeout has dropped data, and a latency fault holds later data. Removing both at once must not
+ * deliver the later data. */
+static void no_data_is_delivered_after_a_gap(void **state)
 {
     (void)state;
     enum { HALF = 200000 };
@@ -451,20 +451,20 @@ static void no_stream_goes_on_with_a_gap(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_stream_goes_on_with_a_gap),
-        cmocka_unit_test(limit_data_passes_so_many_bytes),
-        cmocka_unit_test(a_limit_can_change_and_go),
-        cmocka_unit_test(nothing_passes_behind_a_removed_limit),
+        cmocka_unit_test(no_data_is_delivered_after_a_gap),
+        cmocka_unit_test(limit_data_delivers_exactly_its_limit),
+        cmocka_unit_test(a_data_limit_can_be_changed_and_removed),
+        cmocka_unit_test(removing_an_exceeded_limit_does_not_resume_the_stream),
         cmocka_unit_test(half_close_survives_a_limit),
-        cmocka_unit_test(lingering_ends),
-        cmocka_unit_test(a_timeout_discards_then_closes),
-        cmocka_unit_test(removing_a_timeout_closes),
-        cmocka_unit_test(removing_a_timeout_closes_what_waits_to_be_accepted),
-        cmocka_unit_test(reset_peer_resets_idle_busy_and_new_ones),
-        cmocka_unit_test(a_removed_reset_peer_is_harmless),
-        cmocka_unit_test(endings_wait_for_the_heal),
-        cmocka_unit_test(slow_close_holds_the_end_alone),
-        cmocka_unit_test(a_removed_slow_close_lets_the_end_go),
+        cmocka_unit_test(a_lingering_close_times_out),
+        cmocka_unit_test(a_timeout_discards_data_and_then_closes),
+        cmocka_unit_test(removing_a_timeout_closes_its_connections),
+        cmocka_unit_test(removing_a_timeout_closes_clients_in_the_accept_queue),
+        cmocka_unit_test(reset_peer_resets_idle_busy_and_new_connections),
+        cmocka_unit_test(removing_reset_peer_cancels_the_reset),
+        cmocka_unit_test(a_close_or_reset_by_a_fault_waits_for_the_heal),
+        cmocka_unit_test(slow_close_delays_fin_and_rst_but_not_data),
+        cmocka_unit_test(removing_slow_close_releases_the_fin),
     };
     return cmocka_run_group_tests_name("proxy/stream endings", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Real cuts and real losses: what the peers' own TCP sees. Skipped where the kernel refuses socket
- * filters. */
+/* Tests how the peers' TCP stacks see cuts and packet loss from socket filters. The tests are
+ * skipped if the kernel refuses socket filters. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <netinet/in.h>
@@ -37,7 +37,7 @@ static uint64_t dropped(struct rig *rig, const char *from, const char *to, enum 
     return fault_counter_get(&rig_link(rig, from, to)->dropped[cause]);
 }
 
-/* The peer gets no ACK and sends again; the byte comes after the heal, and only then. */
+/* Each peer gets no ACK and retransmits. Its byte arrives only after the heal. */
 static void a_cut_connection_is_silent_both_ways(void **state)
 {
     (void)state;
@@ -59,7 +59,7 @@ static void a_cut_connection_is_silent_both_ways(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void one_way_cuts_one_way(void **state)
+static void a_one_way_cut_leaves_the_other_direction_open(void **state)
 {
     (void)state;
     struct rig rig;
@@ -78,7 +78,7 @@ static void one_way_cuts_one_way(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* The server of a pair whose way back is cut: takes what has come. How much that was. */
+/* Reads and verifies the available bytes of the pattern, and returns their number. */
 static uint64_t take_pattern(int server, uint64_t from)
 {
     unsigned char bytes[65536];
@@ -98,9 +98,10 @@ static uint64_t give_pattern(int client, uint64_t from)
     return sent > 0 ? (uint64_t)sent : 0;
 }
 
-/* A filter drops whole segments, and the other way's ACKs are in them: what is open stalls when the
- * first window is full (the client is told to wait, and probes), and goes on after the heal. */
-static void the_open_way_stalls_without_acks(void **state)
+/* A filter drops whole segments, including the ACKs for the other direction. That direction
+ * therefore stalls once its window is full, so the client sends zero-window probes. It resumes
+ * after the heal. */
+static void the_open_direction_stalls_without_acks(void **state)
 {
     (void)state;
     struct rig rig;
@@ -120,7 +121,7 @@ static void the_open_way_stalls_without_acks(void **state)
     rig_close(&rig);
 }
 
-/* Whichever way is cut, the handshake needs both. */
+/* A cut in either direction prevents the handshake. */
 static void a_cut_listener_answers_no_syn(void **state)
 {
     (void)state;
@@ -152,9 +153,9 @@ static int connect_from(struct rig *rig, const char *host)
     return fd;
 }
 
-/* Clients are told apart by address: 127.0.0.6 is node a, 127.0.0.7 is c, others are none.
- * sources: room for two, for as long as the rig is there. */
-static void tell_sources_apart(struct rig *rig, struct route_source *sources)
+/* Makes the route identify clients by address: 127.0.0.6 is node a, and 127.0.0.7 is node c.
+ * `sources` needs two elements, and must outlive the rig. */
+static void identify_by_address(struct rig *rig, struct route_source *sources)
 {
     rig_add_node(rig, "c", "127.0.0.7");
     ruleset_find_node(&rig->ruleset, "a")->address_count = 1;
@@ -172,19 +173,18 @@ static void tell_sources_apart(struct rig *rig, struct route_source *sources)
     rig->table.sources_serial++;
 }
 
-/* Where clients are told apart by address, only the cut one's SYN is lost. */
-static void a_listener_of_many_cuts_one_source(void **state)
+static void a_shared_listener_drops_only_the_syns_of_the_cut_node(void **state)
 {
     (void)state;
     struct rig rig;
     int fine_server = -1, server = -1;
     struct route_source sources[2] = {0};
     open_filtered(&rig);
-    tell_sources_apart(&rig, sources);
+    identify_by_address(&rig, sources);
     rig_cut(&rig, "cut", true, true);
     int cut = connect_from(&rig, "127.0.0.6"), fine = connect_from(&rig, "127.0.0.7");
     await(&rig, rig_try_accept(&rig, &fine_server));
-    assert_int_equal(send(fine, "f", 1, 0), 1); /* the listener's filter is not its own */
+    assert_int_equal(send(fine, "f", 1, 0), 1); /* The listener's filter must not affect it. */
     await(&rig, rig_has_bytes(fine_server, 1));
     await(&rig, info_of(cut).tcpi_retransmits >= 1);
     assert_false(is_connected(cut));
@@ -196,8 +196,8 @@ static void a_listener_of_many_cuts_one_source(void **state)
     rig_close_ends(&rig, fine_server, server);
 }
 
-/* A loss on the route meets the SYNs of a client that is no node, also where nodes lose more. */
-static void a_route_loses_the_syns_of_strangers(void **state)
+/* This holds even while the filter has a stricter rule for a node. */
+static void route_loss_drops_syns_of_clients_that_are_not_nodes(void **state)
 {
     (void)state;
     struct rig rig;
@@ -206,7 +206,7 @@ static void a_route_loses_the_syns_of_strangers(void **state)
     struct ruleset_fault fault = {.name = "loss", .type = RULESET_LOSS, .route = "r"};
     fault.loss.probability_ppb = RULESET_PROBABILITY_MAX - 1;
     open_filtered(&rig);
-    tell_sources_apart(&rig, sources);
+    identify_by_address(&rig, sources);
     ruleset_add_fault(&rig.ruleset, &fault);
     rig_cut(&rig, "cut", true, true);
     int stranger = connect_from(&rig, "127.0.0.9");
@@ -229,7 +229,7 @@ static void set_loss(struct rig *rig, uint32_t ppb, bool up)
     rig_apply(rig);
 }
 
-/* Sends the pattern in small pieces, so that there are many segments, and checks what comes. */
+/* Sends the pattern in many small segments, and verifies it at the receiver. */
 static void send_through(struct rig *rig, int from, int to, uint64_t total)
 {
     uint64_t seed = 7;
@@ -241,8 +241,8 @@ static void send_through(struct rig *rig, int from, int to, uint64_t total)
     }
 }
 
-/* One segment is on its way at a time. */
-static void send_when_all_have_come(int from, int to, uint64_t *sent)
+/* Sends one byte if all earlier ones have arrived, so that only one segment is in flight. */
+static void send_next_byte(int from, int to, uint64_t *sent)
 {
     unsigned char byte = rig_byte(9, *sent);
     if (!rig_has_bytes(to, *sent))
@@ -251,7 +251,7 @@ static void send_when_all_have_come(int from, int to, uint64_t *sent)
     ++*sent;
 }
 
-static void losses_are_retransmitted_and_nothing_is_lost(void **state)
+static void dropped_segments_are_retransmitted_and_the_stream_is_intact(void **state)
 {
     (void)state;
     for (int way = 0; way < 2; way++) {
@@ -265,8 +265,9 @@ static void losses_are_retransmitted_and_nothing_is_lost(void **state)
         assert_int_equal(info_of(from).tcpi_total_retrans, 0);
         const char *link[2] = {way == 0 ? "a" : "b", way == 0 ? "b" : "a"};
         uint64_t sent = 0;
-        /* Not until the last byte has come: its waits double for as long as chance likes. */
-        await(&rig, (send_when_all_have_come(from, to, &sent),
+        /* Do not wait for the last byte here, because repeated loss can prolong its backoff without
+         * limit. */
+        await(&rig, (send_next_byte(from, to, &sent),
                      dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS) >= 3));
         uint16_t slot = fault_plan_fault_slot(rig.plan, "loss", NULL);
         assert_compare(fault_counter_get(&rig.counters->touched[slot]), >=, 3);
@@ -279,7 +280,8 @@ static void losses_are_retransmitted_and_nothing_is_lost(void **state)
             assert_int_equal(recv(to, &byte, 1, 0), 1);
             assert_int_equal(byte, rig_byte(9, i));
         }
-        /* not by retransmissions: on a busy machine TCP probes for a late acknowledgment, too */
+        /* Count drops and not retransmissions, because TCP also sends tail loss probes on a busy
+         * machine. */
         uint64_t before = dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS);
         send_through(&rig, from, to, 200000);
         assert_int_equal(dropped(&rig, link[0], link[1], FAULT_CAUSE_LOSS), before);
@@ -287,11 +289,11 @@ static void losses_are_retransmitted_and_nothing_is_lost(void **state)
     }
 }
 
-/* The kernel's draws have no seed, so clients come until one of them loses its SYN. */
-static void syns_are_lost_too(void **state)
+/* The kernel's random numbers cannot be seeded, so clients connect until one loses its SYN. */
+static void packet_loss_drops_syns(void **state)
 {
     (void)state;
-    enum { CLIENTS_MAX = 16 }; /* all get through once in 10^16 runs */
+    enum { CLIENTS_MAX = 16 }; /* All of them get through once in 10^16 runs. */
     struct rig rig;
     int clients[CLIENTS_MAX], count = 0;
     open_filtered(&rig);
@@ -312,8 +314,8 @@ static void syns_are_lost_too(void **state)
     rig_close(&rig);
 }
 
-/* A socket has the filter of its listener from the handshake on, and is accepted later. */
-static void a_loss_that_went_before_the_accept_is_gone(void **state)
+/* A socket inherits its listener's filter during the handshake, before it is accepted. */
+static void accepting_removes_an_outdated_inherited_filter(void **state)
 {
     enum { SEGMENTS = 500 };
     (void)state;
@@ -331,12 +333,12 @@ static void a_loss_that_went_before_the_accept_is_gone(void **state)
         rig_turn(&rig);
     }
     await(&rig, rig_has_bytes(server, SEGMENTS));
-    /* not 25: on a busy machine TCP probes for a late acknowledgment, too */
+    /* The loss would cause about 25. A few are allowed for tail loss probes on a busy machine. */
     assert_in_range(info_of(client).tcpi_total_retrans - again, 0, 9);
     rig_close_ends(&rig, client, server);
 }
 
-static void a_loss_begins_after_its_time(void **state)
+static void packet_loss_begins_after_its_start_delay(void **state)
 {
     enum { SEGMENTS = 50 };
     (void)state;
@@ -354,7 +356,7 @@ static void a_loss_begins_after_its_time(void **state)
         rig_turn(&rig);
     }
     await(&rig, rig_has_bytes(server, SEGMENTS));
-    assert_in_range(info_of(client).tcpi_total_retrans, 0, 9); /* not 25, see above */
+    assert_in_range(info_of(client).tcpi_total_retrans, 0, 9); /* The loss would cause about 25. */
     loss.after_ns = 200 * NS_PER_MS;
     rig_set_fault(&rig, &loss);
     rig_turn_for(&rig, loss.after_ns);
@@ -366,8 +368,7 @@ static void a_loss_begins_after_its_time(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* A FIN and a reset are segments like others. */
-static void ends_wait_for_the_heal(void **state)
+static void a_cut_filter_drops_fin_and_rst_segments(void **state)
 {
     (void)state;
     struct rig rig;
@@ -383,15 +384,15 @@ static void ends_wait_for_the_heal(void **state)
     rig_heal(&rig, "cut");
     char byte;
     await(&rig, recv(server, &byte, 1, MSG_DONTWAIT) == 0);
-    assert_true(rig_is_silent(other)); /* its RST was lost: nobody sends it again */
+    assert_true(rig_is_silent(other)); /* The RST was dropped, and is never retransmitted. */
     assert_int_equal(send(other, "x", 1, 0), 1);
-    await(&rig, rig_has_reset(other)); /* the answer to what reaches the dead socket */
+    await(&rig, rig_has_reset(other)); /* The closed socket responds with a new RST. */
     close(client);
     rig_close_ends(&rig, server, other);
 }
 
-/* Both streams have ended, and severd has closed its sockets, while one way is cut; the ACKs that
- * come in on the closed one are still needed. */
+/* Both streams end, and severd closes its sockets, while one direction is cut. A closed socket
+ * still needs ACKs to deliver its remaining data. */
 static void a_socket_that_is_closed_has_no_filter(void **state)
 {
     (void)state;
@@ -404,7 +405,7 @@ static void a_socket_that_is_closed_has_no_filter(void **state)
     rig_pair(&rig, &client, &server);
     shutdown(server, SHUT_WR);
     await(&rig, recv(client, bytes, 1, MSG_DONTWAIT) == 0);
-    rig_cut(&rig, "cut", false, true); /* b->a: what comes in from the server */
+    rig_cut(&rig, "cut", false, true); /* This cuts b->a, the input from the server. */
     while (sent < BYTES) {
         ssize_t done = send(client, bytes + sent, BYTES - sent, MSG_DONTWAIT);
         sent += done > 0 ? (size_t)done : 0;
@@ -420,8 +421,8 @@ static void a_socket_that_is_closed_has_no_filter(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* Nobody writes: TCP asks whether the peer is still there. */
-static void a_peer_that_went_during_the_cut_is_found_after_the_heal(void **state)
+/* No data is sent, so only a keep-alive probe can detect that the peer is gone. */
+static void a_peer_that_reset_during_a_cut_is_detected_after_the_heal(void **state)
 {
     (void)state;
     struct rig rig;
@@ -437,7 +438,7 @@ static void a_peer_that_went_during_the_cut_is_found_after_the_heal(void **state
     rig_close(&rig);
 }
 
-/* severd's end of the connection whose far end this is: all are sockets of this process. */
+/* Returns the plane's socket that is connected to `far`. Both belong to this process. */
 static int near_end(int far)
 {
     struct address far_address, address;
@@ -464,9 +465,9 @@ static bool is_probed(int fd)
     return on;
 }
 
-/* Both of severd's ends ask their peers after a heal, and not while a cut keeps the answers away:
- * one that is long would end the connection. */
-static void nobody_is_asked_during_a_cut(void **state)
+/* Both of severd's sockets send probes after a heal. During a long cut, unanswered probes would end
+ * the connection. */
+static void keep_alive_probes_stop_during_a_cut(void **state)
 {
     (void)state;
     struct rig rig;
@@ -481,7 +482,7 @@ static void nobody_is_asked_during_a_cut(void **state)
         rig_heal(&rig, "cut");
         await(&rig, is_probed(down) && is_probed(up));
     }
-    rig_cut(&rig, "cut", true, false); /* a->b: what comes in from the client */
+    rig_cut(&rig, "cut", true, false); /* This cuts a->b, the input from the client. */
     await(&rig, !is_probed(down));
     assert_true(is_probed(up));
     rig_heal(&rig, "cut");
@@ -493,19 +494,19 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cut_connection_is_silent_both_ways),
-        cmocka_unit_test(one_way_cuts_one_way),
-        cmocka_unit_test(the_open_way_stalls_without_acks),
+        cmocka_unit_test(a_one_way_cut_leaves_the_other_direction_open),
+        cmocka_unit_test(the_open_direction_stalls_without_acks),
         cmocka_unit_test(a_cut_listener_answers_no_syn),
-        cmocka_unit_test(a_listener_of_many_cuts_one_source),
-        cmocka_unit_test(losses_are_retransmitted_and_nothing_is_lost),
-        cmocka_unit_test(a_route_loses_the_syns_of_strangers),
-        cmocka_unit_test(syns_are_lost_too),
-        cmocka_unit_test(a_loss_that_went_before_the_accept_is_gone),
-        cmocka_unit_test(a_loss_begins_after_its_time),
-        cmocka_unit_test(ends_wait_for_the_heal),
-        cmocka_unit_test(nobody_is_asked_during_a_cut),
+        cmocka_unit_test(a_shared_listener_drops_only_the_syns_of_the_cut_node),
+        cmocka_unit_test(dropped_segments_are_retransmitted_and_the_stream_is_intact),
+        cmocka_unit_test(route_loss_drops_syns_of_clients_that_are_not_nodes),
+        cmocka_unit_test(packet_loss_drops_syns),
+        cmocka_unit_test(accepting_removes_an_outdated_inherited_filter),
+        cmocka_unit_test(packet_loss_begins_after_its_start_delay),
+        cmocka_unit_test(a_cut_filter_drops_fin_and_rst_segments),
+        cmocka_unit_test(keep_alive_probes_stop_during_a_cut),
         cmocka_unit_test(a_socket_that_is_closed_has_no_filter),
-        cmocka_unit_test(a_peer_that_went_during_the_cut_is_found_after_the_heal),
+        cmocka_unit_test(a_peer_that_reset_during_a_cut_is_detected_after_the_heal),
     };
     return cmocka_run_group_tests_name("proxy/stream filters", tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static void expect_delivery(struct rig *rig, int source, int sink)
     await(rig, rig_has_bytes(sink, 1));
 }
 
-static void a_forgotten_connection_is_silent_until_the_fault_is_removed(void **state)
+static void an_expired_idle_connection_is_silent_until_the_fault_is_removed(void **state)
 {
     (void)state;
     struct rig rig;
@@ -59,7 +59,7 @@ static void keep_alives_prevent_the_reset(void **state)
     rig_close_ends(&rig, kept[0], kept[1]);
 }
 
-static void a_reject_of_open_connections_spares_later_ones_in_later_plans(void **state)
+static void reject_with_open_now_never_resets_later_connections(void **state)
 {
     (void)state;
     struct rig rig;
@@ -81,7 +81,7 @@ static void a_reject_of_open_connections_spares_later_ones_in_later_plans(void *
 }
 
 /* These faults are on the link, because a TCP route does not accept them. */
-static void a_reject_that_needs_packets_leaves_streams_alone(void **state)
+static void a_packet_level_reject_does_not_affect_streams(void **state)
 {
     (void)state;
     for (int has_match = 0; has_match < 2; has_match++) {
@@ -108,10 +108,10 @@ static void a_reject_that_needs_packets_leaves_streams_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_forgotten_connection_is_silent_until_the_fault_is_removed),
+        cmocka_unit_test(an_expired_idle_connection_is_silent_until_the_fault_is_removed),
         cmocka_unit_test(keep_alives_prevent_the_reset),
-        cmocka_unit_test(a_reject_of_open_connections_spares_later_ones_in_later_plans),
-        cmocka_unit_test(a_reject_that_needs_packets_leaves_streams_alone),
+        cmocka_unit_test(reject_with_open_now_never_resets_later_connections),
+        cmocka_unit_test(a_packet_level_reject_does_not_affect_streams),
     };
     return cmocka_run_group_tests_name("proxy/stream/idle", tests, NULL, NULL);
 }

@@ -1,24 +1,26 @@
-/* Whatever happened before: once all is healed and everybody reads, every byte arrives.
+/* Tests that every byte arrives once all links are healed and all peers read.
  *
- * From a seed: a few connections over TCP or Unix sockets, with peers that write and read in fits
- * and starts and close one direction early, a plane that is short of memory and of table slots,
- * and a stream of changes (cuts of either direction, latency, rate) that come as a worker takes
- * them: at the start of a turn, with its events already fetched, and between two callbacks.
- * Unix sockets have no timers, so a stall there can only be the plane's. A failure prints the seed;
- * `test_liveness SEED [COUNT]` runs COUNT (1) seeds from that one. */
+ * A seed generates a few TCP or Unix connections, whose peers read and write irregularly and
+ * half-close early. The plane may be short of memory and table slots. Cuts, latency and rates
+ * change at the same points as in a worker: at the start of an iteration, with its events already
+ * fetched, and between two callbacks. Unix sockets have no timers, so only the plane can cause a
+ * stall on them.
+ *
+ * A failure prints its seed. `test_liveness SEED [COUNT]` runs COUNT seeds (1 by default) from that
+ * one. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include "tests/lib/seeds.h"
 
-#define BOUND_NS (10 * NS_PER_S) /* for less than 16 MB, all healed */
+#define BOUND_NS (10 * NS_PER_S) /* the time allowed for up to 16 MB after the heal */
 
 enum { SEEDS = 60, PAIRS_MAX = 8, STEPS_MAX = 240 };
 
 struct pair {
-    int client, server; /* server: -1 until accepted and told which it is */
+    int client, server; /* `server` is -1 until it has been accepted and identified. */
     struct rig_stream streams[2];
     bool reading[2];
-    bool answers; /* the server begins when the client's FIN is there */
+    bool waits_for_fin; /* The server starts sending only after the client's FIN. */
 };
 
 struct world {
@@ -27,14 +29,14 @@ struct world {
     bool unix_sockets;
     int pair_count;
     struct pair pairs[PAIRS_MAX];
-    int unknown[PAIRS_MAX]; /* accepted, not told yet which connection it is */
+    int unknown[PAIRS_MAX]; /* sockets that are accepted but not yet identified */
     int unknown_count;
     bool cut[2], latency, rate;
-    uint64_t frozen[2]; /* the link's bytes at its cut */
+    uint64_t frozen[2]; /* each link's byte count when it was cut */
     int changes_due;
 };
 
-static char folder[64];
+static char directory[64];
 
 static uint64_t below(struct world *world, uint64_t limit)
 {
@@ -105,14 +107,15 @@ static void change_something(struct world *world)
     case 3:
         set_rate(world, !world->rate, rates[below(world, 4)]);
         break;
-    default: /* both at once, the one way or the other */
+    default: /* Toggle both directions at once. */
         set_cut(world, 0, !world->cut[0]);
         set_cut(world, 1, !world->cut[1]);
         break;
     }
 }
 
-/* The loop's hook. A wake from here is answered after the next callback. */
+/* Applies one change from the loop's hook. Waking the loop makes the hook run again after the next
+ * callback. */
 static void take_change(void *context)
 {
     struct world *world = context;
@@ -128,7 +131,7 @@ static void shrink_buffer(struct world *world, int fd)
     int bytes = 2048 << below(world, 6);
     if (chance(world, 2))
         setsockopt(fd, SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
-    /* with less next to its 64 KiB segments, loopback TCP drops them and waits for seconds */
+    /* With a smaller buffer, loopback TCP drops its 64 KiB segments and stalls for seconds. */
     bytes = 256 * 1024;
     if (!world->unix_sockets && chance(world, 2))
         setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &bytes, sizeof(bytes));
@@ -150,7 +153,7 @@ static void pair_connect(struct world *world, int index)
     unsigned char name = (unsigned char)index;
     pair->client = rig_connect(&world->rig);
     pair->server = -1;
-    pair->answers = chance(world, 3);
+    pair->waits_for_fin = chance(world, 3);
     shrink_buffer(world, pair->client);
     stream_draw(world, &pair->streams[0], 2 * (uint64_t)index);
     stream_draw(world, &pair->streams[1], 2 * (uint64_t)index + 1);
@@ -159,7 +162,7 @@ static void pair_connect(struct world *world, int index)
         fail_msg("send of a first byte: %s", strerror(errno));
 }
 
-/* The first byte of each connection says which it is: they may be dialled in another order. */
+/* The first byte identifies each connection, because they may be dialled in a different order. */
 static void accept_some(struct world *world)
 {
     int fd;
@@ -185,12 +188,12 @@ static void pair_step(struct world *world, struct pair *pair)
     if (pair->server < 0)
         return;
     for (int way = 0; way < 2; way++)
-        if (way == 0 || !pair->answers || pair->streams[0].finished)
+        if (way == 0 || !pair->waits_for_fin || pair->streams[0].finished)
             rig_stream_step(&pair->streams[way], &world->draws, pair->reading[way]);
 }
 
-/* What was relayed is no more than was sent and no less than was received, and nothing while cut.
- */
+/* Checks that the relayed byte count lies between the bytes received and sent, and stays constant
+ * during a cut. */
 static void check_counters(struct world *world)
 {
     for (int way = 0; way < 2; way++) {
@@ -226,8 +229,8 @@ static void open_world(struct world *world, uint64_t seed)
     options.connections_max = chance(world, 3) ? 1 + (uint32_t)below(world, 4) : PAIRS_MAX;
     options.flow_bytes_max = flow_bytes[below(world, 3)];
     if (world->unix_sockets) {
-        snprintf(listen, sizeof(listen), "unix:%s/listen", folder);
-        snprintf(upstream, sizeof(upstream), "unix:%s/upstream", folder);
+        snprintf(listen, sizeof(listen), "unix:%s/listen", directory);
+        snprintf(upstream, sizeof(upstream), "unix:%s/upstream", directory);
         options.listen = listen;
         options.upstream = upstream;
     }
@@ -238,20 +241,20 @@ static void open_world(struct world *world, uint64_t seed)
 static void remove_sockets(void)
 {
     char path[96];
-    snprintf(path, sizeof(path), "%s/listen", folder);
+    snprintf(path, sizeof(path), "%s/listen", directory);
     unlink(path);
-    snprintf(path, sizeof(path), "%s/upstream", folder);
+    snprintf(path, sizeof(path), "%s/upstream", directory);
     unlink(path);
 }
 
-static void trouble(struct world *world)
+static void inject_faults(struct world *world)
 {
-    /* in some worlds hardly anything changes: a change would wake a flow that was forgotten */
+    /* Some runs make hardly any changes, because a change would hide a missed wake-up. */
     uint64_t change_rate = 2 + (chance(world, 3) ? 300 : below(world, 20));
     uint64_t read_rate = 1 + below(world, 10);
     uint64_t steps = 20 + below(world, STEPS_MAX);
     if (chance(world, 2))
-        change_something(world); /* before the connections */
+        change_something(world); /* Some runs start with a fault. */
     for (int i = 0; i < world->pair_count; i++)
         pair_connect(world, i);
     for (uint64_t i = 0; i < steps; i++) {
@@ -287,7 +290,7 @@ static void describe(struct world *world)
         }
 }
 
-/* The last changes come in a random order; a short latency may stay. */
+/* Removes the faults in a random order. A short latency may remain. */
 static void heal(struct world *world)
 {
     int first = (int)below(world, 2);
@@ -310,16 +313,16 @@ static void heal(struct world *world)
         }
 }
 
-static void all_arrives(struct world *world)
+static void expect_all_bytes(struct world *world)
 {
     uint64_t deadline_ns = monotonic_now_ns() + BOUND_NS;
     while (!all_finished(world) || stream_plane_open(world->rig.plane) > 0) {
         if (monotonic_now_ns() > deadline_ns) {
             describe(world);
-            fail_msg("all is healed and read, but not all arrives");
+            fail_msg("data is still missing after the heal");
         }
-        /* readers that are often late: their sockets fill up, and nothing but room wakes the flow
-         */
+        /* The readers often pause, so that their sockets fill up and only EPOLLOUT can wake the
+         * flow. */
         for (int i = 0; i < world->pair_count; i++)
             for (int way = 0; way < 2; way++)
                 world->pairs[i].reading[way] = chance(world, 2);
@@ -344,9 +347,9 @@ static void run_seed(uint64_t seed)
 {
     struct world world;
     open_world(&world, seed);
-    trouble(&world);
+    inject_faults(&world);
     heal(&world);
-    all_arrives(&world);
+    expect_all_bytes(&world);
     for (int i = 0; i < world.pair_count; i++) {
         close(world.pairs[i].client);
         close(world.pairs[i].server);
@@ -355,7 +358,7 @@ static void run_seed(uint64_t seed)
     remove_sockets();
 }
 
-static void all_arrives_after_a_heal(void **state)
+static void every_byte_arrives_after_a_heal(void **state)
 {
     (void)state;
     seeds_run(run_seed);
@@ -364,21 +367,21 @@ static void all_arrives_after_a_heal(void **state)
 static int make_directory(void **state)
 {
     (void)state;
-    snprintf(folder, sizeof(folder), "/tmp/sever-liveness-XXXXXX");
-    return mkdtemp(folder) ? 0 : -1;
+    snprintf(directory, sizeof(directory), "/tmp/sever-liveness-XXXXXX");
+    return mkdtemp(directory) ? 0 : -1;
 }
 
-static int remove_folder(void **state)
+static int remove_directory(void **state)
 {
     remove_sockets();
-    rmdir(folder);
+    rmdir(directory);
     return seeds_tell(state);
 }
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(all_arrives_after_a_heal, make_directory, remove_folder)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(
+        every_byte_arrives_after_a_heal, make_directory, remove_directory)};
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/stream liveness", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* What severd holds is what was sent, whatever becomes of the memory that it was sent from. Over
- * loopback sendfile hands on references to a file's pages, and its sender may write to the file
- * again when TCP has acknowledged the bytes. */
+/* Tests that held data stays intact when the sender overwrites its source. Over loopback, sendfile
+ * passes references to a file's pages, and the sender may modify the file once TCP has acknowledged
+ * the bytes. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <linux/sockios.h>
@@ -11,7 +11,7 @@
 
 #include "tests/lib/kernel.h"
 
-enum { LARGE = 1 << 20, SMALL = 60000 }; /* more than severd's socket takes, and less */
+enum { LARGE = 1 << 20, SMALL = 60000 }; /* Only SMALL fits into severd's receive buffer. */
 
 static char bytes[LARGE];
 
@@ -37,7 +37,7 @@ static size_t copied_bytes(const struct rig *rig)
     return read_bytes(rig) + stream_plane_kept_bytes(rig->plane);
 }
 
-/* Until severd leaves unread what the client sends. */
+/* Sends from the client until severd stops reading. */
 static void fill(struct rig *rig, int client)
 {
     uint64_t before;
@@ -49,7 +49,8 @@ static void fill(struct rig *rig, int client)
     } while (read_bytes(rig) > before);
 }
 
-/* A file of 'a', all 'b' as soon as TCP has acknowledged it and severd had its turn. */
+/* Sends a file full of 'a'. Overwrites it with 'b' once TCP has acknowledged the data and severd
+ * has copied it. */
 static void send_and_change(struct rig *rig, int client, size_t size)
 {
     off_t sent = 0;
@@ -72,8 +73,8 @@ static void assert_sent_arrives(struct rig *rig, int server, size_t size)
     assert_null(memchr(bytes, 'b', size));
 }
 
-/* In severd, and what a rate's queue has no room for in its socket. */
-static void what_a_fault_holds_is_what_was_sent(void **state)
+/* This covers data in severd's buffers, and data that a full rate queue leaves in the socket. */
+static void data_held_by_a_fault_survives_overwriting(void **state)
 {
     (void)state;
     for (int rate = 0; rate < 2; rate++) {
@@ -93,8 +94,8 @@ static void what_a_fault_holds_is_what_was_sent(void **state)
     }
 }
 
-/* In severd, and what comes later in its socket. */
-static void what_a_cut_holds_is_what_was_sent(void **state)
+/* This covers data in severd's buffers, and data that reaches the socket during the cut. */
+static void data_held_by_a_cut_survives_overwriting(void **state)
 {
     (void)state;
     for (int later = 0; later < 2; later++) {
@@ -119,8 +120,8 @@ static void what_a_cut_holds_is_what_was_sent(void **state)
     }
 }
 
-/* The flow is at its bound: the rest waits in its socket. */
-static void what_a_flow_has_no_room_for_is_what_was_sent(void **state)
+/* The data beyond the limit waits in the socket. */
+static void data_beyond_the_flow_limit_survives_overwriting(void **state)
 {
     (void)state;
     struct rig rig;
@@ -136,8 +137,8 @@ static void what_a_flow_has_no_room_for_is_what_was_sent(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* A flow at its bound is no shortage of memory: what others have kept stays. */
-static void a_flow_without_room_takes_no_copies_of_others(void **state)
+/* The pool still has free memory in this case. */
+static void a_flow_at_its_limit_does_not_evict_copies_of_other_flows(void **state)
 {
     (void)state;
     struct rig rig;
@@ -163,7 +164,7 @@ static void a_flow_without_room_takes_no_copies_of_others(void **state)
 }
 
 /* Linux 6.17 and later let a socket have 32 MiB by default. */
-static void what_a_large_socket_holds_is_what_was_sent(void **state)
+static void data_in_a_large_receive_buffer_survives_overwriting(void **state)
 {
     (void)state;
     enum { PARTS = 12, ROOM = 32 << 20 };
@@ -185,7 +186,7 @@ static void what_a_large_socket_holds_is_what_was_sent(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void what_waits_for_the_dial_is_what_was_sent(void **state)
+static void data_sent_before_the_upstream_connects_survives_overwriting(void **state)
 {
     (void)state;
     struct rig rig;
@@ -201,7 +202,7 @@ static void what_waits_for_the_dial_is_what_was_sent(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void what_a_slow_reader_leaves_is_what_was_sent(void **state)
+static void data_for_a_slow_reader_survives_overwriting(void **state)
 {
     (void)state;
     for (int full = 0; full < 2; full++) {
@@ -211,8 +212,7 @@ static void what_a_slow_reader_leaves_is_what_was_sent(void **state)
         rig_open(&rig, 4, 64 << 20);
         rig_pair(&rig, &client, &server);
         int sink = rig_other_end(server);
-        if (full) /* so that it takes hardly anything, and the rest waits in severd's other socket
-                   */
+        if (full) /* A tiny send buffer leaves most of the data in severd's other socket. */
             assert_int_equal(setsockopt(sink, SOL_SOCKET, SO_SNDBUF, &least, sizeof(least)), 0);
         send_and_change(&rig, client, size);
         assert_sent_arrives(&rig, server, size);
@@ -220,8 +220,8 @@ static void what_a_slow_reader_leaves_is_what_was_sent(void **state)
     }
 }
 
-/* In pieces, each of which is copied as it comes. old: by a kernel whose peeks always begin at the
- * first byte; this process has such a one from then on. */
+/* Sends several pieces, each of which is copied on arrival. `old` simulates a kernel without
+ * SO_PEEK_OFF for the rest of the process's life. */
 static void keep_pieces(bool old)
 {
     enum { PIECES = 5, PIECE = SMALL / PIECES };
@@ -239,7 +239,7 @@ static void keep_pieces(bool old)
     rig_close_ends(&rig, client, server);
 }
 
-static void what_comes_in_pieces_is_what_was_sent(void **state)
+static void data_sent_in_pieces_survives_overwriting(void **state)
 {
     (void)state;
     keep_pieces(false);
@@ -249,14 +249,14 @@ static void what_comes_in_pieces_is_what_was_sent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_fault_holds_is_what_was_sent),
-        cmocka_unit_test(what_a_cut_holds_is_what_was_sent),
-        cmocka_unit_test(what_a_flow_has_no_room_for_is_what_was_sent),
-        cmocka_unit_test(a_flow_without_room_takes_no_copies_of_others),
-        cmocka_unit_test(what_a_large_socket_holds_is_what_was_sent),
-        cmocka_unit_test(what_waits_for_the_dial_is_what_was_sent),
-        cmocka_unit_test(what_a_slow_reader_leaves_is_what_was_sent),
-        cmocka_unit_test(what_comes_in_pieces_is_what_was_sent), /* the last one */
+        cmocka_unit_test(data_held_by_a_fault_survives_overwriting),
+        cmocka_unit_test(data_held_by_a_cut_survives_overwriting),
+        cmocka_unit_test(data_beyond_the_flow_limit_survives_overwriting),
+        cmocka_unit_test(a_flow_at_its_limit_does_not_evict_copies_of_other_flows),
+        cmocka_unit_test(data_in_a_large_receive_buffer_survives_overwriting),
+        cmocka_unit_test(data_sent_before_the_upstream_connects_survives_overwriting),
+        cmocka_unit_test(data_for_a_slow_reader_survives_overwriting),
+        cmocka_unit_test(data_sent_in_pieces_survives_overwriting), /* This test must be last. */
     };
     return cmocka_run_group_tests_name("proxy/stream references", tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Filters are allowed, but the kernel has no room for one: what a cut and a loss then are is told.
- */
+/* Tests the reporting of sockets whose filter the kernel refuses for lack of memory. */
 #include "tests/unit/proxy/stream/network.h"
 #include "tests/unit/proxy/stream/rig.h"
 
@@ -18,7 +17,7 @@ static void expect_refused(const struct rig *rig, unsigned sockets)
     assert_int_equal(fault_counter_get(&rig->counters->unfiltered), sockets);
 }
 
-static void what_the_kernel_refuses_is_told(void **state)
+static void refused_socket_filters_are_counted(void **state)
 {
     (void)state;
     struct rig rig;
@@ -41,7 +40,7 @@ static void what_the_kernel_refuses_is_told(void **state)
             rig_cut(&rig, "cut", true, true);
         else
             set_loss(&rig);
-        expect_refused(&rig, 3); /* the listener, and both ends */
+        expect_refused(&rig, 3); /* the listener and the connection's two sockets */
         if (cut)
             rig_heal(&rig, "cut");
         else
@@ -50,7 +49,7 @@ static void what_the_kernel_refuses_is_told(void **state)
     }
     rig_cut(&rig, "cut", true, true);
     assert_true(network_set("core/optmem_max", "20480"));
-    rig_apply(&rig); /* tries again */
+    rig_apply(&rig); /* This retries the filters. */
     expect_refused(&rig, 0);
     assert_true(network_set("core/optmem_max", "1"));
     rig_heal(&rig, "cut");
@@ -67,7 +66,7 @@ static void what_the_kernel_refuses_is_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_the_kernel_refuses_is_told),
+        cmocka_unit_test(refused_socket_filters_are_counted),
     };
     return cmocka_run_group_tests_name("proxy/stream refusals", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
 #include "tests/unit/proxy/stream/rig.h"
 
-/* Fails when nothing comes any more. */
+/* Runs both streams to their end, and fails if they stop making progress. */
 static void pump_both(struct rig *rig, struct rig_stream *up, struct rig_stream *down,
                       uint64_t seed)
 {
@@ -19,7 +19,7 @@ static void pump_both(struct rig *rig, struct rig_stream *up, struct rig_stream 
     }
 }
 
-static void bytes_cross_exactly_both_ways(void **state)
+static void bytes_are_relayed_intact_in_both_directions(void **state)
 {
     (void)state;
     struct rig rig;
@@ -29,7 +29,7 @@ static void bytes_cross_exactly_both_ways(void **state)
     struct rig_stream up = {.id = 1, .total = 24 << 20, .from = client, .to = server};
     struct rig_stream down = {.id = 2, .total = 9 << 20, .from = server, .to = client};
     up.write_max = down.read_max = 200000;
-    up.read_max = down.write_max = 50000; /* the reader is slower: the queue is used */
+    up.read_max = down.write_max = 50000; /* A slower reader exercises the ready queue. */
     pump_both(&rig, &up, &down, 1);
     await(&rig, stream_plane_open(rig.plane) == 0);
     struct fault_link_counters *link = rig_link(&rig, "a", "b");
@@ -40,7 +40,7 @@ static void bytes_cross_exactly_both_ways(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void bytes_cross_exactly_through_faults(void **state)
+static void bytes_stay_intact_under_latency_and_a_rate_limit(void **state)
 {
     (void)state;
     struct rig rig;
@@ -57,8 +57,7 @@ static void bytes_cross_exactly_through_faults(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* Whatever is put in force while bytes cross, they arrive whole and in order. */
-static void bytes_cross_exactly_whatever_changes(void **state)
+static void bytes_stay_intact_while_faults_change(void **state)
 {
     (void)state;
     for (uint64_t round = 1; round <= 3; round++) {
@@ -102,7 +101,7 @@ static void bytes_cross_exactly_whatever_changes(void **state)
     }
 }
 
-static void a_half_closed_connection_goes_on(void **state)
+static void a_half_closed_connection_still_relays_the_other_direction(void **state)
 {
     (void)state;
     struct rig rig;
@@ -126,7 +125,7 @@ static void a_half_closed_connection_goes_on(void **state)
     rig_close(&rig);
 }
 
-static void a_reset_crosses_as_a_reset(void **state)
+static void a_reset_is_forwarded_as_a_reset(void **state)
 {
     (void)state;
     for (int i = 0; i < 4; i++) {
@@ -157,7 +156,7 @@ static void bytes_before_a_reset_arrive(void **state)
     rig_open(&rig, 8, 8 << 20);
     rig_pair(&rig, &client, &server);
     rig_turn_for(&rig, 2 * NS_PER_MS);
-    /* an answer, then a close with the request unread: the kernel sends a reset */
+    /* The server responds and closes without reading the request, so its kernel sends RST. */
     assert_int_equal(send(client, "request", 7, 0), 7);
     await(&rig, rig_has_bytes(server, 7));
     assert_int_equal(send(server, "answer", 6, 0), 6);
@@ -169,9 +168,9 @@ static void bytes_before_a_reset_arrive(void **state)
     rig_close(&rig);
 }
 
-/* The request makes the relay write before it reads: whether the upstream is seen to have reset by
- * the one or the other, its answer arrives. */
-static void an_answer_survives_a_write_to_who_reset(void **state)
+/* The request makes the relay write before it reads. The response must arrive whichever of the two
+ * detects the reset. */
+static void a_response_arrives_when_a_write_detects_the_reset(void **state)
 {
     (void)state;
     for (int latency = 0; latency < 2; latency++) {
@@ -209,7 +208,7 @@ static void a_refused_upstream_resets_the_client(void **state)
     rig_close(&rig);
 }
 
-static void latency_holds_bytes_and_fin_that_long(void **state)
+static void latency_delays_data_and_fin(void **state)
 {
     (void)state;
     struct rig rig;
@@ -231,7 +230,7 @@ static void latency_holds_bytes_and_fin_that_long(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_rate_is_kept(void **state)
+static void a_rate_fault_limits_throughput(void **state)
 {
     (void)state;
     struct rig rig;
@@ -253,7 +252,7 @@ static void a_rate_is_kept(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void removing_latency_releases_in_order(void **state)
+static void removing_latency_releases_data_in_order(void **state)
 {
     (void)state;
     struct rig rig;
@@ -278,17 +277,17 @@ static void removing_latency_releases_in_order(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bytes_cross_exactly_both_ways),
-        cmocka_unit_test(bytes_cross_exactly_through_faults),
-        cmocka_unit_test(bytes_cross_exactly_whatever_changes),
-        cmocka_unit_test(a_half_closed_connection_goes_on),
-        cmocka_unit_test(a_reset_crosses_as_a_reset),
+        cmocka_unit_test(bytes_are_relayed_intact_in_both_directions),
+        cmocka_unit_test(bytes_stay_intact_under_latency_and_a_rate_limit),
+        cmocka_unit_test(bytes_stay_intact_while_faults_change),
+        cmocka_unit_test(a_half_closed_connection_still_relays_the_other_direction),
+        cmocka_unit_test(a_reset_is_forwarded_as_a_reset),
         cmocka_unit_test(bytes_before_a_reset_arrive),
-        cmocka_unit_test(an_answer_survives_a_write_to_who_reset),
+        cmocka_unit_test(a_response_arrives_when_a_write_detects_the_reset),
         cmocka_unit_test(a_refused_upstream_resets_the_client),
-        cmocka_unit_test(latency_holds_bytes_and_fin_that_long),
-        cmocka_unit_test(a_rate_is_kept),
-        cmocka_unit_test(removing_latency_releases_in_order),
+        cmocka_unit_test(latency_delays_data_and_fin),
+        cmocka_unit_test(a_rate_fault_limits_throughput),
+        cmocka_unit_test(removing_latency_releases_data_in_order),
     };
     return cmocka_run_group_tests_name("proxy/stream relay", tests, NULL, NULL);
 }

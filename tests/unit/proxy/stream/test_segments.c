@@ -1,4 +1,4 @@
-/* How large the segments of connections are that a loss may meet. */
+/* Tests the segment size of connections that packet loss may affect. */
 #include "tests/unit/proxy/stream/network.h"
 #include "tests/unit/proxy/stream/rig.h"
 
@@ -10,7 +10,7 @@
 #include "proxy/io/filter.h"
 #include "tests/lib/kernel.h"
 
-enum { LARGE = 16384 }; /* loopback's are larger, and Ethernet's are not */
+enum { LARGE = 16384 }; /* This lies between the MSS of Ethernet and that of loopback. */
 
 static void open_rig(struct rig *rig, bool filters)
 {
@@ -34,7 +34,7 @@ static void set_loss(struct rig *rig, const char *from, const char *to, uint32_t
     rig_apply(rig);
 }
 
-/* Of what a new connection's client and upstream send. */
+/* Opens a connection, and checks the MSS of the client and of the server. */
 static void expect_segments(struct rig *rig, bool small)
 {
     int client, server;
@@ -50,8 +50,8 @@ static void expect_segments(struct rig *rig, bool small)
     }
 }
 
-/* Either way, and also while it waits for its time. */
-static void segments_are_small_while_a_loss_may_come(void **state)
+/* This holds for loss in either direction, and for loss that has not started yet. */
+static void a_loss_fault_reduces_the_mss(void **state)
 {
     (void)state;
     for (int i = 0; i < 3; i++) {
@@ -66,8 +66,8 @@ static void segments_are_small_while_a_loss_may_come(void **state)
     }
 }
 
-/* The kernel forgets what a listener has announced when that refuses. */
-static void a_listener_that_refused_announces_again(void **state)
+/* The kernel resets a listener's MSS when it is shut down to refuse connections. */
+static void the_mss_is_restored_after_a_reject(void **state)
 {
     (void)state;
     struct rig rig;
@@ -87,7 +87,7 @@ static void a_listener_that_refused_announces_again(void **state)
     rig_close(&rig);
 }
 
-static void a_loss_elsewhere_changes_nothing(void **state)
+static void loss_on_another_link_keeps_the_mss(void **state)
 {
     (void)state;
     struct rig rig;
@@ -98,8 +98,8 @@ static void a_loss_elsewhere_changes_nothing(void **state)
     rig_close(&rig);
 }
 
-/* The listener can't tell before the handshake who comes. */
-static void a_loss_of_one_source_counts_for_all(void **state)
+/* The listener cannot identify a client before the handshake. */
+static void loss_for_one_source_reduces_the_mss_for_all(void **state)
 {
     (void)state;
     struct rig rig;
@@ -122,7 +122,7 @@ static void a_loss_of_one_source_counts_for_all(void **state)
     rig_close(&rig);
 }
 
-/* Where nothing can be lost, nothing is paid for it. */
+/* No segment can be dropped without filters, so small segments would only cost throughput. */
 static void without_filters_segments_stay_large(void **state)
 {
     (void)state;
@@ -133,9 +133,9 @@ static void without_filters_segments_stay_large(void **state)
     rig_close(&rig);
 }
 
-/* Loopback's large segments are lost one by one: drawn for as 45 of Ethernet each, nine of ten
- * would be, and these bytes would take minutes. */
-static void a_stream_that_was_there_goes_on_under_loss(void **state)
+/* Each large loopback segment gets one loss decision. If it counted as 45 Ethernet segments, nine
+ * out of ten would be lost, and this transfer would take minutes. */
+static void an_existing_connection_makes_progress_under_loss(void **state)
 {
     (void)state;
     for (int way = 0; way < 2; way++) {
@@ -171,12 +171,13 @@ static uint32_t sent_segment_bytes(int fd)
     return info.tcpi_snd_mss;
 }
 
-/* Whether the kernel has the filter of this loss on severd's socket for `fd`. */
+/* Returns whether the plane's socket for `fd` has the filter for this loss rate and segment
+ * size. */
 static bool is_filtered_as(int fd, uint32_t loss_ppb, uint32_t segment_bytes)
 {
     static struct sock_filter attached[BPF_MAXINSNS];
     struct filter_program wanted;
-    socklen_t length = BPF_MAXINSNS; /* instructions */
+    socklen_t length = BPF_MAXINSNS; /* The length is in instructions. */
     filter_compile(&(struct filter_spec){.loss_ppb = loss_ppb, .segment_bytes = segment_bytes},
                    &wanted);
     assert_int_equal(getsockopt(rig_other_end(fd), SOL_SOCKET, SO_GET_FILTER, attached, &length),
@@ -187,10 +188,10 @@ static bool is_filtered_as(int fd, uint32_t loss_ppb, uint32_t segment_bytes)
     return same;
 }
 
-/* Timestamps take 12 bytes of each segment. One that was drawn for as more than it is would be lost
- * twice as often. Leaves this process in a network of its own, and without bpf(2), whose programs
- * can't be read back. */
-static void losses_are_drawn_for_what_a_segment_has(void **state)
+/* Timestamps take 12 bytes of each segment. If the filter assumed too small a size, it would drop
+ * segments twice as often. This test leaves the process in a new network namespace and disables
+ * bpf(2), whose programs cannot be read back. */
+static void the_loss_filter_uses_the_actual_mss(void **state)
 {
     (void)state;
     network_enter();
@@ -212,13 +213,13 @@ static void losses_are_drawn_for_what_a_segment_has(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(segments_are_small_while_a_loss_may_come),
-        cmocka_unit_test(a_listener_that_refused_announces_again),
-        cmocka_unit_test(a_loss_elsewhere_changes_nothing),
-        cmocka_unit_test(a_loss_of_one_source_counts_for_all),
+        cmocka_unit_test(a_loss_fault_reduces_the_mss),
+        cmocka_unit_test(the_mss_is_restored_after_a_reject),
+        cmocka_unit_test(loss_on_another_link_keeps_the_mss),
+        cmocka_unit_test(loss_for_one_source_reduces_the_mss_for_all),
         cmocka_unit_test(without_filters_segments_stay_large),
-        cmocka_unit_test(a_stream_that_was_there_goes_on_under_loss),
-        cmocka_unit_test(losses_are_drawn_for_what_a_segment_has), /* the last one: see there */
+        cmocka_unit_test(an_existing_connection_makes_progress_under_loss),
+        cmocka_unit_test(the_loss_filter_uses_the_actual_mss), /* This test must be last. */
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

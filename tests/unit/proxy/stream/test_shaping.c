@@ -1,5 +1,4 @@
-/* Faults that delay, cut up and flip what crosses: rate, slicer, corrupt; and for whom: toxicity
- * and windows. */
+/* Tests the rate, slicer and corrupt faults, and how toxicity and windows select connections. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include <linux/tcp.h>
@@ -7,7 +6,7 @@
 
 #include "proxy/fault/pipeline.h"
 
-static void rate_zero_holds_and_goes_on(void **state)
+static void rate_zero_holds_data_until_the_rate_changes(void **state)
 {
     (void)state;
     struct rig rig;
@@ -24,7 +23,7 @@ static void rate_zero_holds_and_goes_on(void **state)
     struct ruleset_fault fault = rig_fault("stop", RULESET_RATE);
     rig_set_fault(&rig, &fault);
     uint64_t before = 0;
-    while (before != up.received) { /* what was through already */
+    while (before != up.received) { /* Read the data that had already been relayed. */
         before = up.received;
         rig_stream_step(&up, &seed, true);
         rig_turn(&rig);
@@ -35,7 +34,7 @@ static void rate_zero_holds_and_goes_on(void **state)
         assert_int_equal(up.received, before);
     }
     assert_compare(rig_held(&rig, 0), >, 0);
-    fault.rate.bytes_per_s = 400000; /* changed: it flows at that rate */
+    fault.rate.bytes_per_s = 400000; /* The stream resumes at the new rate. */
     rig_set_fault(&rig, &fault);
     uint64_t begin_ns = monotonic_now_ns();
     while (up.received < before + 100000) {
@@ -53,8 +52,8 @@ static void rate_zero_holds_and_goes_on(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* How long four connections take to have `each` bytes across; in *fastest_ns, the tenth of it that
- * took the least: a thread that stands still for a while takes from the others. */
+/* Returns how long four connections take to transfer `each` bytes. *fastest_ns receives the
+ * duration of the fastest tenth, which an occasional stall of the thread does not distort. */
 static uint64_t time_of_four(struct rig *rig, uint64_t each, uint64_t *fastest_ns)
 {
     enum { PARTS = 10 };
@@ -96,7 +95,7 @@ static uint64_t time_of_four(struct rig *rig, uint64_t each, uint64_t *fastest_n
     return took_ns;
 }
 
-static void a_shared_rate_is_shared(void **state)
+static void connections_share_one_rate_limit(void **state)
 {
     (void)state;
     struct rig rig;
@@ -107,12 +106,12 @@ static void a_shared_rate_is_shared(void **state)
     rig_set_fault(&rig, &fault);
     uint64_t fastest_ns, alone_ns = time_of_four(&rig, 400000, &fastest_ns);
     assert_compare(alone_ns, >=, 395 * NS_PER_MS);
-    assert_compare(fastest_ns, <, 100 * NS_PER_MS); /* of 160 KB: they have 4 MB/s */
+    assert_compare(fastest_ns, <, 100 * NS_PER_MS); /* This is 160 KB at 4 MB/s in total. */
     fault.rate.shared = true;
     rig_set_fault(&rig, &fault);
     uint64_t shared_ns = time_of_four(&rig, 400000, &fastest_ns);
     assert_compare(shared_ns, >=, 1590 * NS_PER_MS);
-    assert_compare(fastest_ns, <, 400 * NS_PER_MS); /* and now 1 MB/s */
+    assert_compare(fastest_ns, <, 400 * NS_PER_MS); /* The total is now 1 MB/s. */
     rig_close(&rig);
 }
 
@@ -124,7 +123,7 @@ static uint32_t segments_seen(int fd)
     return info.tcpi_data_segs_in;
 }
 
-static void a_slicer_makes_segments(void **state)
+static void a_slicer_sends_each_piece_as_a_segment(void **state)
 {
     (void)state;
     enum { BYTES = 20000, PIECE = 100 };
@@ -146,12 +145,12 @@ static void a_slicer_makes_segments(void **state)
         assert_int_equal(recv(server, bytes, BYTES, 0), BYTES);
         for (uint64_t k = 0; k < BYTES; k++)
             assert_int_equal(bytes[k], rig_byte(1, k));
-        if (i == 0) /* and a few that TCP sent again after a standstill */
+        if (i == 0) /* Allow for a few retransmissions after a stall. */
             assert_in_range(segments_seen(server), BYTES / PIECE, BYTES / PIECE * 11 / 10);
         else
             assert_in_range(segments_seen(server), BYTES / 160, BYTES / 40);
         uint32_t before = segments_seen(server);
-        rig_remove_fault(&rig, "knife"); /* whole again */
+        rig_remove_fault(&rig, "knife");
         assert_int_equal(send(client, bytes, BYTES, 0), BYTES);
         await(&rig, rig_has_bytes(server, BYTES));
         assert_compare(segments_seen(server) - before, <=, 10);
@@ -170,7 +169,7 @@ static void a_slicer_waits_between_pieces(void **state)
     struct ruleset_fault fault = rig_fault("knife", RULESET_SLICER);
     fault.slicer.average_bytes = 10;
     fault.slicer.delay_ns = 20 * NS_PER_MS;
-    rig_set_fault(&rig, &fault); /* on a live connection */
+    rig_set_fault(&rig, &fault); /* The connection is already open. */
     uint64_t begin_ns = monotonic_now_ns();
     assert_int_equal(send(client, "12345678901234567890123456789012345678901234567890", 50, 0), 50);
     await(&rig, rig_has_bytes(server, 10));
@@ -182,7 +181,7 @@ static void a_slicer_waits_between_pieces(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-/* A pipeline beside the plane's: the same chain and flow, told of the same units. */
+/* The model is a second pipeline with the same chain, flow and units as the plane's. */
 struct model {
     struct fault_pipeline pipeline;
     unsigned char *bytes;
@@ -229,7 +228,7 @@ static void model_open(struct model *model, const struct rig *rig)
     fault_pipeline_apply(&model->pipeline, entries, count, 1);
 }
 
-/* Sends zeros; how many bits arrive as ones. */
+/* Sends zeros, and returns how many bits arrive as ones. */
 static int flips_in(struct rig *rig, int client, int server, size_t count)
 {
     unsigned char bytes[8000] = {0};
@@ -242,7 +241,7 @@ static int flips_in(struct rig *rig, int client, int server, size_t count)
     return flips;
 }
 
-static void corrupt_flips_what_the_engine_says(void **state)
+static void corrupt_flips_the_same_bits_as_the_model(void **state)
 {
     (void)state;
     enum { BYTES = 9000, ROUNDS = 20 };
@@ -267,10 +266,11 @@ static void corrupt_flips_what_the_engine_says(void **state)
         model.bytes = sent;
         fault_pipeline_push(&model.pipeline, &unit, 1 + round);
         assert_memory_equal(got, sent, BYTES);
-        await(&rig, rig_is_silent(server)); /* no byte more */
+        await(&rig, rig_is_silent(server)); /* No extra byte arrives. */
     }
     assert_in_range(model.flips, 5, 60);
-    /* changed and removed on the live connection: one bit in each block of 1460 bytes */
+    /* Change and remove the fault on the open connection. At 100 %, it flips one bit in each block
+     * of 1460 bytes. */
     fault.corrupt.probability_ppb = RULESET_PROBABILITY_MAX;
     rig_set_fault(&rig, &fault);
     assert_in_range(flips_in(&rig, client, server, 7300), 4, 6);
@@ -299,7 +299,8 @@ static void crowd_close(struct crowd *crowd)
     }
 }
 
-/* One bit for each connection whose next byte arrives although the fault holds it for ever. */
+/* Sends a byte on each connection, and returns a bit mask of those that the fault does not
+ * delay. */
 static uint64_t crowd_spared(struct rig *rig, struct crowd *crowd, bool down)
 {
     const fault_counter *received = &rig_route(rig)->received[down];
@@ -315,7 +316,7 @@ static uint64_t crowd_spared(struct rig *rig, struct crowd *crowd, bool down)
     return spared;
 }
 
-static void toxicity_is_decided_once(void **state)
+static void toxicity_is_decided_once_per_connection(void **state)
 {
     (void)state;
     uint64_t first[2][2];
@@ -326,7 +327,7 @@ static void toxicity_is_decided_once(void **state)
         struct ruleset_fault fault = rig_fault("hold", RULESET_LATENCY);
         fault.latency.delay_ns = 3600 * NS_PER_S;
         fault.spared_ppb = RULESET_PROBABILITY_MAX / 2;
-        if (run == 0) /* before the connections, or on live ones: the same */
+        if (run == 0) /* It must not matter whether the fault predates the connections. */
             rig_set_fault(&rig, &fault);
         crowd_open(&rig, &crowd);
         rig_set_fault(&rig, &fault);
@@ -334,13 +335,13 @@ static void toxicity_is_decided_once(void **state)
             first[run][down] = crowd_spared(&rig, &crowd, down);
             assert_in_range(__builtin_popcountll(first[run][down]), CROWD / 4, 3 * CROWD / 4);
         }
-        assert_int_not_equal(first[run][0], first[run][1]); /* each direction for itself */
+        assert_int_not_equal(first[run][0], first[run][1]); /* Each direction has its own draw. */
         struct ruleset_fault other = rig_fault("other", RULESET_LATENCY);
         for (int i = 0; i < 4; i++) {
             other.latency.delay_ns = (1 + (uint64_t)i) * NS_PER_MS;
             i == 3 ? rig_remove_fault(&rig, "other") : rig_set_fault(&rig, &other);
             fault.latency.jitter_ns += NS_PER_S;
-            rig_set_fault(&rig, &fault); /* even when it is changed itself */
+            rig_set_fault(&rig, &fault); /* Changing the fault itself does not repeat the draw. */
             assert_int_equal(crowd_spared(&rig, &crowd, false), first[run][0]);
         }
         rig_remove_fault(&rig, "hold");
@@ -357,7 +358,7 @@ static void toxicity_is_decided_once(void **state)
     assert_int_equal(first[0][1], first[1][1]);
 }
 
-static void windows_open_and_close(void **state)
+static void first_connections_limits_a_fault_to_the_first_new_connections(void **state)
 {
     (void)state;
     struct rig rig;
@@ -387,7 +388,7 @@ static void windows_open_and_close(void **state)
     rig_close_ends(&rig, before, before_server);
 }
 
-static void a_fault_may_begin_later(void **state)
+static void a_fault_begins_after_its_start_delay(void **state)
 {
     (void)state;
     struct rig rig;
@@ -400,7 +401,8 @@ static void a_fault_may_begin_later(void **state)
     rig_pair(&rig, &client, &server);
     assert_int_equal(send(client, "x", 1, 0), 1);
     await(&rig, rig_has_bytes(server, 1));
-    fault.after_ns = NS_PER_S; /* the connection is younger, but on a busy machine */
+    /* The connection is younger than this, unless the machine is busy. */
+    fault.after_ns = NS_PER_S;
     rig_set_fault(&rig, &fault);
     rig_turn_for(&rig, NS_PER_S + 20 * NS_PER_MS);
     assert_int_equal(send(client, "x", 1, 0), 1);
@@ -412,14 +414,14 @@ static void a_fault_may_begin_later(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rate_zero_holds_and_goes_on),
-        cmocka_unit_test(a_shared_rate_is_shared),
-        cmocka_unit_test(a_slicer_makes_segments),
+        cmocka_unit_test(rate_zero_holds_data_until_the_rate_changes),
+        cmocka_unit_test(connections_share_one_rate_limit),
+        cmocka_unit_test(a_slicer_sends_each_piece_as_a_segment),
         cmocka_unit_test(a_slicer_waits_between_pieces),
-        cmocka_unit_test(corrupt_flips_what_the_engine_says),
-        cmocka_unit_test(toxicity_is_decided_once),
-        cmocka_unit_test(windows_open_and_close),
-        cmocka_unit_test(a_fault_may_begin_later),
+        cmocka_unit_test(corrupt_flips_the_same_bits_as_the_model),
+        cmocka_unit_test(toxicity_is_decided_once_per_connection),
+        cmocka_unit_test(first_connections_limits_a_fault_to_the_first_new_connections),
+        cmocka_unit_test(a_fault_begins_after_its_start_delay),
     };
     return cmocka_run_group_tests_name("proxy/stream shaping", tests, NULL, NULL);
 }

@@ -1,27 +1,28 @@
-/* A storm of connections under faults that come, change and go: whatever happens, every byte that a
- * route has received it has sent, dropped or still holds; what a peer reads is a prefix of what the
- * other one wrote (bits flipped only by a corrupt fault); and once all is removed and healed, each
- * connection that is left ends.
+/* Runs many connections while random faults are added, changed and removed, and checks three
+ * properties. Every byte that the route received is sent, dropped or held. Each peer reads a prefix
+ * of what the other wrote, unless a corrupt fault flips bits. Once all faults are removed, every
+ * remaining connection can end.
  *
- * A failure prints the seed; `test_storm SEED [COUNT]` runs COUNT (1) seeds from that one. */
+ * A failure prints its seed. `test_storm SEED [COUNT]` runs COUNT seeds (1 by default) from that
+ * one. */
 #include "tests/unit/proxy/stream/rig.h"
 
 #include "tests/lib/seeds.h"
 
-#define BOUND_NS (15 * NS_PER_S) /* all removed and healed */
+#define BOUND_NS (15 * NS_PER_S) /* the time allowed for closing after the heal */
 
 enum { SEEDS = 40, CONNECTIONS = 24, STEPS = 300, FAULTS = 4 };
 
-/* One side of a connection, in the test's hands. */
+/* Holds the state of one client or server socket. */
 struct side {
-    int fd;                  /* -1: not there, or closed */
+    int fd;                  /* the socket, or -1 if it is not open */
     uint64_t written, read;  /* bytes of the pattern */
     bool shut, ended, reset; /* FIN sent; FIN seen; RST seen */
 };
 
 struct pair {
     struct side sides[2]; /* client, server */
-    bool known;           /* the server has told which one it is */
+    bool known;           /* The server's socket has been identified. */
 };
 
 struct world {
@@ -141,7 +142,8 @@ static void set_cut(struct world *world, int way, bool cut)
     world->cut[way] = cut;
 }
 
-/* The loop's hook. A wake from here is answered after the next callback. */
+/* Applies one change from the loop's hook. Waking the loop makes the hook run again after the next
+ * callback. */
 static void take_change(void *context)
 {
     struct world *world = context;
@@ -219,13 +221,13 @@ static void begin_connection(struct world *world)
     *pair = (struct pair){.sides = {{.fd = -1}, {.fd = -1}}};
     world->pair_count++;
     if (fd < 0)
-        return; /* refused at once */
+        return; /* The connection was refused at once. */
     pair->sides[0].fd = fd;
     if (send(fd, &name, 1, MSG_NOSIGNAL) != 1)
         side_failed(&pair->sides[0]);
 }
 
-/* The first byte says which connection it is, where it is not flipped or thrown away. */
+/* The first byte identifies the connection, unless a fault has corrupted or dropped it. */
 static void accept_some(struct world *world)
 {
     int fd;
@@ -247,7 +249,7 @@ static void accept_some(struct world *world)
     }
 }
 
-static void check_accounts(const struct world *world)
+static void check_counters(const struct world *world)
 {
     uint64_t held = rig_held(&world->rig, 0) + rig_held(&world->rig, 1);
     const struct fault_route_counters *route = rig_route(&world->rig);
@@ -264,7 +266,7 @@ static void step(struct world *world, bool closing)
     for (int i = 0; i < world->pair_count; i++) {
         struct pair *pair = &world->pairs[i];
         uint64_t stream = 2 * (uint64_t)i;
-        if (!pair->known && !closing) { /* the client's first byte is on its way */
+        if (!pair->known && !closing) { /* The client's first byte has not arrived yet. */
             side_read(world, &pair->sides[0], &pair->sides[1], stream + 1);
             continue;
         }
@@ -280,10 +282,10 @@ static void step(struct world *world, bool closing)
     }
     uint64_t deadline_ns = chance(world, 2) ? 0 : monotonic_now_ns() + NS_PER_MS / 10;
     assert_int_equal(loop_turn(world->rig.loop, deadline_ns), 0);
-    check_accounts(world);
+    check_counters(world);
 }
 
-static void trouble(struct world *world)
+static void inject_faults(struct world *world)
 {
     uint64_t change_rate = 2 + below(world, 20);
     for (int i = 0; i < STEPS; i++) {
@@ -310,8 +312,8 @@ static void remove_all(struct world *world)
     }
 }
 
-/* Both sides say that they are finished; whatever state a connection was left in, it ends. */
-static void all_ends(struct world *world)
+/* Sends FIN from both sides, and checks that every connection ends, whatever its state. */
+static void expect_all_closed(struct world *world)
 {
     uint64_t deadline_ns = monotonic_now_ns() + BOUND_NS;
     do {
@@ -327,7 +329,7 @@ static void all_ends(struct world *world)
             shutdown(world->unknown[i], SHUT_WR);
         step(world, true);
         if (monotonic_now_ns() > deadline_ns)
-            fail_msg("all is healed, but %d connections do not end",
+            fail_msg("%d connections did not end after the heal",
                      (int)stream_plane_open(world->rig.plane));
     } while (stream_plane_open(world->rig.plane) > 0);
 }
@@ -338,9 +340,9 @@ static void run_seed(uint64_t seed)
     rig_open(&world.rig, CONNECTIONS, chance(&world, 2) ? 1 : 64 << 20);
     world.rig.ruleset.seed = seed;
     loop_set_turn_start(world.rig.loop, take_change, &world);
-    trouble(&world);
+    inject_faults(&world);
     remove_all(&world);
-    all_ends(&world);
+    expect_all_closed(&world);
     for (int i = 0; i < world.pair_count; i++)
         for (int s = 0; s < 2; s++)
             if (world.pairs[i].sides[s].fd >= 0)
