@@ -20,13 +20,13 @@
 #include "proxy/io/socket.h"
 
 enum {
-    LISTENER_BUFFER = 4 << 20,  /* a burst of all clients of a route waits here */
-    MESSAGE_BYTES_MIN = 256,    /* the least that the kernel charges a socket for one */
-    SEGMENTS_MAX = 64,          /* the kernel's UDP_MAX_SEGMENTS, where it is smallest */
-    SEGMENTED_BYTES_MAX = 65507 /* what one IPv4 packet holds */
+    LISTENER_BUFFER = 4 << 20,  /* It must absorb a burst from all clients of a route. */
+    MESSAGE_BYTES_MIN = 256,    /* the kernel's minimum charge per message */
+    SEGMENTS_MAX = 64,          /* the lowest UDP_MAX_SEGMENTS of any kernel */
+    SEGMENTED_BYTES_MAX = 65507 /* the largest UDP payload over IPv4 */
 };
 
-/* Receiving. */
+/* --- receiving --- */
 
 uint32_t datagram_socket_overflowed(int fd)
 {
@@ -103,7 +103,8 @@ static void take_local_ipv6(const struct cmsghdr *control, struct address *local
     local->length = sizeof(in6);
 }
 
-/* The two clocks, while there may be datagrams of before a heal; else zero. */
+/* The clocks are read only while datagrams from before a heal may still be queued, and are 0
+ * otherwise. */
 struct clocks {
     int64_t wall_ns;
     uint64_t now_ns;
@@ -170,16 +171,17 @@ unsigned datagram_receive(struct datagram_plane *plane, int fd, uint32_t *overfl
     return count > 0 ? (unsigned)count : 0;
 }
 
-/* Sending. */
+/* --- sending --- */
 
-/* Where in the views the sending has got to. */
+/* A cursor marks the next byte to send in an array of views. */
 struct cursor {
     const struct datagram_view *views;
     unsigned count, index;
     uint32_t offset;
 };
 
-/* The next datagram or, with `whole`, what is left of the view. False at the end. */
+/* Sets *piece to the next datagram or, with `whole`, to the rest of the view. Returns false at the
+ * end. */
 static bool cursor_peek(const struct cursor *cursor, bool whole, struct datagram_view *piece)
 {
     if (cursor->index == cursor->count)
@@ -201,7 +203,7 @@ static void cursor_advance(struct cursor *cursor, uint32_t length)
     }
 }
 
-/* One message in the making. */
+/* A group is the datagrams that are sent as one message. */
 struct group {
     uint32_t segment, bytes, datagrams;
 };
@@ -268,7 +270,7 @@ static void finish_message(struct datagram_plane *plane, unsigned index,
     }
 }
 
-/* Makes the next messages from the cursor on; how many. */
+/* Builds the next batch of messages from the cursor, and returns their number. */
 static unsigned fill(struct datagram_plane *plane, const struct datagram_target *target,
                      struct cursor *cursor, struct group *groups)
 {
@@ -296,14 +298,15 @@ static unsigned fill(struct datagram_plane *plane, const struct datagram_target 
     return count;
 }
 
-/* Whether the send failed for being of several datagrams: the size of a packet on the way, or a
- * device that computes no checksums. */
-static bool was_too_much(const struct group *group, int code)
+/* Returns whether a send failed because of UDP_SEGMENT. That happens if a segment exceeds the path
+ * MTU, or if the device has no checksum offload. */
+static bool segmentation_failed(const struct group *group, int code)
 {
     return group->datagrams > 1 && (code == EINVAL || code == EMSGSIZE || code == EIO);
 }
 
-/* Returns how many messages are done with: less than count when one must be taken apart. */
+/* Returns how many messages were sent or dropped. That is less than `count` if the next one must be
+ * split. */
 static unsigned send_messages(const struct datagram_target *target, struct mmsghdr *headers,
                               const struct group *groups, unsigned count,
                               struct datagram_sent *sent)
@@ -318,7 +321,7 @@ static unsigned send_messages(const struct datagram_target *target, struct mmsgh
             retried = true;
             continue;
         }
-        if (result < 0 && was_too_much(&groups[done], errno)) {
+        if (result < 0 && segmentation_failed(&groups[done], errno)) {
             *target->single = true;
             return done;
         }
@@ -345,7 +348,7 @@ void datagram_send(struct datagram_plane *plane, const struct datagram_target *t
         unsigned done = send_messages(target, plane->sending.headers, groups, messages, sent);
         if (done == messages)
             continue;
-        /* Back to the first view that was not sent; from there on one by one. */
+        /* Rewind to the first unsent view, and send the remaining datagrams individually. */
         cursor = begin;
         for (unsigned i = 0; i < done; i++)
             cursor.index += (unsigned)plane->sending.headers[i].msg_hdr.msg_iovlen;

@@ -7,9 +7,9 @@
  * the session table, the buffers or a socket's send buffer are full, or descriptors run out. An
  * ICMP refusal from the upstream is counted and has no other effect.
  *
- * An upstream may reply from other ports of its host, as TFTP servers do (place.c). The client sees
- * each as a separate port of severd, which forwards to that port of the upstream. A session has at
- * most four of these, and a new one replaces the least recently used.
+ * An upstream may reply from other ports of its host, as TFTP servers do (relay_port.c). The client
+ * sees each as a separate port of severd, which forwards to that port of the upstream. A session
+ * has at most four of these, and a new one replaces the least recently used.
  *
  * If a route's upstream is a host name, each new session resolves it. The first few datagrams wait
  * for the result, and the others are dropped (counted as queue). If there is no address, all are
@@ -33,22 +33,26 @@
 
 struct datagram_plane;
 
-struct datagram_options {            /* 0 in a field: its default */
-    uint32_t sessions_max;           /* 8192; one route has at most half of them, and one */
-    uint64_t idle_ns;                /* 60 s */
-    uint64_t flow_bytes_max;         /* held in one direction of one session; 16 MiB. No more
-                                        than an eighth of what is free in the pool */
-    struct loop *loop;               /* borrowed */
-    struct pool *pool;               /* borrowed; may be shared with other planes of the thread */
-    struct fault_counters *counters; /* borrowed; this worker's */
-    struct descriptors *descriptors; /* borrowed, all workers'; one a session; NULL: no bound */
-    struct resolver *resolver;       /* borrowed; NULL: no host name has an address */
-    struct fault_states *states;     /* borrowed; NULL: no fault counts sessions or shares a rate */
+struct datagram_options { /* A limit of 0 selects its default. All pointers are borrowed. */
+    /* The default is 8192. One route may use at most half of them plus one. */
+    uint32_t sessions_max;
+    uint64_t idle_ns; /* The default is 60 s. */
+    /* This limits the bytes held in one direction of a session, and is 16 MiB by default. A flow
+     * also gets at most an eighth of the pool's free memory. */
+    uint64_t flow_bytes_max;
+    struct loop *loop;
+    struct pool *pool;               /* Other planes of the thread may share it. */
+    struct fault_counters *counters; /* this worker's counters */
+    /* Each session takes one descriptor from this budget, which all workers share. NULL means no
+     * limit. */
+    struct descriptors *descriptors;
+    struct resolver *resolver;   /* If this is NULL, no host name resolves. */
+    struct fault_states *states; /* If this is NULL, no fault counts sessions or shares a rate. */
 };
 
 int datagram_plane_create(const struct datagram_options *options, struct datagram_plane **plane,
                           struct error *error);
-void datagram_plane_destroy(struct datagram_plane *plane); /* NULL is fine */
+void datagram_plane_destroy(struct datagram_plane *plane); /* Accepts NULL. */
 
 /* Applies a plan, its match programs (or NULL) and this plane's routes, and borrows them until the
  * next apply returns. Datagrams that wait on a healed link are first processed under the previous
@@ -61,7 +65,7 @@ void datagram_plane_apply(struct datagram_plane *plane, const struct fault_plan 
  * which needs CAP_NET_RAW. Otherwise the fault drops datagrams silently. */
 bool datagram_can_refuse(void);
 
-/* Sessions in the table now, and ever. Any thread. */
+/* These return the number of open sessions and of all sessions so far. Any thread may call them. */
 uint64_t datagram_plane_open(const struct datagram_plane *plane);
 uint64_t datagram_plane_total(const struct datagram_plane *plane);
 

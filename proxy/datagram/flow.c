@@ -11,7 +11,7 @@
 
 #include "proxy/datagram/internal.h"
 
-/* What is left of it: stages cut it short by lowering unit.bytes. */
+/* Returns the datagram's current length. Stages truncate it by lowering unit.bytes. */
 static uint32_t unit_length(const struct datagram_unit *unit)
 {
     return unit->unit.bytes < unit->length ? unit->unit.bytes : unit->length;
@@ -51,8 +51,8 @@ static uint64_t count_datagrams(const struct datagram_view *views, unsigned coun
 static void keep_copies(struct datagram_flow *flow, const struct datagram_view *views,
                         unsigned count);
 
-/* Through the upstream socket, or the listener's, or that of the port's place; of the first two
- * each datagram says where it goes. */
+/* Sends through the upstream socket, the listener or a relay port. Only a relay port is connected
+ * to its destination, so the others need an address. */
 static void flow_send(struct datagram_flow *flow, uint16_t port, const struct datagram_view *views,
                       unsigned count)
 {
@@ -62,7 +62,7 @@ static void flow_send(struct datagram_flow *flow, uint16_t port, const struct da
     struct datagram_target target = {
         .fd = session->watch.fd, .to = &upstream, .single = &flow->single};
     if (!flow->upstream && port) {
-        target.fd = datagram_place_find(session, port);
+        target.fd = datagram_relay_port_acquire(session, port);
         target.to = NULL;
     } else if (!flow->upstream) {
         target.fd = session->listener->spec->fd;
@@ -86,8 +86,8 @@ static void flow_send(struct datagram_flow *flow, uint16_t port, const struct da
         datagram_upstream_refused(session);
 }
 
-/* A unit of so many bytes, charged to the flow; NULL when it has its share, or the pool is empty.
- */
+/* Allocates a unit for `length` bytes and charges it to the flow. Returns NULL if the flow has
+ * reached its limit or the pool is empty. */
 static struct datagram_unit *unit_take(struct datagram_flow *flow, uint32_t length)
 {
     struct datagram_plane *plane = flow->session->plane;
@@ -151,14 +151,15 @@ void datagram_flow_send_copies(struct datagram_flow *flow)
         datagram_upstream_refused(session);
 }
 
-void datagram_flow_forget_copies(struct datagram_flow *flow)
+void datagram_flow_release_copies(struct datagram_flow *flow)
 {
     struct datagram_trial *trial = &flow->session->trial;
     while (trial->copy_count > 0)
         unit_release(flow, trial->copies[--trial->copy_count]);
 }
 
-/* Sends what has been delivered: those side by side that have one port together. */
+/* Sends the units that the pipeline has delivered. Consecutive ones for the same port form a
+ * batch. */
 static void flow_flush(struct datagram_flow *flow)
 {
     struct datagram_plane *plane = flow->session->plane;
@@ -178,7 +179,8 @@ static void flow_flush(struct datagram_flow *flow)
         unit_release(flow, plane->leaving[i]);
 }
 
-/* The end that the datagram came from, and the one that it was sent to. False when not known. */
+/* Finds the source and destination addresses of a received datagram. Returns false if they are
+ * unknown. */
 static bool sender_of(struct datagram_flow *flow, uint16_t port, struct address *source,
                       struct address *destination)
 {
@@ -191,13 +193,13 @@ static bool sender_of(struct datagram_flow *flow, uint16_t port, struct address 
         return true;
     }
     if (flow->upstream)
-        fd = datagram_place_look(session, port);
+        fd = datagram_relay_port_find(session, port);
     destination->length = sizeof(destination->storage);
     return getsockname(fd, (struct sockaddr *)&destination->storage, &destination->length) == 0;
 }
 
-/* Tells the sender that this fault has rejected its datagram. */
-static void report_sender(struct datagram_flow *flow, const struct datagram_unit *unit,
+/* Sends an ICMP error to the sender of a datagram that this fault has rejected. */
+static void notify_sender(struct datagram_flow *flow, const struct datagram_unit *unit,
                           const struct ruleset_fault *spec)
 {
     static const enum unreachable_what replies[RULESET_REPLIES] = {
@@ -218,7 +220,7 @@ static void report_sender(struct datagram_flow *flow, const struct datagram_unit
         relaxed_add(&route_counters(flow)->untold, 1);
 }
 
-/* The sink of the pipeline. */
+/* --- pipeline callbacks --- */
 
 static void sink_deliver(void *context, struct fault_unit *fault_unit)
 {
@@ -243,7 +245,7 @@ static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_c
     struct datagram_unit *unit = unit_of(fault_unit);
     count_drop(flow, cause, 1);
     if (cause == FAULT_CAUSE_REJECT)
-        report_sender(flow, unit, fault_pipeline_fault(flow->pipeline, fault_slot));
+        notify_sender(flow, unit, fault_pipeline_fault(flow->pipeline, fault_slot));
     unit_release(flow, unit);
 }
 
@@ -285,7 +287,7 @@ static struct fault_unit *sink_copy(void *context, const struct fault_unit *faul
 {
     struct datagram_flow *flow = context;
     const struct datagram_unit *unit =
-        (const struct datagram_unit *)(const void *)fault_unit; /* its first member */
+        (const struct datagram_unit *)(const void *)fault_unit; /* It is the first member. */
     uint32_t length = unit_length(unit);
     struct datagram_unit *copy = unit_take(flow, length);
     if (!copy) {
@@ -322,8 +324,8 @@ static void flow_arm(struct datagram_flow *flow)
         loop_timer_set(flow->session->plane->loop, &flow->timer, due_ns);
 }
 
-/* What every callback ends with: all that was delivered is sent, the timer stands right, and a
- * pipeline that does nothing any more is passed by. */
+/* Finishes a callback. It sends the delivered units, updates the timer, and bypasses the pipeline
+ * if that is no longer needed. */
 static void flow_settle(struct datagram_flow *flow)
 {
     flow_flush(flow);
@@ -373,7 +375,7 @@ void datagram_flow_start(struct datagram_flow *flow)
     flow->pipeline_ready = true;
 }
 
-/* Takes the first out of those that wait. */
+/* Dequeues the oldest datagram that waits for the upstream's address, or returns NULL. */
 static struct datagram_unit *waiting_pop(struct datagram_session *session)
 {
     struct fault_unit *unit = session->waiting;
@@ -386,7 +388,7 @@ static struct datagram_unit *waiting_pop(struct datagram_session *session)
     return unit_of(unit);
 }
 
-void datagram_flow_give_up(struct datagram_flow *flow, enum fault_cause cause)
+void datagram_flow_drop_waiting(struct datagram_flow *flow, enum fault_cause cause)
 {
     struct datagram_unit *unit;
     while ((unit = waiting_pop(flow->session))) {
@@ -405,8 +407,8 @@ void datagram_flow_apply(struct datagram_flow *flow, uint16_t from, uint16_t to,
     flow->cut = cut;
     flow->counters = fault_counters_link(plane->counters, from, to);
     if (flow->cut && flow->upstream) {
-        datagram_flow_give_up(flow, FAULT_CAUSE_CUT);
-        datagram_flow_forget_copies(flow);
+        datagram_flow_drop_waiting(flow, FAULT_CAUSE_CUT);
+        datagram_flow_release_copies(flow);
     }
     if (!flow->pipeline_ready)
         return;
@@ -414,7 +416,7 @@ void datagram_flow_apply(struct datagram_flow *flow, uint16_t from, uint16_t to,
     flow_settle(flow);
 }
 
-/* A unit with these bytes; NULL, and counted, when there is no memory for it. */
+/* Copies the bytes into a new unit. If memory runs out, it counts a drop and returns NULL. */
 static struct datagram_unit *unit_make(struct datagram_flow *flow, uint16_t port,
                                        const unsigned char *bytes, uint32_t length)
 {
@@ -442,7 +444,8 @@ static void unit_wait(struct datagram_flow *flow, struct datagram_unit *unit)
     session->waiting_count++;
 }
 
-/* Each datagram of the view, by itself, into the pipeline or among those that wait. */
+/* Splits the view into datagrams, and pushes each into the pipeline or, with `waits`, into the
+ * waiting queue. */
 static void flow_hold(struct datagram_flow *flow, uint16_t port, const struct datagram_view *view,
                       bool waits)
 {
@@ -464,7 +467,8 @@ static void flow_hold(struct datagram_flow *flow, uint16_t port, const struct da
     } while (offset < view->length);
 }
 
-/* Drops those that have met a cut, though it may be over. Returns how many are left. */
+/* Drops the views that arrived during a cut, even if it has since healed. Returns how many
+ * remain. */
 static unsigned drop_cut(struct datagram_flow *flow, struct datagram_view *views, unsigned count)
 {
     unsigned left = 0;
@@ -494,7 +498,7 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
     for (unsigned i = 0; i < count; i++)
         flow_hold(flow, port, &views[i], waits);
     if (waits && !session->waiter.lookup) /* The lookup has failed at once. */
-        datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
+        datagram_flow_drop_waiting(flow, FAULT_CAUSE_QUEUE);
     flow_settle(flow);
 }
 
@@ -518,9 +522,9 @@ bool datagram_flow_is_busy(const struct datagram_flow *flow)
 void datagram_flow_discard(struct datagram_flow *flow)
 {
     if (flow->upstream)
-        datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
+        datagram_flow_drop_waiting(flow, FAULT_CAUSE_QUEUE);
     if (flow->pipeline_ready)
         fault_pipeline_clear(flow->pipeline, FAULT_CAUSE_QUEUE);
     loop_timer_cancel(&flow->timer);
-    assert(flow->charge == 0); /* every block has come back */
+    assert(flow->charge == 0);
 }

@@ -40,7 +40,7 @@ static bool allocate_tables(struct datagram_plane *plane, uint32_t count)
     plane->listeners = calloc(ROUTE_SLOTS_MAX, sizeof(*plane->listeners));
     plane->buffers = calloc(DATAGRAM_BATCH, sizeof(*plane->buffers));
     return plane->buckets && plane->sessions && plane->pipelines && plane->listeners &&
-           plane->buffers && datagram_places_create(plane, count);
+           plane->buffers && datagram_relay_ports_create(plane, count);
 }
 
 int datagram_plane_create(const struct datagram_options *options, struct datagram_plane **out,
@@ -88,7 +88,7 @@ void datagram_plane_destroy(struct datagram_plane *plane)
     sparse_free(plane->pipelines);
     free(plane->listeners);
     free(plane->buffers);
-    free(plane->places);
+    free(plane->relay_ports);
     free(plane);
 }
 
@@ -136,8 +136,8 @@ void datagram_count_received(struct datagram_plane *plane, uint16_t route_slot, 
     relaxed_add(&plane->counters->routes[route_slot].received[direction], bytes);
 }
 
-/* For the datagrams from begin to end, whose sender has no session yet. NULL: they are dropped and
- * counted. */
+/* Opens a session for the sender of the views in [begin, end). If that fails, it counts them as
+ * dropped and returns NULL. */
 static struct datagram_session *open_session(struct datagram_listener *listener, unsigned begin,
                                              unsigned end)
 {
@@ -164,8 +164,8 @@ static bool same_address(const struct address *a, const struct address *b)
     return a->length == b->length && memcmp(&a->storage, &b->storage, a->length) == 0;
 }
 
-/* Hands the views from begin to end, which are of one sender and one local address, to their
- * session. */
+/* Passes the views in [begin, end) to their session. They all have the same sender and local
+ * address. */
 static void listener_take(struct datagram_listener *listener, unsigned begin, unsigned end)
 {
     struct datagram_plane *plane = listener->plane;
@@ -179,7 +179,7 @@ static void listener_take(struct datagram_listener *listener, unsigned begin, un
     datagram_flow_take(&session->flows[DATAGRAM_UP], 0, plane->views + begin, end - begin);
 }
 
-/* One batch from clients; how many. */
+/* Reads and forwards one batch from the clients, and returns its size. */
 static unsigned listener_read(void *context)
 {
     struct datagram_listener *listener = context;
@@ -187,7 +187,7 @@ static unsigned listener_read(void *context)
     const struct route_spec *spec = listener->spec;
     uint32_t lost;
     unsigned count = datagram_receive(plane, spec->fd, &listener->overflowed, &lost);
-    if (lost) /* nobody knows whose they were */
+    if (lost) /* The senders of these datagrams are unknown. */
         relaxed_add(
             &fault_counters_link(plane->counters, spec->from, spec->to)->dropped[FAULT_CAUSE_QUEUE],
             lost);
@@ -206,7 +206,7 @@ static void listener_on_event(struct loop_watch *watch, uint32_t events)
 {
     (void)events;
     if (listener_read(loop_container(watch, struct datagram_listener, watch)) == 0)
-        socket_take_error(watch->fd); /* Clears a reply's ICMP error, which would spin. */
+        socket_take_error(watch->fd); /* Clear a reply's ICMP error, or the loop would spin. */
 }
 
 static void listener_watch(struct datagram_listener *listener)
@@ -232,7 +232,8 @@ static void watch_on_timer(struct loop_timer *timer)
 static void listener_open(struct datagram_plane *plane, const struct route_spec *spec)
 {
     struct datagram_listener *listener = &plane->listeners[spec->slot];
-    uint32_t session_count = listener->session_count; /* of the route before, until they end */
+    /* The previous route's sessions count until they end. */
+    uint32_t session_count = listener->session_count;
     memset(listener, 0, sizeof(*listener));
     listener->session_count = session_count;
     listener->plane = plane;
@@ -283,7 +284,7 @@ bool datagram_plane_heals(const struct datagram_plane *plane, const struct datag
 void datagram_plane_drain(int fd, unsigned (*read)(void *context), void *context)
 {
     uint32_t most = datagram_socket_waiting(fd);
-    unsigned empty = 0; /* an ICMP error makes a socket look empty once */
+    unsigned empty = 0; /* An ICMP error makes a socket look empty once. */
     for (uint32_t taken = 0; taken < most && empty < 2;) {
         unsigned count = read(context);
         empty = count ? 0 : empty + 1;
@@ -317,7 +318,7 @@ static void drain_healed(struct datagram_plane *plane, const struct datagram_cha
         datagram_plane_drain(listener->spec->fd, listener_read, listener);
     }
     for (struct datagram_session *session = plane->newest, *older; session; session = older) {
-        older = session->older; /* before what is read moves it to the front */
+        older = session->older; /* Reading may move the session to the front of the list. */
         if (session->listener->spec && session->listener->serial == session->serial)
             datagram_session_drain(session, change);
     }
@@ -332,7 +333,7 @@ void datagram_plane_apply(struct datagram_plane *plane, const struct fault_plan 
     plane->table = table;
     apply_listeners(plane, table);
     for (struct datagram_session *session = plane->newest, *older; session; session = older) {
-        older = session->older; /* before a delivery moves it to the front */
+        older = session->older; /* A delivery may move the session to the front of the list. */
         const struct datagram_listener *listener = session->listener;
         if (listener->spec && listener->serial == session->serial)
             datagram_session_apply(session);

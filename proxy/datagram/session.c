@@ -113,16 +113,16 @@ static uint16_t session_from(struct datagram_session *session)
     return session->node;
 }
 
-/* What its flows meet, where that is something else than before. */
+/* Logs the faults that affect each flow, if they have changed. */
 static void report_flows(struct datagram_session *session)
 {
-    char meets[FAULT_MEETS_MAX];
+    char faults[FAULT_MEETS_MAX];
     for (int i = 0; i < DATAGRAM_FLOWS; i++) {
         struct datagram_flow *flow = &session->flows[i];
         if (fault_pipeline_report(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,
-                                  &flow->logged, meets))
+                                  &flow->logged, faults))
             log_report(session->number, "%s is affected by %s",
-                       flow->upstream ? "client to server" : "server to client", meets);
+                       flow->upstream ? "client to server" : "server to client", faults);
     }
 }
 
@@ -146,7 +146,8 @@ void datagram_session_apply(struct datagram_session *session)
         report_flows(session);
 }
 
-/* One batch from the upstream, of which each run from one port goes on together; how many. */
+/* Reads one batch from the upstream, and returns its size. Consecutive datagrams from one port are
+ * forwarded together. */
 static unsigned session_read(void *context)
 {
     struct datagram_session *session = context;
@@ -185,12 +186,12 @@ void datagram_session_drain(struct datagram_session *session, const struct datag
     uint16_t node = session_from(session), to = session->listener->spec->to;
     if (session->watch.loop && datagram_plane_heals(session->plane, change, to, node))
         datagram_plane_drain(session->watch.fd, session_read, session);
-    if (session->places && datagram_plane_heals(session->plane, change, node, to))
-        datagram_places_drain(session);
+    if (session->relay_ports && datagram_plane_heals(session->plane, change, node, to))
+        datagram_relay_ports_drain(session);
 }
 
-/* Counts sessions by the node that they come from, so that the k-th of a node is the same whatever
- * others do; with those of the other workers that have the route. */
+/* Numbers sessions separately for each source node, so that other nodes' traffic cannot change a
+ * session's number. Workers that share a route also share its counters. */
 static uint64_t next_ordinal(struct datagram_listener *listener, uint16_t node)
 {
     uint16_t row = node < ROUTE_NODE_SLOTS ? node : ROUTE_NODE_SLOTS - 1;
@@ -234,7 +235,7 @@ static void report_arrival(const struct datagram_session *session)
 static void session_free(struct datagram_session *session)
 {
     struct datagram_plane *plane = session->plane;
-    assert(!session->waiting && !session->places && session->listener->session_count > 0);
+    assert(!session->waiting && !session->relay_ports && session->listener->session_count > 0);
     descriptors_give(plane->descriptors, 1);
     session->listener->session_count--;
     plane->free_count++;
@@ -288,7 +289,7 @@ void datagram_session_end(struct datagram_session *session, const char *why)
     datagram_upstream_end(session);
     for (int i = 0; i < DATAGRAM_FLOWS; i++)
         datagram_flow_discard(&session->flows[i]);
-    datagram_places_end(session);
+    datagram_relay_ports_end(session);
     while (*link != session)
         link = &(*link)->next;
     *link = session->next;

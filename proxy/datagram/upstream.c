@@ -41,8 +41,9 @@ static void close_socket(struct datagram_session *session)
     session->watch.fd = -1;
 }
 
-/* Gives the session a socket that is connected to port 0 of the host, so that it hears all ports.
- * Returns 0 or -errno. If no such socket can be made, the session keeps the one that it has. */
+/* Gives the session a socket that is connected to port 0 of the host, so that it receives from all
+ * ports. Returns 0 or -errno. If no such socket can be made, the session keeps the one that it
+ * has. */
 static int connect_to(struct datagram_session *session, const struct address *upstream)
 {
     struct address host = *upstream;
@@ -67,7 +68,7 @@ static int connect_to(struct datagram_session *session, const struct address *up
 static void end_trial(struct datagram_session *session)
 {
     loop_timer_cancel(&session->trial.timer);
-    datagram_flow_forget_copies(&session->flows[DATAGRAM_UP]);
+    datagram_flow_release_copies(&session->flows[DATAGRAM_UP]);
     session->trial.refusals = 0;
     session->trial.keeps = session->trial.refused = false;
 }
@@ -91,7 +92,7 @@ static void on_first_addresses(struct resolver_waiter *waiter, const struct addr
     }
     log_failure(session, resolver_explain(code));
     relaxed_add(&flow->counters->refused, 1);
-    datagram_flow_give_up(flow, FAULT_CAUSE_QUEUE);
+    datagram_flow_drop_waiting(flow, FAULT_CAUSE_QUEUE);
 }
 
 static int compare_hosts(const struct address *a, const struct address *b)

@@ -1,7 +1,8 @@
-/* client (node a) -> route "r" -> server (node b), all in this thread, over IPv4 or IPv6 loopback.
+/* This fixture runs client (node a) -> route "r" -> server (node b) in one thread, over IPv4 or
+ * IPv6 loopback.
  *
- * A test opens the rig, changes rig.ruleset and calls rig_apply, and turns the loop until what it
- * waits for is there (await). */
+ * A test opens the rig, changes rig.ruleset, calls rig_apply, and uses `await` to run the loop
+ * until a condition holds. */
 #ifndef SEVER_TESTS_DATAGRAM_RIG_H
 #define SEVER_TESTS_DATAGRAM_RIG_H
 
@@ -35,16 +36,16 @@ struct rig {
     struct address route_address, server_address;
     struct route_spec spec;
     struct route_table table;
-    void (*on_apply)(struct rig *rig); /* called while the plan before is there; may be NULL */
+    void (*on_apply)(struct rig *rig); /* If set, this is called before the old plan is freed. */
     void *context;
 };
 
 struct rig_options {
-    const char *host; /* where everything listens; NULL: 127.0.0.1 */
-    const char *any;  /* where the route listens, when not there */
+    const char *host; /* the address of all sockets, or NULL for 127.0.0.1 */
+    const char *any;  /* the route's wildcard address, or NULL to use `host` */
     uint32_t sessions_max;
     uint64_t idle_ns;
-    bool named; /* the upstream is a host name */
+    bool named; /* The upstream is a host name. */
 };
 
 static inline void rig_turn(struct rig *rig)
@@ -187,7 +188,7 @@ static inline void rig_heal(struct rig *rig)
     rig_apply(rig);
 }
 
-/* On the link a->b, or b->a with `down`. */
+/* Adds a fault to the link a->b, or to b->a if `down` is set. */
 static inline void rig_add_fault_to(struct rig *rig, struct ruleset_fault fault, bool down)
 {
     snprintf(fault.link.from, sizeof(fault.link.from), down ? "b" : "a");
@@ -213,7 +214,7 @@ static inline void send_text_to(int fd, const char *text, const struct address *
         strlen(text));
 }
 
-/* Receives one datagram if there is one; its sender too. */
+/* Receives one datagram and its sender's address. Returns false if none is waiting. */
 static inline bool take(int fd, char *buffer, size_t size, struct address *peer)
 {
     struct address ignored;
@@ -227,7 +228,8 @@ static inline bool take(int fd, char *buffer, size_t size, struct address *peer)
     return true;
 }
 
-/* Opens the session with one datagram, and has the server's view of it: where it answers to. */
+/* Opens a session with one datagram, and sets *session to the address to which the server
+ * replies. */
 static inline void rig_greet(struct rig *rig, struct address *session)
 {
     char buffer[64];

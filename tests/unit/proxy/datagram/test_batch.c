@@ -1,5 +1,4 @@
-/* Datagrams that the kernel hands over and takes several at once: borders, order and counts are
- * those of single ones. */
+/* Tests that UDP_GRO and UDP_SEGMENT preserve the boundaries, order and counts of datagrams. */
 #include "tests/unit/proxy/datagram/rig.h"
 
 enum { BYTES_MAX = 65536 };
@@ -31,7 +30,7 @@ static void send_segmented(int fd, const struct address *to, const unsigned char
     assert_int_equal(sendmsg(fd, &message, 0), length);
 }
 
-/* Each datagram says its number in its first two bytes, and its length is as expected. */
+/* Checks each datagram's length, and the sequence number in its first two bytes. */
 static void expect_segments(struct rig *rig, int fd, size_t total, size_t segment)
 {
     unsigned char buffer[BYTES_MAX];
@@ -59,7 +58,7 @@ static void latency(struct rig *rig, bool down)
     rig_add_fault_to(rig, slow, down);
 }
 
-static void super_datagrams_cross(const char *host, bool faulty)
+static void relay_gso_datagrams(const char *host, bool faulty)
 {
     static const struct {
         size_t total, segment;
@@ -101,21 +100,21 @@ static void super_datagrams_cross(const char *host, bool faulty)
     rig_close(&rig);
 }
 
-static void super_datagrams_cross_whole(void **state)
+static void gso_datagrams_keep_their_boundaries(void **state)
 {
     (void)state;
-    super_datagrams_cross("127.0.0.1", false);
-    super_datagrams_cross("::1", false);
+    relay_gso_datagrams("127.0.0.1", false);
+    relay_gso_datagrams("::1", false);
 }
 
-static void with_a_fault_they_are_taken_apart(void **state)
+static void faults_apply_to_each_segment_of_a_gso_datagram(void **state)
 {
     (void)state;
-    super_datagrams_cross("127.0.0.1", true);
-    super_datagrams_cross("::1", true);
+    relay_gso_datagrams("127.0.0.1", true);
+    relay_gso_datagrams("::1", true);
 }
 
-/* Sizes in any order, sent while the loop stands still, so that they are received as one batch. */
+/* The datagrams are sent while the loop is not running, so that they are received as one batch. */
 static void a_mixed_batch_keeps_sizes_and_order(void **state)
 {
     (void)state;
@@ -147,7 +146,7 @@ static void a_mixed_batch_keeps_sizes_and_order(void **state)
     }
 }
 
-static void a_cut_counts_what_is_inside(void **state)
+static void a_cut_counts_each_segment_of_a_gso_datagram(void **state)
 {
     (void)state;
     struct rig rig;
@@ -163,8 +162,8 @@ static void a_cut_counts_what_is_inside(void **state)
     rig_close(&rig);
 }
 
-/* A socket that sends without checksums can't send several at once; the kernel says so. */
-static void where_the_kernel_refuses_they_go_one_by_one(void **state)
+/* The kernel refuses UDP_SEGMENT on a socket whose checksums are disabled. */
+static void datagrams_are_sent_individually_if_gso_fails(void **state)
 {
     (void)state;
     struct rig rig;
@@ -174,7 +173,7 @@ static void where_the_kernel_refuses_they_go_one_by_one(void **state)
     rig_open(&rig, (struct rig_options){0});
     rig_greet(&rig, &session);
     assert_int_equal(setsockopt(rig.listener, SOL_SOCKET, SO_NO_CHECK, &on, sizeof(on)), 0);
-    for (int i = 0; i < 2; i++) { /* and the second time it is known */
+    for (int i = 0; i < 2; i++) { /* In the second round, the flow already knows that GSO fails. */
         number(bytes, sizeof(bytes), 1500);
         send_segmented(rig.server, &session, bytes, sizeof(bytes), 1500);
         expect_segments(&rig, rig.client, sizeof(bytes), 1500);
@@ -184,8 +183,8 @@ static void where_the_kernel_refuses_they_go_one_by_one(void **state)
     rig_close(&rig);
 }
 
-/* What the kernel had no room for is counted, as soon as one arrives that it had room for. */
-static void an_overflow_is_counted(void **state)
+/* The kernel reports its drops with the next datagram that it queues. */
+static void a_receive_buffer_overflow_is_counted(void **state)
 {
     (void)state;
     enum { COUNT = 500 };
@@ -213,12 +212,12 @@ static void an_overflow_is_counted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(super_datagrams_cross_whole),
-        cmocka_unit_test(with_a_fault_they_are_taken_apart),
+        cmocka_unit_test(gso_datagrams_keep_their_boundaries),
+        cmocka_unit_test(faults_apply_to_each_segment_of_a_gso_datagram),
         cmocka_unit_test(a_mixed_batch_keeps_sizes_and_order),
-        cmocka_unit_test(a_cut_counts_what_is_inside),
-        cmocka_unit_test(an_overflow_is_counted),
-        cmocka_unit_test(where_the_kernel_refuses_they_go_one_by_one),
+        cmocka_unit_test(a_cut_counts_each_segment_of_a_gso_datagram),
+        cmocka_unit_test(a_receive_buffer_overflow_is_counted),
+        cmocka_unit_test(datagrams_are_sent_individually_if_gso_fails),
     };
     return cmocka_run_group_tests_name("proxy/datagram/batch", tests, NULL, NULL);
 }

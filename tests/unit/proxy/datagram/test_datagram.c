@@ -1,6 +1,6 @@
 #include "tests/unit/proxy/datagram/rig.h"
 
-static void datagrams_cross_and_answers_find_back(void **state)
+static void replies_reach_the_client_of_their_session(void **state)
 {
     (void)state;
     struct rig rig;
@@ -32,7 +32,7 @@ static void datagrams_cross_and_answers_find_back(void **state)
     rig_close(&rig);
 }
 
-static void sizes_cross_unchanged(void **state)
+static void datagrams_of_all_sizes_arrive_unchanged(void **state)
 {
     (void)state;
     static const size_t sizes[] = {0, 1, 1472, 9000, 65000};
@@ -56,7 +56,7 @@ static void sizes_cross_unchanged(void **state)
     }
 }
 
-static void a_cut_drops_and_counts(void **state)
+static void a_cut_drops_and_counts_datagrams(void **state)
 {
     (void)state;
     struct rig rig;
@@ -96,7 +96,7 @@ static void a_cut_link_opens_no_session(void **state)
     rig_close(&rig);
 }
 
-static void what_is_on_its_way_is_cut_too(void **state)
+static void a_cut_drops_delayed_datagrams(void **state)
 {
     (void)state;
     struct rig rig;
@@ -108,7 +108,7 @@ static void what_is_on_its_way_is_cut_too(void **state)
     send_text(rig.client, "on its way");
     await(&rig, fault_counter_get(&rig.counters->routes[rig.spec.slot].received[0]) > 0);
     rig_cut(&rig, true, false);
-    assert_true(ruleset_remove_fault(&rig.ruleset, "slow")); /* lets it go */
+    assert_true(ruleset_remove_fault(&rig.ruleset, "slow")); /* This releases the datagram. */
     rig_apply(&rig);
     await(&rig, fault_counter_get(&rig_link(&rig, "a", "b")->dropped[FAULT_CAUSE_CUT]) == 1);
     rig_heal(&rig);
@@ -117,9 +117,8 @@ static void what_is_on_its_way_is_cut_too(void **state)
     rig_close(&rig);
 }
 
-/* More than one batch waits; a link that stays cut stays so; the one that is open is not touched.
- */
-static void only_what_is_healed_is_read_before(void **state)
+/* More than one batch is waiting. Neither a link that stays cut nor an open link is drained. */
+static void a_plan_change_drains_only_healed_links(void **state)
 {
     (void)state;
     enum { MANY = 100 };
@@ -132,7 +131,7 @@ static void only_what_is_healed_is_read_before(void **state)
         send_text(rig.client, "lost");
         send_text_to(rig.server, "kept", &session);
     }
-    rig_apply(&rig); /* something else changes */
+    rig_apply(&rig); /* This change leaves the cut in place. */
     assert_int_equal(rig_dropped(&rig, "a", "b", FAULT_CAUSE_CUT), 0);
     rig_heal(&rig);
     assert_int_equal(rig_dropped(&rig, "a", "b", FAULT_CAUSE_CUT), MANY);
@@ -142,7 +141,7 @@ static void only_what_is_healed_is_read_before(void **state)
     rig_close(&rig);
 }
 
-static void latency_delays(void **state)
+static void latency_delays_datagrams(void **state)
 {
     (void)state;
     struct rig rig;
@@ -158,7 +157,8 @@ static void latency_delays(void **state)
     rig_close(&rig);
 }
 
-/* Every datagram is delivered or counted as lost, and about the asked share is lost. */
+/* Every datagram is delivered or counted as lost, and the loss rate is close to the configured
+ * one. */
 static void loss_is_counted(void **state)
 {
     (void)state;
@@ -211,7 +211,7 @@ static void a_rate_queue_drops_its_tail(void **state)
     rig_close(&rig);
 }
 
-static void a_dead_upstream_kills_nothing(void **state)
+static void a_session_survives_a_closed_upstream_port(void **state)
 {
     (void)state;
     struct rig rig;
@@ -232,7 +232,7 @@ static void a_dead_upstream_kills_nothing(void **state)
     rig_close(&rig);
 }
 
-static void a_client_that_left_kills_nothing(void **state)
+static void a_route_survives_a_closed_client_port(void **state)
 {
     (void)state;
     struct rig rig;
@@ -263,7 +263,7 @@ static void sessions_are_bounded_and_expire(void **state)
     rig_open(&rig, (struct rig_options){.sessions_max = 2, .idle_ns = NS_PER_S / 2});
     for (int i = 0; i < 3; i++) {
         clients[i] = rig_connect(&rig.route_address);
-        send_text(clients[i], "x"); /* and no turn: none has expired when the last is dropped */
+        send_text(clients[i], "x"); /* The loop does not run, so no session can expire yet. */
     }
     struct fault_link_counters *link = rig_link(&rig, "a", "b");
     await(&rig, fault_counter_get(&link->dropped[FAULT_CAUSE_QUEUE]) == 1);
@@ -280,7 +280,7 @@ static void sessions_are_bounded_and_expire(void **state)
     rig_close(&rig);
 }
 
-static void a_session_that_holds_does_not_expire(void **state)
+static void a_session_with_delayed_datagrams_does_not_expire(void **state)
 {
     (void)state;
     struct rig rig;
@@ -295,7 +295,7 @@ static void a_session_that_holds_does_not_expire(void **state)
     rig_close(&rig);
 }
 
-static void full_buffers_drop_and_count(void **state)
+static void datagrams_beyond_the_buffer_limit_are_dropped_and_counted(void **state)
 {
     (void)state;
     enum { COUNT = 400 };
@@ -315,7 +315,7 @@ static void full_buffers_drop_and_count(void **state)
     assert_compare(dropped, >, 0);
     assert_compare(held, >, 0);
     assert_int_equal(dropped + held, COUNT);
-    rig.table.route_count = 0; /* the route goes: what was held is counted as well */
+    rig.table.route_count = 0; /* Removing the route counts the held datagrams as dropped too. */
     rig_apply(&rig);
     assert_int_equal(fault_counter_get(&link->dropped[FAULT_CAUSE_QUEUE]), COUNT);
     assert_int_equal(datagram_plane_open(rig.plane), 0);
@@ -325,20 +325,20 @@ static void full_buffers_drop_and_count(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(datagrams_cross_and_answers_find_back),
-        cmocka_unit_test(sizes_cross_unchanged),
-        cmocka_unit_test(a_cut_drops_and_counts),
+        cmocka_unit_test(replies_reach_the_client_of_their_session),
+        cmocka_unit_test(datagrams_of_all_sizes_arrive_unchanged),
+        cmocka_unit_test(a_cut_drops_and_counts_datagrams),
         cmocka_unit_test(a_cut_link_opens_no_session),
-        cmocka_unit_test(what_is_on_its_way_is_cut_too),
-        cmocka_unit_test(only_what_is_healed_is_read_before),
-        cmocka_unit_test(latency_delays),
+        cmocka_unit_test(a_cut_drops_delayed_datagrams),
+        cmocka_unit_test(a_plan_change_drains_only_healed_links),
+        cmocka_unit_test(latency_delays_datagrams),
         cmocka_unit_test(loss_is_counted),
         cmocka_unit_test(a_rate_queue_drops_its_tail),
-        cmocka_unit_test(a_dead_upstream_kills_nothing),
-        cmocka_unit_test(a_client_that_left_kills_nothing),
+        cmocka_unit_test(a_session_survives_a_closed_upstream_port),
+        cmocka_unit_test(a_route_survives_a_closed_client_port),
         cmocka_unit_test(sessions_are_bounded_and_expire),
-        cmocka_unit_test(a_session_that_holds_does_not_expire),
-        cmocka_unit_test(full_buffers_drop_and_count),
+        cmocka_unit_test(a_session_with_delayed_datagrams_does_not_expire),
+        cmocka_unit_test(datagrams_beyond_the_buffer_limit_are_dropped_and_counted),
     };
     return cmocka_run_group_tests_name("proxy/datagram", tests, NULL, NULL);
 }

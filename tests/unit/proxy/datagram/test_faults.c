@@ -1,12 +1,12 @@
-/* Faults on UDP routes: what crosses is, datagram by datagram, what the engine decides for the same
- * flow when it is asked here, beside the plane; and all that does not cross is counted. */
+/* Tests faults on UDP routes against an oracle, which is a second pipeline with the same input. The
+ * route must deliver exactly the datagrams that the oracle does, and count all others. */
 #include "tests/unit/proxy/datagram/rig.h"
 
 enum { SENT = 2000, LENGTH = 40, KEPT = 2 * SENT + 2, BATCH = 20 };
 
-/* The engine's own answer: the same plan, flow and units, with nothing behind the sink. */
+/* The oracle uses the same plan, flow and units as the route, but no sockets. */
 struct oracle_unit {
-    struct fault_unit unit; /* first */
+    struct fault_unit unit; /* This must be the first member. */
     uint32_t length;
     unsigned char room[IP_HEADER_ROOM], bytes[LENGTH];
 };
@@ -69,7 +69,7 @@ static bool oracle_matches(void *context, const struct fault_unit *unit,
                           &oracle->destination, copy.bytes, copy.unit.bytes);
 }
 
-/* Puts the rig's faults of this direction in force. */
+/* Applies the rig's faults for this direction to the oracle. */
 static void oracle_apply(struct oracle *oracle, struct rig *rig, bool down)
 {
     struct fault_entry entries[FAULT_CHAIN_MAX];
@@ -117,13 +117,13 @@ static void oracle_push(struct oracle *oracle, uint32_t number)
     fault_pipeline_push(&oracle->pipeline, &unit->unit, 0);
 }
 
-/* One run of a fault in one direction over one family. */
+/* A run tests one fault in one direction over one address family. */
 struct run {
     struct rig rig;
     bool down;
     struct address session;
     struct oracle *oracle;
-    size_t compared; /* of the oracle's deliveries */
+    size_t compared; /* the number of the oracle's deliveries checked so far */
     uint32_t sent;
 };
 
@@ -137,7 +137,7 @@ static uint64_t run_dropped(struct run *run, enum fault_cause cause)
     return fault_counter_get(&run_link(run)->dropped[cause]);
 }
 
-/* The session begins before there is a fault, in either direction. */
+/* Opens the session before any fault is added. */
 static void run_open(struct run *run, const char *host, bool down)
 {
     *run = (struct run){.down = down};
@@ -175,14 +175,14 @@ static void run_send_one(struct run *run)
     ssize_t sent = run->down ? sendto(run->rig.server, bytes, LENGTH, 0,
                                       (const struct sockaddr *)&to->storage, to->length)
                              : send(run->rig.client, bytes, LENGTH, 0);
-    if (sent < 0 && errno == ECONNREFUSED) /* a reject fault tells the sender */
+    if (sent < 0 && errno == ECONNREFUSED) /* A reject fault has sent an ICMP error. */
         sent = run->down ? sendto(run->rig.server, bytes, LENGTH, 0,
                                   (const struct sockaddr *)&to->storage, to->length)
                          : send(run->rig.client, bytes, LENGTH, 0);
     assert_int_equal(sent, LENGTH);
 }
 
-/* Reads what has come; each must be the oracle's next. */
+/* Compares the received datagrams with the oracle's. Returns whether all have arrived. */
 static bool run_compare(struct run *run)
 {
     unsigned char bytes[LENGTH + 1];
@@ -212,13 +212,13 @@ static void run_send(struct run *run, uint32_t count)
         await(&run->rig, run_dropped(run, (enum fault_cause)cause) == run->oracle->dropped[cause]);
 }
 
-/* Every datagram, and every copy, is in exactly one counter. */
+/* Checks that every datagram and every duplicate is counted exactly once. */
 static void run_balance(struct run *run, uint64_t copies)
 {
     uint64_t out = fault_counter_get(&run_link(run)->units);
     for (int cause = 0; cause < FAULT_CAUSES; cause++)
         out += run_dropped(run, (enum fault_cause)cause);
-    assert_int_equal(out, run->sent + copies + !run->down); /* the greeting */
+    assert_int_equal(out, run->sent + copies + !run->down); /* rig_greet sent one more. */
 }
 
 static void each_way(const struct ruleset_fault *fault, uint64_t *touched, uint64_t *copies)
@@ -237,7 +237,7 @@ static void each_way(const struct ruleset_fault *fault, uint64_t *touched, uint6
     }
 }
 
-static void loss_models_lose_what_the_engine_says(void **state)
+static void loss_models_drop_the_same_datagrams_as_the_oracle(void **state)
 {
     (void)state;
     static const struct ruleset_fault faults[] = {
@@ -278,7 +278,7 @@ static void duplicates_follow_their_original(void **state)
     assert_in_range(copies, SENT / 5, SENT / 2);
 }
 
-static void bits_are_flipped(void **state)
+static void corrupt_flips_the_same_bits_as_the_oracle(void **state)
 {
     (void)state;
     uint64_t touched, copies;
@@ -288,7 +288,7 @@ static void bits_are_flipped(void **state)
     assert_in_range(touched, SENT / 5, SENT / 2);
 }
 
-static void datagrams_are_cut_short(void **state)
+static void truncate_shortens_datagrams(void **state)
 {
     (void)state;
     static const uint64_t lengths[] = {0, 5, LENGTH - 1};
@@ -302,7 +302,7 @@ static void datagrams_are_cut_short(void **state)
     }
 }
 
-static void rejected_ones_do_not_cross(void **state)
+static void rejected_datagrams_are_not_delivered(void **state)
 {
     (void)state;
     uint64_t touched, copies;
@@ -312,7 +312,7 @@ static void rejected_ones_do_not_cross(void **state)
     assert_in_range(touched, SENT / 5, SENT / 2);
 }
 
-static void a_match_means_some_of_them(void **state)
+static void a_fault_affects_only_matching_datagrams(void **state)
 {
     (void)state;
     static const char *const matches[] = {"ip[28] & 3 = 1 or ip6[48] & 3 = 1", "udp and len < 10"};
@@ -326,8 +326,8 @@ static void a_match_means_some_of_them(void **state)
     }
 }
 
-/* The expression sees the client's address and the upstream's, by the way that it crosses. */
-static void a_match_sees_both_ends(void **state)
+/* The source and destination depend on the datagram's direction. */
+static void a_match_sees_the_client_and_upstream_addresses(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "::1"};
@@ -352,8 +352,8 @@ static void a_match_sees_both_ends(void **state)
     }
 }
 
-/* Parameters change, the fault goes, and comes back: draws go on where they were, or anew. */
-static void changes_and_removal_are_live(void **state)
+/* The random sequence continues when the fault's parameters change. */
+static void fault_changes_and_removal_apply_to_open_sessions(void **state)
 {
     (void)state;
     for (int down = 0; down < 2; down++) {
@@ -378,8 +378,9 @@ static void changes_and_removal_are_live(void **state)
     }
 }
 
-/* Those that a reorder fault holds arrive behind others, once each; both kinds keep their order. */
-static void reordered_ones_are_overtaken(void **state)
+/* Each delayed datagram arrives once. The delayed and the undelayed datagrams each keep their
+ * order. */
+static void reorder_lets_later_datagrams_overtake_delayed_ones(void **state)
 {
     (void)state;
     for (int down = 0; down < 2; down++) {
@@ -417,15 +418,15 @@ static void reordered_ones_are_overtaken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(loss_models_lose_what_the_engine_says),
+        cmocka_unit_test(loss_models_drop_the_same_datagrams_as_the_oracle),
         cmocka_unit_test(duplicates_follow_their_original),
-        cmocka_unit_test(bits_are_flipped),
-        cmocka_unit_test(datagrams_are_cut_short),
-        cmocka_unit_test(rejected_ones_do_not_cross),
-        cmocka_unit_test(a_match_means_some_of_them),
-        cmocka_unit_test(a_match_sees_both_ends),
-        cmocka_unit_test(changes_and_removal_are_live),
-        cmocka_unit_test(reordered_ones_are_overtaken),
+        cmocka_unit_test(corrupt_flips_the_same_bits_as_the_oracle),
+        cmocka_unit_test(truncate_shortens_datagrams),
+        cmocka_unit_test(rejected_datagrams_are_not_delivered),
+        cmocka_unit_test(a_fault_affects_only_matching_datagrams),
+        cmocka_unit_test(a_match_sees_the_client_and_upstream_addresses),
+        cmocka_unit_test(fault_changes_and_removal_apply_to_open_sessions),
+        cmocka_unit_test(reorder_lets_later_datagrams_overtake_delayed_ones),
     };
     return cmocka_run_group_tests_name("proxy/datagram/faults", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Which sessions a fault means, and from when: the engine decides, and the plane tells it the
- * session's place among the others, its beginning, and its other direction. */
+/* Tests which sessions a fault affects, and from when. The fault engine decides this from the
+ * session's ordinal, start time and opposite direction, which the plane must supply. */
 #include "tests/unit/proxy/datagram/rig.h"
 
 static struct ruleset_fault lose_all(void)
@@ -8,7 +8,8 @@ static struct ruleset_fault lose_all(void)
         .name = "f", .type = RULESET_LOSS, .loss = {.model = RULESET_LOSS_EVERY, .every = 1}};
 }
 
-/* Whether a datagram of this client crosses; when it does, *session is where answers go. */
+/* Sends a datagram from this client, and returns whether it arrives. If so, *session is the address
+ * for replies. */
 static bool crosses(struct rig *rig, int client, struct address *session)
 {
     char buffer[64];
@@ -20,7 +21,7 @@ static bool crosses(struct rig *rig, int client, struct address *session)
     return arrived;
 }
 
-/* The part of the sessions that is spared is the one that the engine spares. */
+/* The route must spare exactly the sessions that a separate pipeline spares. */
 static void toxicity_spares_whole_sessions(void **state)
 {
     (void)state;
@@ -29,7 +30,7 @@ static void toxicity_spares_whole_sessions(void **state)
     struct address session;
     struct fault_entry entries[FAULT_CHAIN_MAX];
     struct ruleset_fault fault = lose_all();
-    int spared = 0, clients[SESSIONS]; /* open to the end: a port that is used again is no news */
+    int spared = 0, clients[SESSIONS]; /* These stay open, so that no port is reused. */
     fault.spared_ppb = RULESET_PROBABILITY_MAX / 2;
     rig_open(&rig, (struct rig_options){0});
     rig_add_fault(&rig, fault);
@@ -52,9 +53,9 @@ static void toxicity_spares_whole_sessions(void **state)
     rig_close(&rig);
 }
 
-/* Sessions that began before the fault was set do not count, and one that meets it in both
- * directions counts once. */
-static void the_first_sessions_are_counted(void **state)
+/* Sessions that predate the fault do not count, and a session that it affects in both directions
+ * counts once. */
+static void first_connections_limits_a_fault_to_the_first_new_sessions(void **state)
 {
     (void)state;
     struct rig rig;
@@ -78,8 +79,7 @@ static void the_first_sessions_are_counted(void **state)
     rig_close(&rig);
 }
 
-/* The window counts from the session's first datagram. */
-static void a_window_opens_after_the_first_datagram(void **state)
+static void a_fault_start_delay_counts_from_the_first_datagram(void **state)
 {
     (void)state;
     struct rig rig;
@@ -100,8 +100,7 @@ static void a_window_opens_after_the_first_datagram(void **state)
     rig_close(&rig);
 }
 
-/* A rate that is shared: two sessions together have it once. */
-static void a_shared_rate_is_one(void **state)
+static void two_sessions_share_one_rate_limit(void **state)
 {
     (void)state;
     enum { BYTES = 1000, EACH = 10 };
@@ -130,9 +129,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(toxicity_spares_whole_sessions),
-        cmocka_unit_test(the_first_sessions_are_counted),
-        cmocka_unit_test(a_window_opens_after_the_first_datagram),
-        cmocka_unit_test(a_shared_rate_is_one),
+        cmocka_unit_test(first_connections_limits_a_fault_to_the_first_new_sessions),
+        cmocka_unit_test(a_fault_start_delay_counts_from_the_first_datagram),
+        cmocka_unit_test(two_sessions_share_one_rate_limit),
     };
     return cmocka_run_group_tests_name("proxy/datagram/reach", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* A reject fault tells the sender, where the kernel lets it. */
+/* Tests that a reject fault sends ICMP port unreachable if the process has the privilege. */
 #include "tests/unit/proxy/datagram/rig.h"
 
 #include "proxy/base/answer_limit.h"
@@ -12,13 +12,13 @@ static struct ruleset_fault always(void)
                                   .reject = {.probability_ppb = RULESET_PROBABILITY_MAX}};
 }
 
-/* Whether the connected socket has been told; takes the error off it. */
+/* Returns whether the connected socket has received ECONNREFUSED, and clears its error. */
 static bool was_refused(int fd)
 {
     return socket_take_error(fd) == -ECONNREFUSED;
 }
 
-static void a_client_is_refused(void **state)
+static void a_rejected_client_gets_port_unreachable(void **state)
 {
     (void)state;
     static const struct {
@@ -47,8 +47,8 @@ static void a_client_is_refused(void **state)
     }
 }
 
-/* The upstream's socket, when it is connected to the session's. */
-static void a_server_is_refused(void **state)
+/* The server sees the error only if its socket is connected to the session's. */
+static void a_rejected_server_gets_port_unreachable(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "::1"};
@@ -69,8 +69,7 @@ static void a_server_is_refused(void **state)
     }
 }
 
-/* A flood is dropped, and but for a few that is all. */
-static void a_flood_is_not_answered(void **state)
+static void icmp_errors_are_rate_limited(void **state)
 {
     (void)state;
     enum { FLOOD = 2000 };
@@ -81,20 +80,20 @@ static void a_flood_is_not_answered(void **state)
     rig_add_fault(&rig, always());
     uint64_t begin_ns = monotonic_now_ns();
     for (int i = 0; i < FLOOD; i++)
-        if (send(rig.client, "x", 1, 0) < 0) /* it has been told of an earlier one */
+        if (send(rig.client, "x", 1, 0) < 0) /* The error belongs to an earlier datagram. */
             send_text(rig.client, "x");
     await(&rig, rig_dropped(&rig, "a", "b", FAULT_CAUSE_REJECT) == FLOOD);
-    uint64_t told_at_most =
+    uint64_t errors_max =
         ANSWER_LIMIT_BURST + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / ANSWER_LIMIT_PER_S);
     uint64_t untold = fault_counter_get(&rig.counters->routes[rig.spec.slot].untold);
     if (!datagram_can_refuse())
         assert_int_equal(untold, 0);
-    else if (told_at_most < FLOOD)
-        assert_in_range(untold, FLOOD - told_at_most, FLOOD - ANSWER_LIMIT_BURST);
+    else if (errors_max < FLOOD)
+        assert_in_range(untold, FLOOD - errors_max, FLOOD - ANSWER_LIMIT_BURST);
     rig_close(&rig);
 }
 
-static void without_privilege_it_drops_silently(void **state)
+static void reject_drops_silently_without_privileges(void **state)
 {
     (void)state;
     struct rig rig;
@@ -119,10 +118,10 @@ static void without_privilege_it_drops_silently(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_client_is_refused),
-        cmocka_unit_test(a_server_is_refused),
-        cmocka_unit_test(a_flood_is_not_answered),
-        cmocka_unit_test(without_privilege_it_drops_silently),
+        cmocka_unit_test(a_rejected_client_gets_port_unreachable),
+        cmocka_unit_test(a_rejected_server_gets_port_unreachable),
+        cmocka_unit_test(icmp_errors_are_rate_limited),
+        cmocka_unit_test(reject_drops_silently_without_privileges),
     };
     return cmocka_run_group_tests_name("proxy/datagram/refuse", tests, NULL, NULL);
 }

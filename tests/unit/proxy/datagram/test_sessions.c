@@ -1,5 +1,5 @@
-/* The session table: its bound, expiry, a flood of senders, any-address listeners, and upstreams
- * whose name has to be looked up first. */
+/* Tests the session table's limit and expiry, floods of senders, wildcard listeners, and upstreams
+ * that are host names. */
 #include "tests/unit/proxy/datagram/rig.h"
 
 #include <arpa/inet.h>
@@ -9,7 +9,7 @@
 
 #include "tests/lib/names.h"
 
-static void at_the_bound_further_clients_are_dropped(void **state)
+static void a_full_session_table_drops_new_clients(void **state)
 {
     (void)state;
     struct rig rig;
@@ -36,8 +36,8 @@ static void at_the_bound_further_clients_are_dropped(void **state)
     rig_close(&rig);
 }
 
-/* The session lives while anything arrives, be it dropped; then it ends, and another begins. */
-static void what_arrives_keeps_a_session(void **state)
+/* The session expires once the datagrams stop. */
+static void dropped_datagrams_keep_a_session_alive(void **state)
 {
     (void)state;
     enum { IDLE_MS = 60 };
@@ -55,7 +55,7 @@ static void what_arrives_keeps_a_session(void **state)
     rig_heal(&rig);
     send_text(rig.client, "x");
     await(&rig, take(rig.server, buffer, sizeof(buffer), &second));
-    if (datagram_plane_total(rig.plane) == 1) /* unless this thread stood still for so long */
+    if (datagram_plane_total(rig.plane) == 1) /* A stall of this thread may have let it expire. */
         assert_int_equal(address_port(&second), address_port(&first));
     await(&rig, datagram_plane_open(rig.plane) == 0);
     struct fault_route_counters *route = &rig.counters->routes[rig.spec.slot];
@@ -63,8 +63,7 @@ static void what_arrives_keeps_a_session(void **state)
     rig_close(&rig);
 }
 
-/* What a fault will never let go does not keep a session. */
-static void what_never_leaves_expires(void **state)
+static void a_session_blocked_by_rate_zero_expires(void **state)
 {
     (void)state;
     struct rig rig;
@@ -79,7 +78,7 @@ static void what_never_leaves_expires(void **state)
     rig_close(&rig);
 }
 
-/* One datagram from 127.1.x.y, any port. */
+/* Sends one datagram from an ephemeral port of 127.1.x.y. */
 static void send_from(uint32_t number, const struct address *to)
 {
     struct sockaddr_in source = {.sin_family = AF_INET,
@@ -92,8 +91,8 @@ static void send_from(uint32_t number, const struct address *to)
     close(fd);
 }
 
-/* 100,000 senders, one datagram each: the route has its share of the table after the first ones,
- * all others are dropped and counted, and a client that was there before goes on. */
+/* 100,000 senders send one datagram each. Once the route has its share of the table, the rest are
+ * dropped and counted, and an existing client is still served. */
 static void a_flood_of_senders_is_dropped(void **state)
 {
     (void)state;
@@ -106,7 +105,7 @@ static void a_flood_of_senders_is_dropped(void **state)
     rig_greet(&rig, &session);
     for (uint32_t i = 0; i < FLOOD; i++) {
         send_from(i, &rig.route_address);
-        if (i % 32 == 0) /* less than the kernel keeps for a socket */
+        if (i % 32 == 0) /* This many fit into the socket's receive buffer. */
             assert_int_equal(loop_turn(rig.loop, 0), 0);
         if (i % 10000 == 0) {
             send_text(rig.client, "still here");
@@ -125,15 +124,15 @@ static void a_flood_of_senders_is_dropped(void **state)
     while (take(rig.server, buffer, sizeof(buffer), NULL))
         delivered++;
     assert_int_equal(delivered, SHARE - 1);
-    assert_int_equal(datagram_plane_open(rig.plane), SHARE); /* the rest is for other routes */
+    /* The rest is left for other routes. */
+    assert_int_equal(datagram_plane_open(rig.plane), SHARE);
     assert_int_equal(datagram_plane_total(rig.plane), SHARE);
     assert_int_equal(pool_used_bytes(rig.pool), 0);
     rig_close(&rig);
 }
 
-/* A listener on any address answers from the one that the client sent to; a connected client
- * takes no other. */
-static void answers_come_from_where_was_sent_to(void **state)
+/* A connected client ignores replies from any other address. */
+static void a_wildcard_listener_replies_from_the_destination_address(void **state)
 {
     (void)state;
     static const struct {
@@ -152,10 +151,10 @@ static void answers_come_from_where_was_sent_to(void **state)
     }
 }
 
-/* Names: getaddrinfo is this file's. */
+/* --- host names, with a mock getaddrinfo --- */
 
 static atomic_int lookups;
-static atomic_bool held; /* the name server is slow */
+static atomic_bool held; /* Lookups block while this is set. */
 static _Atomic(const char *) answer;
 
 int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
@@ -179,7 +178,7 @@ static void open_named(struct rig *rig, const char *host)
     atomic_store(&answer, host);
 }
 
-static void the_first_datagrams_wait_for_the_address(void **state)
+static void the_first_datagrams_wait_for_name_resolution(void **state)
 {
     (void)state;
     enum { SENT = 20, KEPT = 8 };
@@ -198,7 +197,7 @@ static void the_first_datagrams_wait_for_the_address(void **state)
             send_text(rig.client, text);
         }
         await(&rig, rig_dropped(&rig, "a", "b", FAULT_CAUSE_QUEUE) == SENT - KEPT);
-        rig_apply(&rig); /* the name of the table before is gone */
+        rig_apply(&rig); /* The lookup must survive a new route table. */
         atomic_store(&held, false);
         for (int i = 0; i < KEPT; i++) {
             snprintf(text, sizeof(text), "%d", i);
@@ -216,7 +215,7 @@ static void the_first_datagrams_wait_for_the_address(void **state)
     }
 }
 
-static void a_name_without_an_address_is_asked_for_again(void **state)
+static void a_failed_lookup_is_retried(void **state)
 {
     (void)state;
     struct rig rig;
@@ -277,8 +276,8 @@ static void a_server_that_starts_late_is_found(void **state)
     rig_close(&rig);
 }
 
-/* A cut, the end of the route and the end of the plane come while datagrams wait. */
-static void what_waits_is_counted_whatever_comes(void **state)
+/* A cut, the route's removal and the plane's destruction each happen while a datagram waits. */
+static void datagrams_dropped_during_a_lookup_are_counted(void **state)
 {
     (void)state;
     struct rig rig;
@@ -302,7 +301,7 @@ static void what_waits_is_counted_whatever_comes(void **state)
 }
 
 /* Workers that share a route count its sessions together. */
-static void shared_ordinals_are_taken(void **state)
+static void sessions_use_the_shared_ordinal_counter(void **state)
 {
     (void)state;
     struct rig rig;
@@ -319,17 +318,17 @@ static void shared_ordinals_are_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(at_the_bound_further_clients_are_dropped),
-        cmocka_unit_test(what_arrives_keeps_a_session),
-        cmocka_unit_test(what_never_leaves_expires),
+        cmocka_unit_test(a_full_session_table_drops_new_clients),
+        cmocka_unit_test(dropped_datagrams_keep_a_session_alive),
+        cmocka_unit_test(a_session_blocked_by_rate_zero_expires),
         cmocka_unit_test(a_flood_of_senders_is_dropped),
-        cmocka_unit_test(answers_come_from_where_was_sent_to),
-        cmocka_unit_test(the_first_datagrams_wait_for_the_address),
-        cmocka_unit_test(a_name_without_an_address_is_asked_for_again),
+        cmocka_unit_test(a_wildcard_listener_replies_from_the_destination_address),
+        cmocka_unit_test(the_first_datagrams_wait_for_name_resolution),
+        cmocka_unit_test(a_failed_lookup_is_retried),
         cmocka_unit_test(a_refused_datagram_goes_to_the_next_address),
         cmocka_unit_test(a_server_that_starts_late_is_found),
-        cmocka_unit_test(what_waits_is_counted_whatever_comes),
-        cmocka_unit_test(shared_ordinals_are_taken),
+        cmocka_unit_test(datagrams_dropped_during_a_lookup_are_counted),
+        cmocka_unit_test(sessions_use_the_shared_ordinal_counter),
     };
     return cmocka_run_group_tests_name("proxy/datagram/sessions", tests, NULL, NULL);
 }

@@ -1,11 +1,11 @@
-/* Cuts that are over before the loop has taken a turn. */
+/* Tests cuts that heal before the event loop runs again. */
 #include "tests/lib/backlog.h"
 #include "tests/unit/proxy/datagram/rig.h"
 
 #include <net/if.h>
 #include <sys/ioctl.h>
 
-/* Sends one each way and from a client that is new, all of them numbered. */
+/* Sends the round's number in both directions, and from a new client. */
 static void send_round(struct rig *rig, const struct address *session, int stranger, int round)
 {
     char text[16];
@@ -15,7 +15,7 @@ static void send_round(struct rig *rig, const struct address *session, int stran
     send_text(stranger, text);
 }
 
-/* The next to arrive is of this round. */
+/* Checks that the next datagram belongs to this round. */
 static void await_round(struct rig *rig, int fd, int round)
 {
     char buffer[64], text[16];
@@ -24,7 +24,7 @@ static void await_round(struct rig *rig, int fd, int round)
     assert_string_equal(buffer, text);
 }
 
-/* What was sent during a cut is gone, what was sent after it arrives. */
+/* Checks that datagrams sent during a cut are dropped, and that later ones arrive. */
 static void cut_and_heal(void)
 {
     enum { ROUNDS = 300 };
@@ -49,7 +49,7 @@ static void cut_and_heal(void)
     rig_close(&rig);
 }
 
-static void a_cut_is_never_too_short(void **state)
+static void even_the_shortest_cut_drops_datagrams(void **state)
 {
     (void)state;
     cut_and_heal();
@@ -63,8 +63,8 @@ static void set_lo_up(void)
     close(fd);
 }
 
-/* Sent during the cut, and brought to the socket after it. */
-static void nor_for_what_the_kernel_still_has(void **state)
+/* These datagrams are sent during the cut, but reach the socket after the heal. */
+static void a_cut_drops_datagrams_in_the_kernel_backlog(void **state)
 {
     (void)state;
     if (unshare(CLONE_NEWNET | (geteuid() ? CLONE_NEWUSER : 0)))
@@ -78,8 +78,9 @@ static void nor_for_what_the_kernel_still_has(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cut_is_never_too_short),
-        cmocka_unit_test(nor_for_what_the_kernel_still_has), /* last: the process stays there */
+        cmocka_unit_test(even_the_shortest_cut_drops_datagrams),
+        /* This test must be last, because the process stays in the new network namespace. */
+        cmocka_unit_test(a_cut_drops_datagrams_in_the_kernel_backlog),
     };
     return cmocka_run_group_tests_name("short cuts", tests, NULL, NULL);
 }
