@@ -11,7 +11,8 @@
 #include "proxy/packet/internal.h"
 #include "proxy/packet/neighbour.h"
 
-/* Which of the node's addresses it is; -1: none. */
+/* Returns the index of this address among the node's, PACKET_ADDRESSES_MAX for its link-local
+ * address, or -1. */
 static int find_address(const struct packet_port_spec *spec, const unsigned char *address,
                         uint32_t size)
 {
@@ -26,13 +27,13 @@ static int find_address(const struct packet_port_spec *spec, const unsigned char
     return size == sizeof(own) && memcmp(own, address, size) == 0 ? PACKET_ADDRESSES_MAX : -1;
 }
 
-/* What is known of it; NULL when it is no node's. */
+/* Returns the claims on this address and sets *owner. Returns NULL if no node has it. */
 static struct learned_claims *find_claims(const struct packet_plane *plane,
                                           const unsigned char *address, uint32_t size,
                                           const struct packet_port_spec **owner)
 {
     static_assert((int)LEARNED_ADDRESSES > (int)PACKET_ADDRESSES_MAX,
-                  "and one for the link-local address");
+                  "the link-local address needs an extra entry");
     for (unsigned i = 0; i < plane->present_count; i++) {
         *owner = plane->nodes[plane->present[i]].spec;
         int found = find_address(*owner, address, size);
@@ -61,24 +62,24 @@ static void take_claim(struct packet_node *node, const struct packet_frame *fram
 }
 
 struct query {
-    struct packet_node *node; /* who asks */
+    struct packet_node *node; /* the querying node */
     unsigned char *mac;       /* This has room for the result. */
 };
 
 /* Returns whether the querying node would believe the other node instead of the address's owner,
  * because it has heard that node last, given the cuts. */
-static bool is_others(const struct packet_plane *plane, const struct learned_claims *claims,
-                      const struct packet_node *other, const struct packet_port_spec *owner,
-                      const struct packet_node *asking)
+static bool prefers_other(const struct packet_plane *plane, const struct learned_claims *claims,
+                          const struct packet_node *other, const struct packet_port_spec *owner,
+                          const struct packet_node *querier)
 {
-    bool other_cut = fault_plan_is_cut(plane->plan, other->slot, asking->slot);
-    bool owner_cut = fault_plan_is_cut(plane->plan, owner->node, asking->slot);
+    bool other_cut = fault_plan_is_cut(plane->plan, other->slot, querier->slot);
+    bool owner_cut = fault_plan_is_cut(plane->plan, owner->node, querier->slot);
     if (other_cut != owner_cut)
         return owner_cut;
     return relaxed_load(&claims->other_ns) > relaxed_load(&claims->own_ns);
 }
 
-static bool are_apart(const struct packet_plane *plane, uint16_t a, uint16_t b)
+static bool are_partitioned(const struct packet_plane *plane, uint16_t a, uint16_t b)
 {
     return fault_plan_is_cut(plane->plan, a, b) || fault_plan_is_cut(plane->plan, b, a);
 }
@@ -98,10 +99,10 @@ static const unsigned char *look_up(const void *context, const unsigned char *ad
         query->mac[i] = (unsigned char)(number >> 8 * i);
     const struct packet_node *other =
         number ? packet_node_find(plane, query->mac, query->node) : NULL;
-    if (other && !are_apart(plane, other->slot, query->node->slot) &&
-        !are_apart(plane, owner->node, query->node->slot))
+    if (other && !are_partitioned(plane, other->slot, query->node->slot) &&
+        !are_partitioned(plane, owner->node, query->node->slot))
         return NULL;
-    if (other && is_others(plane, claims, other, owner, query->node))
+    if (other && prefers_other(plane, claims, other, owner, query->node))
         return other != query->node ? query->mac : NULL;
     return owner->node != query->node->slot ? owner->mac : NULL;
 }
@@ -132,7 +133,7 @@ bool packet_respond_neighbour(struct packet_node *node, const struct packet_fram
                                .bytes = frame->bytes,
                                .length = frame->length,
                                .network = FRAME_HEADER};
-    packet_note(plane, &view, &fate);
+    packet_trace(plane, &view, &fate);
     view.header = &answer.header;
     view.bytes = answer.bytes;
     view.length = length;

@@ -18,14 +18,15 @@ uint32_t bypass_find(const struct packet_cables *cables, const struct packet_cab
     uint16_t host = cables->beyond[BEYOND_HOST], world = cables->beyond[BEYOND_WORLD];
     if (packet_cables_is_on_other_host(cables, &real) && self->hidden)
         return bypass_of(BYPASS_MASQUERADED, self->opened ? peer->port : self->port);
-    /* A flow that this host has translated ends where the table says, as with the API server. */
+    /* If this host has translated a flow, as for the API server, its real destination is known. */
     if (self->opened && packet_key_equals(&peer->seen, &peer->real)) {
         if (real.node == host && peer->port != DNS_PORT)
             return bypass_of(BYPASS_HOST_RELAY, peer->port);
         if (real.node == world && is_node_port(peer->port))
             return bypass_of(BYPASS_NODE_PORT, peer->port);
     }
-    /* If a node uses a NodePort, its own host reports that, so other clients need no suspicion. */
+    /* If a node uses a NodePort, its own host reports that, so incoming NodePort flows are
+     * ignored. */
     if (!self->opened && self->hidden && real.node == world && !is_node_port(self->port) &&
         packet_cables_owner(cables, cable, &self->address).node == host)
         return bypass_of(BYPASS_HOST_PORT, self->port);

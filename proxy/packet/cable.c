@@ -3,13 +3,13 @@
 #include <assert.h>
 #include <string.h>
 
-#include "proxy/packet/answer.h"
 #include "proxy/packet/bypass.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
+#include "proxy/packet/respond.h"
 
-enum { DRAIN_BATCHES = 256 }; /* more than a port holds */
+enum { DRAIN_BATCHES = 256 }; /* This is enough to empty a full port. */
 
 /* Collects the frames of one tap that pass here without faults. */
 struct passing {
@@ -23,7 +23,7 @@ static void pass(struct passing *passing, const struct packet_frame *frame)
         (struct packet_parts){.header = frame->header, .length = frame->length};
 }
 
-static void send_on(const struct packet_reader *tap, const struct passing *passing)
+static void reinject(const struct packet_reader *tap, const struct passing *passing)
 {
     for (unsigned sent = 0; sent < passing->count; sent++) {
         sent += packet_port_send(tap->port, passing->parts + sent, passing->count - sent);
@@ -71,8 +71,8 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
     if (tap->spec->bypass)
         far.bypass = bypass_find(plane->cables, tap->spec, &peer);
     /* The client of a NodePort is masqueraded as host, but must not escape a cut of world. */
-    bool visitor = plane->cables->clustered && peer.self.hidden && !peer.self.opened;
-    if (visitor || !packet_cables_is_beyond(plane->cables, real.node)) {
+    bool external_client = plane->cables->clustered && peer.self.hidden && !peer.self.opened;
+    if (external_client || !packet_cables_is_beyond(plane->cables, real.node)) {
         far.owner = real;
         far.publisher = real.node;
         far.assumed = peer.assumed && real.node != seen.node;
@@ -105,17 +105,17 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
 {
     struct packet_plane *plane = tap->reader.plane;
     bool out = tap->direction == PACKET_OUT;
-    /* Chatter that was dropped would prove a cut which no program's packets meet. */
+    /* Dropped kernel traffic would count as evidence of a cut that no application has noticed. */
     if ((out && frame_is_group(frame->bytes)) ||
         neighbour_is_resolution(frame->bytes, frame->length) ||
-        neighbour_is_chatter(frame->bytes, frame->length))
+        neighbour_is_control_traffic(frame->bytes, frame->length))
         return false;
-    /* A bridge sends to all what it knows no port for. */
-    bool astray = !out && !frame_is_group(frame->bytes) &&
-                  memcmp(frame->bytes, tap->spec->mac, FRAME_MAC) != 0;
-    const struct packet_cable_spec *meant =
-        astray ? packet_cables_by_mac(plane->cables, frame->bytes) : NULL;
-    if (meant && meant->node != tap->spec->node)
+    /* A bridge floods frames for unknown addresses to all of its ports. */
+    bool flooded = !out && !frame_is_group(frame->bytes) &&
+                   memcmp(frame->bytes, tap->spec->mac, FRAME_MAC) != 0;
+    const struct packet_cable_spec *addressee =
+        flooded ? packet_cables_by_mac(plane->cables, frame->bytes) : NULL;
+    if (addressee && addressee->node != tap->spec->node)
         return false;
     struct far_end far = find_far_end(tap, frame, plane->taken_ns);
     uint16_t near = tap->spec->node, other = far.owner.node;
@@ -139,7 +139,7 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
         return false;
     struct packet_view view = packet_view_of(frame);
     view.tap = tap;
-    view.searching = astray;
+    view.flooded = flooded;
     if (cut)
         packet_drop(plane, from, to, &view, FAULT_CAUSE_CUT);
     else
@@ -178,15 +178,15 @@ static void take_frames(struct packet_reader *reader, unsigned count)
         if (frame && !apply_faults(tap, frame, &opens[i]))
             pass(&passing, frame);
     }
-    send_on(reader, &passing);
+    reinject(reader, &passing);
     if (reader->plane->cables->clustered)
         inspect_opened(tap, opens, count);
 }
 
 /* Replies go directly into an adopted sender, because the reverse link would reject them too. Those
  * for another host are marked, so that its severd lets them pass. */
-const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
-                                              uint32_t length)
+const struct packet_port *packet_tap_reply_port(const struct packet_tap *tap, unsigned char *answer,
+                                                uint32_t length)
 {
     if (tap->direction == PACKET_OUT)
         return tap->spec->ports[PACKET_IN];
@@ -205,14 +205,14 @@ const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsi
     return to.cable->ports[PACKET_IN];
 }
 
-/* --- coming and going --- */
+/* --- opening and closing cables --- */
 
 static bool is_mine(const struct packet_plane *plane, uint16_t slot)
 {
     return slot % plane->cables->workers == plane->worker;
 }
 
-/* What was taken and not looked at yet goes on. */
+/* Reinjects the frames that were diverted but not processed yet. */
 static void drain(struct packet_reader *tap)
 {
     struct packet_frame *frames = tap->plane->frames;
@@ -223,7 +223,7 @@ static void drain(struct packet_reader *tap)
         for (unsigned i = 0; i < count; i++)
             if (!frames[i].is_partial)
                 pass(&passing, &frames[i]);
-        send_on(tap, &passing);
+        reinject(tap, &passing);
         packet_port_release(tap->port);
     }
 }

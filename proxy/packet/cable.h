@@ -30,10 +30,11 @@
 #include "proxy/packet/ring.h"
 
 enum { PACKET_CABLES_MAX = 256, PACKET_SUBNETS_MAX = 16 };
-enum packet_direction { PACKET_OUT /* of the node */, PACKET_IN, PACKET_DIRECTIONS };
+enum packet_direction { PACKET_OUT /* from the node */, PACKET_IN, PACKET_DIRECTIONS };
 enum packet_beyond { BEYOND_HOST, BEYOND_PEERS, BEYOND_WORLD, PACKET_BEYOND };
 
-/* An IPv6 address; IPv4's as ::ffff:a.b.c.d, Ethernet's within ff00::/8, where no host is. */
+/* A key is an address in IPv6 form. IPv4 addresses are mapped to ::ffff:a.b.c.d, and Ethernet
+ * addresses into ff00::/8, which no host uses. */
 struct packet_key {
     unsigned char bytes[16];
 };
@@ -45,20 +46,20 @@ static inline bool packet_key_equals(const struct packet_key *a, const struct pa
 
 /* A port of the host that leads to an adopted container. */
 struct packet_published {
-    struct packet_key address; /* all zeros: every address of the host */
+    struct packet_key address; /* All zeros means every address of the host. */
     uint16_t port, protocol;
     uint16_t node; /* the plan's slot */
 };
 
 struct packet_subnet {
     struct packet_key address;
-    unsigned bits; /* of the key */
+    unsigned bits; /* the prefix length within the 128-bit key */
 };
 
 struct packet_cable_spec {
     uint16_t node;   /* the plan's slot; the worker with this number, modulo all, reads the cable */
-    uint64_t serial; /* not 0 */
-    struct packet_port *ports[PACKET_DIRECTIONS]; /* each takes frames, and sends them on */
+    uint64_t serial; /* This is never 0. */
+    struct packet_port *ports[PACKET_DIRECTIONS]; /* Each receives frames and reinjects them. */
     struct nat *nat;
     _Atomic uint32_t *bypass; /* Receives a result of bypass_find; NULL if none is wanted. */
     unsigned char mac[FRAME_MAC];
@@ -70,21 +71,22 @@ struct packet_cable_spec {
 struct packet_owner {
     struct packet_key key;
     uint16_t node;
-    const struct packet_cable_spec *cable; /* NULL: it is not adopted */
+    const struct packet_cable_spec *cable; /* This is NULL if the node is not adopted. */
 };
 
-/* All that is adopted; the same for every worker. Zero it, and fill in all but the owners. */
+/* Describes all adopted nodes, and is shared by all workers. Zero it, fill in its members, and add
+ * the owners with packet_cables_add_owner. */
 struct packet_cables {
     unsigned workers;
-    uint16_t beyond[PACKET_BEYOND];  /* slots */
+    uint16_t beyond[PACKET_BEYOND];  /* the slots of host, peers and world */
     bool adopted[RULESET_NODES_MAX]; /* by slot, with or without a cable */
     bool remote[RULESET_NODES_MAX];  /* by slot */
     bool clustered;                  /* Other hosts adopt the remote nodes. */
     struct packet_cable_spec list[PACKET_CABLES_MAX];
     size_t count;
-    struct packet_owner *owners; /* sorted */
+    struct packet_owner *owners; /* sorted by key */
     size_t owner_count;
-    struct packet_published *published; /* allocated; freed with the rest */
+    struct packet_published *published; /* packet_cables_free frees this array. */
     size_t published_count;
 };
 
@@ -112,19 +114,21 @@ static inline bool packet_cables_is_on_other_host(const struct packet_cables *ca
 size_t packet_cables_chain(const struct packet_cables *cables, const struct fault_plan *plan,
                            uint16_t from, uint16_t to, struct fault_entry *entries);
 
-/* size: 4, 16 or FRAME_MAC. */
+/* Returns the key of an address, whose size must be 4, 16 or FRAME_MAC. */
 struct packet_key packet_key_of(const void *address, size_t size);
-/* An IP address stays with its first owner. An Ethernet address that two nodes have is nobody's. */
+/* Adds an address. An IP address keeps its first owner, and an Ethernet address that two nodes
+ * share has no owner. */
 void packet_cables_add_owner(struct packet_cables *cables, const struct packet_owner *owner);
-void packet_cables_free(struct packet_cables *cables); /* allocated itself; NULL is fine */
+/* Frees the struct and its arrays. Accepts NULL. */
+void packet_cables_free(struct packet_cables *cables);
 
 const struct packet_cable_spec *packet_cables_by_mac(const struct packet_cables *cables,
-                                                     const unsigned char *mac); /* or NULL */
+                                                     const unsigned char *mac);
 /* Returns the owner of this IP address, as seen from the cable. */
 struct packet_owner packet_cables_owner(const struct packet_cables *cables,
                                         const struct packet_cable_spec *cable,
                                         const struct packet_key *key);
-/* To whom a frame goes out, or from whom it comes in. */
+/* Returns the destination of an outgoing frame, or the source of an incoming one. */
 struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
                                           const struct packet_cable_spec *cable,
                                           enum packet_direction direction,

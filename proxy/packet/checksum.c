@@ -51,8 +51,8 @@ static void repair_ipv4(unsigned char *ip)
     memcpy(ip + IPV4_CHECKSUM, &checksum, sizeof(checksum));
 }
 
-/* Where the checksum is in the header of this protocol; 0: it has none that we know. */
-static uint32_t checksum_place(const struct frame *frame)
+/* Returns the checksum's offset in the transport header, or 0 for an unsupported protocol. */
+static uint32_t checksum_offset(const struct frame *frame)
 {
     switch (frame->protocol) {
     case IPPROTO_TCP:
@@ -71,18 +71,19 @@ static uint32_t checksum_place(const struct frame *frame)
 
 static void repair_transport(unsigned char *bytes, const struct frame *frame)
 {
-    uint32_t length = frame->transport_end - frame->transport, place = checksum_place(frame);
+    uint32_t length = frame->transport_end - frame->transport, offset = checksum_offset(frame);
     unsigned char *header = bytes + frame->transport;
-    if (!place || place + 2 > length)
+    if (!offset || offset + 2 > length)
         return;
-    if (frame->protocol == IPPROTO_UDP && frame->kind == FRAME_IPV4 && !bytes_get16(header + place))
+    if (frame->protocol == IPPROTO_UDP && frame->kind == FRAME_IPV4 &&
+        !bytes_get16(header + offset))
         return;
     bool plain = frame->protocol == IPPROTO_ICMP || frame->protocol == IPPROTO_IGMP;
     uint64_t sum = plain ? 0 : checksum_pseudo_header(bytes, frame, length);
-    memset(header + place, 0, 2);
+    memset(header + offset, 0, 2);
     sum = internet_checksum_add(sum, header, length);
     uint16_t checksum = finish(sum);
-    memcpy(header + place, &checksum, sizeof(checksum));
+    memcpy(header + offset, &checksum, sizeof(checksum));
 }
 
 bool checksum_repair(unsigned char *bytes, const struct frame *frame)

@@ -19,18 +19,18 @@
 
 /* Computes an offloaded checksum (VIRTIO_NET_HDR_F_NEEDS_CSUM) from csum_start to the end of the
  * frame, writes it over the pseudo-header's sum at csum_start + csum_offset, and clears the flag.
- * Returns true, also if nothing was offloaded. Returns false and changes nothing if the position is
- * outside the frame. A GSO packet has no checksum, so segment it first (segment.h). */
+ * Returns true, also if nothing was offloaded. If the position is outside the frame, it only clears
+ * the offload and returns false. A GSO packet has no checksum, so segment it first (segment.h). */
 bool checksum_complete(struct virtio_net_hdr *header, unsigned char *bytes, uint32_t length);
 
-/* Makes the checksums of the whole packet right: IPv4's header; TCP, UDP, ICMP, ICMPv6 and IGMP,
- * unless it is a fragment or has a routing header. A UDP datagram over IPv4 that has none keeps
- * having none. frame: as frame_parse sees the bytes as they are now. False when nothing could be
- * done, as for what is not IP; what has no checksum that we know is left alone. */
+/* Recomputes the IPv4 header checksum and, unless the packet is a fragment or has a routing header,
+ * the TCP, UDP, ICMP, ICMPv6 or IGMP checksum. It skips other protocols, and UDP over IPv4 without
+ * a checksum. `frame` must be the result of frame_parse for the current bytes. Returns false if the
+ * frame is not IP. */
 bool checksum_repair(unsigned char *bytes, const struct frame *frame);
 
-/* The sum of the pseudo-header of what is at frame->transport with `length` bytes (RFC 9293 3.1,
- * RFC 8200 8.1), for internet_checksum_add. The frame is IP, with a transport. */
+/* Returns the pseudo-header's sum for `length` bytes at frame->transport (RFC 9293 3.1, RFC 8200
+ * 8.1), to be passed to internet_checksum_add. The frame must be IP and have a transport header. */
 uint64_t checksum_pseudo_header(const unsigned char *bytes, const struct frame *frame,
                                 uint32_t length);
 

@@ -13,7 +13,7 @@ struct conntrack_tuple {
 };
 
 struct conntrack_entry {
-    struct conntrack_tuple opposite; /* as the other end sends it, before any translation */
+    struct conntrack_tuple opposite; /* the tuple that the other end sends, before translation */
     bool original;                   /* The tuple that was looked up opened the flow. */
 };
 

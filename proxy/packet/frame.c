@@ -22,7 +22,7 @@ static bool is_tag(uint16_t ethertype)
     return ethertype == ETH_P_8021Q || ethertype == ETH_P_8021AD;
 }
 
-/* False when the frame ends before the ethertype. */
+/* Returns false if the frame ends before the ethertype. */
 static bool parse_ethernet(const unsigned char *bytes, uint32_t length, struct frame *frame)
 {
     uint32_t at = FRAME_HEADER;
@@ -39,7 +39,8 @@ static bool parse_ethernet(const unsigned char *bytes, uint32_t length, struct f
     return true;
 }
 
-/* What can be said of the header at `transport`, of which `room` bytes are in the packet. */
+/* Locates the TCP payload. `room` is the number of bytes from the TCP header to the end of the
+ * packet. */
 static void parse_tcp(const unsigned char *tcp, uint32_t room, struct frame *frame)
 {
     uint32_t header = (uint32_t)(tcp[12] >> 4) * 4;
@@ -50,7 +51,7 @@ static void parse_tcp(const unsigned char *tcp, uint32_t room, struct frame *fra
 static void parse_udp(const unsigned char *udp, uint32_t room, struct frame *frame)
 {
     uint32_t length = bytes_get16(udp + 4);
-    /* The first of several fragments has the length of them all. */
+    /* In a first fragment, the UDP length covers the whole datagram. */
     if (length < UDP_HEADER || (length > room && !frame->fragment))
         return;
     frame->payload = frame->transport + UDP_HEADER;

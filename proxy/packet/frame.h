@@ -12,42 +12,44 @@
 
 enum {
     FRAME_MAC = 6,
-    FRAME_HEADER = 14,  /* Ethernet's, without VLAN tags */
+    FRAME_HEADER = 14,  /* the Ethernet header without VLAN tags */
     FRAME_TAG = 4,      /* one VLAN tag */
-    FRAME_TAGS_MAX = 2, /* 802.1Q, 802.1ad; a frame with more is not IP to us */
+    FRAME_TAGS_MAX = 2, /* A frame with more 802.1Q or 802.1ad tags is not treated as IP. */
 };
 
 enum frame_kind {
-    FRAME_BROKEN, /* too short for its headers or its length fields; IP of another version */
-    FRAME_NOT_IP, /* ARP and all others: ethertype is set */
+    /* It is shorter than its headers or lengths require, or has a wrong IP version. */
+    FRAME_BROKEN,
+    FRAME_NOT_IP, /* It is ARP or another protocol, as `ethertype` shows. */
     FRAME_IPV4,
     FRAME_IPV6,
 };
 
 struct frame {
     enum frame_kind kind;
-    uint16_t ethertype;   /* behind the tags; below 1536 it is a length (802.3) */
-    uint32_t network;     /* the first byte behind Ethernet header and tags */
-    uint32_t network_end; /* of the IP packet, by its own length; padding may follow */
-    uint8_t protocol;     /* IPPROTO_: behind IPv6's extension headers */
-    /* Where the header of `protocol` is. 0: not in this packet (a later fragment, no next header,
-     * more extension headers than we follow), or TCP, UDP, ICMP, ICMPv6 with a header cut off. */
+    uint16_t ethertype;   /* the type after any VLAN tags; below 1536, an 802.3 length */
+    uint32_t network;     /* the first byte after the Ethernet header and tags */
+    uint32_t network_end; /* the end of the IP packet, which padding may follow */
+    uint8_t protocol;     /* the IPPROTO_ value after any IPv6 extension headers */
+    /* This is the offset of the transport header. It is 0 in a later fragment, with no next header,
+     * with too many extension headers, and if a TCP, UDP, ICMP or ICMPv6 header is truncated. */
     uint32_t transport;
-    /* The end of what its checksum covers: network_end, or less as UDP's length field says. */
+    /* The transport checksum covers the bytes up to here. This is network_end, unless the UDP
+     * length is shorter. */
     uint32_t transport_end;
-    /* Behind the header of TCP (with options), UDP, ICMP, ICMPv6 (8 bytes). 0: another protocol, or
-     * a length field of the transport that is wrong. */
+    /* The payload follows the TCP header and options, or the 8 bytes of a UDP, ICMP or ICMPv6
+     * header. This is 0 for other protocols, and if the transport's length field is invalid. */
     uint32_t payload;
-    bool fragment;       /* one of several: the transport's checksum can't be seen from it */
-    bool later_fragment; /* and not the first one */
-    bool routed;         /* by a routing header to go on: its destination is not yet the last one */
+    bool fragment;       /* It is an IP fragment, so its transport checksum cannot be computed. */
+    bool later_fragment; /* It is a fragment other than the first. */
+    bool routed;         /* A routing header has segments left, so the destination is not final. */
 };
 
-/* Never fails: a frame that makes no sense is FRAME_BROKEN, and then only `network` (0: not even an
- * Ethernet header) and `ethertype` mean anything. */
+/* Parses a frame. A malformed one is FRAME_BROKEN, and then only `ethertype` and `network` are
+ * valid. `network` is 0 if even the Ethernet header is incomplete. */
 void frame_parse(const unsigned char *bytes, uint32_t length, struct frame *frame);
 
-/* To a group of stations, or all of them; length is FRAME_MAC at least. */
+/* Returns whether the Ethernet address at `bytes` is multicast or broadcast. */
 static inline bool frame_is_group(const unsigned char *bytes)
 {
     return bytes[0] & 1;

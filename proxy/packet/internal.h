@@ -15,17 +15,17 @@ enum {
     PACKET_MAC_BUCKETS = 4 * RULESET_NODES_MAX, /* a power of two */
 };
 
-/* A frame as it has arrived. */
+/* A view describes a received frame without owning its bytes. */
 struct packet_view {
-    const struct virtio_net_hdr *header; /* right in front of the frame's bytes */
+    const struct virtio_net_hdr *header; /* It directly precedes the frame's bytes. */
     const unsigned char *bytes;
     uint32_t length;
-    uint32_t network;    /* where the packet begins, behind the Ethernet header */
-    uint32_t segments;   /* packets of wire size that it stands for, at least 1 */
-    uint32_t wire_bytes; /* of these, without their Ethernet headers */
-    bool can_be_cut;     /* into these, which are several */
-    bool searching;      /* This copy goes to a possible owner, so no reject replies to it. */
-    const struct packet_tap *tap; /* where it goes on; NULL in a lab */
+    uint32_t network;    /* the offset of the network header */
+    uint32_t segments;   /* the number of wire-size packets that it represents, at least 1 */
+    uint32_t wire_bytes; /* their total size without Ethernet headers */
+    bool segmentable;    /* It is a GSO packet that can be split. */
+    bool flooded;        /* This copy goes to a possible owner, so no reject replies to it. */
+    const struct packet_tap *tap; /* the tap that reinjects it, or NULL in a lab */
 };
 
 struct packet_bytes {
@@ -35,44 +35,44 @@ struct packet_bytes {
 
 /* This pool block holds the bytes of a GSO packet whose segments are held separately. */
 struct packet_gso {
-    struct segmenter segmenter; /* of these bytes */
-    uint32_t references;        /* units */
-    bool searching;
+    struct segmenter segmenter;
+    uint32_t references; /* the number of units that refer to it */
+    bool flooded;
     const struct packet_tap *tap;
     struct packet_bytes bytes;
 };
 
 /* A held packet is a pool block. It has its own bytes (after it or in another block), or refers to
- * a segment of a GSO packet. */
+ * a segment of a GSO packet. `unit` must be the first member. unit.bytes counts the bytes from
+ * `network` on, and is at least 1. */
 struct packet_unit {
-    struct fault_unit
-        unit; /* first; its bytes are those from `network` on, 1 when there are none */
+    struct fault_unit unit;
     uint64_t arrived_ns;
-    uint32_t length; /* of the frame, as it arrived */
+    uint32_t length; /* the frame's length on arrival */
     uint32_t wire_bytes;
     uint32_t network;
-    uint32_t index;           /* of the segment */
-    struct packet_gso *gso;   /* NULL: the bytes are its own */
-    struct packet_bytes *own; /* NULL: it is a segment */
-    bool searching;           /* as its view, like the next */
+    uint32_t index;           /* the segment's index in the GSO packet */
+    struct packet_gso *gso;   /* This is NULL if the unit has its own bytes. */
+    struct packet_bytes *own; /* This is NULL if the unit is a segment. */
+    bool flooded;             /* This and `tap` are copied from the view. */
     const struct packet_tap *tap;
 };
 
 /* A link leads from one node to another, and is open in the worker that applies its faults. */
 struct packet_link {
-    struct packet_plane *plane; /* NULL: not open */
+    struct packet_plane *plane; /* This is NULL while the link is closed. */
     struct fault_link_counters *counters;
-    struct fault_pipeline *pipeline; /* storage; in use while `piped` */
+    struct fault_pipeline *pipeline; /* Packets pass through it only while `piped` is set. */
     struct loop_timer timer;
     struct answer_limit limits[FAULT_ANSWERS]; /* These limit the replies to rejects. */
-    uint64_t charge;                           /* pool bytes of its units */
-    uint64_t number;                           /* in the log; 0 until that has something to say */
-    uint64_t logged;                           /* Identifies the faults last logged. */
-    uint64_t healed_ns; /* what had arrived by then has met a cut; 0: there was none */
+    uint64_t charge;                           /* the pool bytes that its units occupy */
+    uint64_t number;    /* the link's number in the log, or 0 before its first line */
+    uint64_t logged;    /* Identifies the faults last logged. */
+    uint64_t healed_ns; /* Packets that arrived before this time are dropped as cut. */
     uint16_t from, to;
     bool pipeline_ready, piped, cut;
-    bool whole;     /* no fault on it means single packets */
-    bool unsettled; /* in the plane's list */
+    bool whole;     /* No fault on the link needs GSO packets to be segmented. */
+    bool unsettled; /* The link is in the plane's `unsettled` list. */
 };
 
 struct packet_watch {
@@ -80,7 +80,7 @@ struct packet_watch {
     struct packet_reader *reader;
 };
 
-/* Does something with each frame of a batch (packet_reader_frame). */
+/* Processes a batch of frames, which it gets from packet_reader_frame. */
 typedef void (*packet_take_fn)(struct packet_reader *reader, unsigned count);
 
 /* A port that this worker reads. */
@@ -88,22 +88,22 @@ struct packet_reader {
     struct packet_plane *plane;
     struct packet_port *port;
     packet_take_fn take;
-    uint16_t slot; /* of its node */
-    uint64_t lost; /* as counted */
+    uint16_t slot; /* the slot of the port's node */
+    uint64_t lost; /* the port's drops that have been counted */
     struct packet_watch watches[PACKET_RINGS];
-    struct loop_timer lost_timer;  /* asks the port what it lost */
-    struct loop_timer watch_timer; /* tries again what could not be watched */
+    struct loop_timer lost_timer;  /* This reads the port's drop count. */
+    struct loop_timer watch_timer; /* This retries sockets that could not be watched. */
 };
 
 /* Represents a node of a lab. */
 struct packet_node {
     struct packet_plane *plane;
-    const struct packet_port_spec *spec; /* NULL: there is none in this slot */
+    const struct packet_port_spec *spec; /* This is NULL in an unused slot. */
     uint64_t serial;
     uint16_t slot;
     bool seen;
     struct answer_limit outside; /* Limits replies to packets for addresses outside the lab. */
-    struct packet_reader reader; /* zero: another worker reads its port */
+    struct packet_reader reader; /* This is all zeros if another worker reads the port. */
 };
 
 /* One direction of an adopted node's cable. */
@@ -114,7 +114,7 @@ struct packet_tap {
 };
 
 struct packet_cable {
-    uint64_t serial; /* 0: not in use */
+    uint64_t serial; /* This is 0 in an unused slot. */
     struct packet_tap taps[PACKET_DIRECTIONS];
 };
 
@@ -122,19 +122,19 @@ struct packet_cable {
  * adjacent segments of one GSO packet. */
 struct packet_leaving {
     struct packet_link *link;
-    struct packet_unit *first; /* NULL: it is a frame until the callback ends */
-    struct fault_unit **end;   /* of the chain of units, by unit.next */
-    uint32_t count;            /* units */
-    struct packet_view view;   /* of what is not segments */
+    struct packet_unit *first; /* This is NULL for a frame that is sent from the port's buffer. */
+    struct fault_unit **end;   /* the tail of the list that unit.next links */
+    uint32_t count;            /* the number of units */
+    struct packet_view view;   /* For segments, only its counts and tap are set. */
     uint64_t arrived_ns;
     struct {
         struct virtio_net_hdr header;
         unsigned char frame[PACKET_HEADERS_MAX];
-    } headers; /* of segments */
+    } headers; /* the headers that are built for merged segments */
 };
 
 struct packet_mac {
-    uint64_t address; /* 0: not in use */
+    uint64_t address; /* This is 0 in an empty bucket. */
     struct packet_node *node;
 };
 
@@ -148,22 +148,22 @@ struct packet_plane {
     uint64_t link_bytes_max;
     unsigned worker;
     const struct fault_plan *plan;
-    uint64_t applied_ns; /* of the plan: all links that it heals are healed at one moment */
+    uint64_t applied_ns; /* All links that the plan heals share this time of healing. */
     const struct match_set *matches;
     struct packet_node nodes[RULESET_NODES_MAX]; /* by slot */
     uint16_t present[RULESET_NODES_MAX];         /* the slots in use */
     unsigned present_count;
     struct packet_mac macs[PACKET_MAC_BUCKETS];
     struct packet_link *links;          /* [from][to] */
-    struct fault_pipeline *pipelines;   /* the same, untouched until a fault is met */
-    const struct packet_cables *cables; /* NULL: nothing is adopted */
+    struct fault_pipeline *pipelines;   /* [from][to], untouched until a fault applies */
+    const struct packet_cables *cables; /* This is NULL if no node is adopted. */
     struct packet_cable open_cables[PACKET_CABLES_MAX];
 
-    /* The callback in hand. */
+    /* These hold the state of the current callback. */
     struct packet_frame frames[PACKET_BATCH];
-    uint64_t taken_ns; /* when they were taken, by both clocks */
+    uint64_t taken_ns; /* the monotonic time at which the frames were read */
     int64_t taken_wall_ns;
-    uint64_t arrived_ns; /* of the frame in hand */
+    uint64_t arrived_ns; /* the arrival time of the current frame */
     struct packet_leaving leaving[PACKET_BATCH];
     unsigned leaving_count;
     struct packet_link *unsettled[RULESET_NODES_MAX];
@@ -171,7 +171,7 @@ struct packet_plane {
     struct {
         struct virtio_net_hdr header;
         unsigned char frame[PACKET_BYTES_MAX];
-    } scratch; /* where a segment is written for who must see it whole */
+    } scratch; /* A segment is assembled here when it is needed as a contiguous frame. */
 };
 
 /* A packet's fate, for the captures and the log. */
@@ -189,7 +189,7 @@ struct packet_fate {
  * several, it returns the one that `from` heard last. */
 struct packet_node *packet_node_find(struct packet_plane *plane, const unsigned char *mac,
                                      const struct packet_node *from);
-/* The node has sent from this address, which is not its device's own. */
+/* Records that the node has sent from this Ethernet address, which is not that of its device. */
 void packet_node_learn(struct packet_node *node, const unsigned char *mac);
 
 /* port.c */
@@ -197,11 +197,13 @@ void packet_node_learn(struct packet_node *node, const unsigned char *mac);
 void packet_reader_open(struct packet_reader *reader, struct packet_plane *plane,
                         struct packet_port *port, uint16_t slot, packet_take_fn take);
 void packet_reader_close(struct packet_reader *reader);
-/* Takes that frame of the batch in hand. NULL: it can't be read, and is dropped. */
+/* Makes this frame of the batch the current one, and returns it. If it is truncated, this drops it
+ * and returns NULL. */
 const struct packet_frame *packet_reader_frame(const struct packet_reader *reader, unsigned index);
-/* Counts what its port still has, and what it had no room for. */
+/* Counts the port's unread frames and its overflows as dropped. */
 void packet_reader_drop_unread(struct packet_reader *reader);
-/* What it stands for on the wire. */
+/* Returns a view of the frame, with the number and size of the packets that it represents on the
+ * wire. */
 struct packet_view packet_view_of(const struct packet_frame *frame);
 
 /* switch.c */
@@ -210,12 +212,13 @@ void packet_switch_frames(struct packet_reader *reader, unsigned count);
 
 /* cable.c */
 
-/* Ends what `next` has no more (NULL: all); and begins what is new. */
+/* The first closes the cables that `next` lacks, or all of them if it is NULL. The second opens the
+ * new ones. */
 void packet_cables_close(struct packet_plane *plane, const struct packet_cables *next);
 void packet_cables_open(struct packet_plane *plane, const struct packet_cables *cables);
 /* Returns the port for the reply to a frame of this tap, and addresses the reply accordingly. */
-const struct packet_port *packet_tap_way_back(const struct packet_tap *tap, unsigned char *answer,
-                                              uint32_t length);
+const struct packet_port *packet_tap_reply_port(const struct packet_tap *tap, unsigned char *answer,
+                                                uint32_t length);
 
 /* address.c */
 
@@ -226,24 +229,26 @@ bool packet_respond_neighbour(struct packet_node *node, const struct packet_fram
 /* link.c */
 
 struct packet_link *packet_link_at(struct packet_plane *plane, uint16_t from, uint16_t to);
-/* Begins it unless it is open, and has it take over the plan. */
+/* Opens the link if necessary, and applies the current plan to it. */
 void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to);
-/* Drops what it holds. */
+/* Closes the link and drops the packets that it holds. */
 void packet_link_end(struct packet_link *link);
-void packet_links_end(struct packet_plane *plane, uint16_t slot); /* from and to this node */
-/* Sends, holds or drops a frame that has arrived. Its bytes stay until packet_plane_settle. */
+/* Closes all links from and to this node. */
+void packet_links_end(struct packet_plane *plane, uint16_t slot);
+/* Sends, holds or drops a received frame. Its bytes must stay valid until packet_plane_settle. */
 void packet_link_take(struct packet_link *link, const struct packet_view *view);
-/* What every callback ends with: all that was delivered is sent, timers stand right, and pipelines
- * that do nothing any more are passed by. */
+/* Finishes a callback. It sends the delivered packets, updates the timers, and bypasses the
+ * pipelines that are no longer needed. */
 void packet_plane_settle(struct packet_plane *plane);
 
 /* unit.c */
 
 static inline struct packet_unit *packet_unit_of(const struct fault_unit *unit)
 {
-    return (struct packet_unit *)(uintptr_t)unit; /* its first member */
+    return (struct packet_unit *)(uintptr_t)unit; /* It is the first member. */
 }
-/* With a copy of the frame. NULL: the link has its share of the memory, or there is none. */
+/* Copies the frame into a new unit. Returns NULL if the link has reached its limit or the pool is
+ * empty. */
 struct packet_unit *packet_unit_hold(struct packet_link *link, const struct packet_view *view);
 /* These copy a GSO packet and make units for its segments. A copy without units must be
  * released. */
@@ -251,11 +256,12 @@ struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet
 struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct packet_gso *gso,
                                              uint32_t index);
 struct packet_unit *packet_unit_copy(struct packet_link *link, const struct packet_unit *unit);
-/* What is left of the packet: stages cut it short by lowering unit.bytes. */
+/* Returns the packet's current length. Stages truncate it by lowering unit.bytes. */
 uint32_t packet_unit_bytes(const struct packet_unit *unit);
-/* The frame as it is now. A segment's is in the plane's scratch: until the next call. */
+/* Returns the unit's current frame. A segment is assembled in the plane's scratch buffer, and is
+ * valid until the next call. */
 struct packet_view packet_unit_view(struct packet_plane *plane, const struct packet_unit *unit);
-/* The unit has bytes of its own from now on, which may be changed. False: no memory. */
+/* Gives the unit a private, writable copy of its bytes. Returns false if memory runs out. */
 bool packet_unit_own(struct packet_link *link, struct packet_unit *unit);
 /* Gives a UDP datagram with its own bytes a payload of this length, and corrects its length fields
  * but not its checksums. Returns the payload, or NULL if there is no memory. */
@@ -266,11 +272,11 @@ void packet_gso_release(struct packet_link *link, struct packet_gso *gso);
 
 /* leave.c */
 
-/* What has arrived is sent before the callback ends, from where it is. */
+/* Queues a received frame without copying it. It is sent before the callback returns. */
 void packet_leave(struct packet_link *link, const struct packet_view *view);
-/* The unit is sent before the callback ends, and released. */
+/* Queues the unit, which is sent and released before the callback returns. */
 void packet_leave_unit(struct packet_link *link, struct packet_unit *unit);
-/* Sends all that leaves. */
+/* Sends all queued frames and units. */
 void packet_leave_flush(struct packet_plane *plane);
 /* Sends a frame of severd's own from the node in slot `from` to the one in slot `to`. fault_slot is
  * the fault that caused the reply, or UINT16_MAX. */
@@ -280,12 +286,12 @@ void packet_send_reply(struct packet_plane *plane, const struct packet_port *por
 void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
                  const struct packet_view *view, enum fault_cause cause);
 void packet_count_drop(struct packet_link *link, enum fault_cause cause, uint64_t packets);
-static inline bool packet_is_noted(const struct packet_plane *plane)
+static inline bool packet_is_traced(const struct packet_plane *plane)
 {
     return plane->captures || log_shows(LOG_LEVEL_DEBUG);
 }
 /* Notifies the captures and the debug log, if they are enabled. */
-void packet_note(struct packet_plane *plane, const struct packet_view *view,
-                 const struct packet_fate *fate);
+void packet_trace(struct packet_plane *plane, const struct packet_view *view,
+                  const struct packet_fate *fate);
 
 #endif

@@ -26,10 +26,10 @@ static void log_packet(const struct fault_plan *plan, const struct capture_packe
               (double)(packet->left_ns - packet->arrived_ns) / NS_PER_MS);
 }
 
-void packet_note(struct packet_plane *plane, const struct packet_view *view,
-                 const struct packet_fate *fate)
+void packet_trace(struct packet_plane *plane, const struct packet_view *view,
+                  const struct packet_fate *fate)
 {
-    if (!packet_is_noted(plane))
+    if (!packet_is_traced(plane))
         return;
     uint64_t now_ns = loop_now_ns(plane->loop);
     struct capture_packet packet = {
@@ -61,7 +61,7 @@ void packet_drop(struct packet_plane *plane, uint16_t from, uint16_t to,
                                .cause = cause,
                                .fault_slot = UINT16_MAX};
     relaxed_add(&fault_counters_link(plane->counters, from, to)->dropped[cause], view->segments);
-    packet_note(plane, view, &fate);
+    packet_trace(plane, view, &fate);
 }
 
 void packet_send_reply(struct packet_plane *plane, const struct packet_port *port, uint16_t from,
@@ -75,7 +75,7 @@ void packet_send_reply(struct packet_plane *plane, const struct packet_port *por
                                .what = taken ? CAPTURE_RESPONSE : CAPTURE_DROPPED,
                                .cause = FAULT_CAUSE_QUEUE,
                                .fault_slot = taken ? fault_slot : UINT16_MAX};
-    packet_note(plane, view, &fate);
+    packet_trace(plane, view, &fate);
 }
 
 static void note_fate(const struct packet_leaving *leaving, bool taken)
@@ -89,14 +89,14 @@ static void note_fate(const struct packet_leaving *leaving, bool taken)
                                .fault_slot = UINT16_MAX};
     const struct fault_unit *unit = leaving->first ? &leaving->first->unit : NULL;
     if (!unit)
-        packet_note(link->plane, &leaving->view, &fate);
-    for (; unit; unit = unit->next) { /* each, as the packet that it is on the wire */
+        packet_trace(link->plane, &leaving->view, &fate);
+    for (; unit; unit = unit->next) { /* Record each segment as a separate packet. */
         struct packet_view view = packet_unit_view(link->plane, packet_unit_of(unit));
-        packet_note(link->plane, &view, &fate);
+        packet_trace(link->plane, &view, &fate);
     }
 }
 
-/* The kernel took it, or did not. */
+/* Counts the packets as delivered if the kernel accepted them, and as dropped otherwise. */
 static void count_fate(const struct packet_leaving *leaving, bool taken)
 {
     struct packet_link *link = leaving->link;
@@ -106,7 +106,7 @@ static void count_fate(const struct packet_leaving *leaving, bool taken)
     } else {
         packet_count_drop(link, FAULT_CAUSE_QUEUE, leaving->view.segments);
     }
-    if (packet_is_noted(link->plane))
+    if (packet_is_traced(link->plane))
         note_fate(leaving, taken);
 }
 
@@ -136,7 +136,7 @@ static struct packet_parts parts_of(struct packet_leaving *leaving)
     return parts;
 }
 
-/* All of one link and tap. */
+/* Sends a group of packets that share a link and a tap. */
 static void send_group(struct packet_leaving *const *group, unsigned count)
 {
     const struct packet_link *link = group[0]->link;
@@ -164,7 +164,7 @@ void packet_leave_flush(struct packet_plane *plane)
         const struct packet_link *link = plane->leaving[first].link;
         unsigned count = 0;
         if (!link)
-            continue; /* went with those of its link */
+            continue; /* It was sent with an earlier group. */
         for (unsigned i = first; i < plane->leaving_count; i++)
             if (plane->leaving[i].link == link &&
                 plane->leaving[i].view.tap == plane->leaving[first].view.tap)
@@ -196,7 +196,8 @@ void packet_leave(struct packet_link *link, const struct packet_view *view)
     add(link, view, link->plane->arrived_ns);
 }
 
-/* The last one that leaves, when the unit is the segment behind it. */
+/* Returns the last queued entry if the unit is the next segment of the same GSO packet, or else
+ * NULL. */
 static struct packet_leaving *find_run(struct packet_link *link, const struct packet_unit *unit)
 {
     struct packet_plane *plane = link->plane;

@@ -19,11 +19,11 @@
 
 #include "proxy/base/log.h"
 #include "proxy/fault/type.h"
-#include "proxy/packet/answer.h"
 #include "proxy/packet/checksum.h"
 #include "proxy/packet/identify.h"
 #include "proxy/packet/internal.h"
 #include "proxy/packet/repair.h"
+#include "proxy/packet/respond.h"
 
 static void drop_view(struct packet_link *link, const struct packet_view *view,
                       enum fault_cause cause)
@@ -31,20 +31,20 @@ static void drop_view(struct packet_link *link, const struct packet_view *view,
     packet_drop(link->plane, link->from, link->to, view, cause);
 }
 
-/* The sink of the pipeline. */
+/* --- pipeline callbacks --- */
 
 static void drop_unit(struct packet_link *link, struct packet_unit *unit, enum fault_cause cause,
                       uint16_t fault_slot)
 {
     packet_count_drop(link, cause, unit->unit.segments);
-    if (packet_is_noted(link->plane)) {
+    if (packet_is_traced(link->plane)) {
         struct packet_view view = packet_unit_view(link->plane, unit);
         struct packet_fate fate = {.from = link->from,
                                    .to = link->to,
                                    .arrived_ns = unit->arrived_ns,
                                    .cause = cause,
                                    .fault_slot = fault_slot};
-        packet_note(link->plane, &view, &fate);
+        packet_trace(link->plane, &view, &fate);
     }
     packet_unit_release(link, unit);
 }
@@ -57,8 +57,9 @@ static bool unit_complete(struct packet_link *link, struct packet_unit *unit)
            checksum_complete(&unit->own->header, unit->own->frame, unit->length);
 }
 
-/* Says it in the receiver's place, unless the way back is cut, or there are too many. */
-static void report_sender(struct packet_link *link, const struct packet_port *port,
+/* Sends a reply on behalf of the receiver, unless the reverse link is cut or the rate limit is
+ * reached. */
+static void notify_sender(struct packet_link *link, const struct packet_port *port,
                           enum fault_answer kind, const struct packet_view *answer,
                           uint16_t fault_slot)
 {
@@ -103,7 +104,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     /* The fault that marked a segment for a reset may be gone when the segment leaves. */
     const struct ruleset_fault *spec =
         cause == FAULT_CAUSE_REJECT ? fault_pipeline_fault(link->pipeline, fault_slot) : NULL;
-    bool notifies = !unit->searching;
+    bool notifies = !unit->flooded;
     const struct packet_tap *tap = unit->tap;
     frame_parse(view.bytes, view.length, &frame);
     view =
@@ -114,9 +115,9 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     drop_unit(link, unit, cause, fault_slot);
     if (!view.length || !notifies)
         return;
-    const struct packet_port *port = tap ? packet_tap_way_back(tap, answer.frame, view.length)
+    const struct packet_port *port = tap ? packet_tap_reply_port(tap, answer.frame, view.length)
                                          : link->plane->nodes[link->from].spec->port;
-    report_sender(link, port, kind, &view, fault_slot);
+    notify_sender(link, port, kind, &view, fault_slot);
 }
 
 /* Drops a TCP segment, and sends a RST to both ends of its connection. */
@@ -134,7 +135,7 @@ static void reset_unit(struct packet_link *link, struct packet_unit *unit)
                                 .bytes = reset.frame,
                                 .length = respond_reset_receiver(view.bytes, &frame, reset.frame),
                                 .network = frame.network};
-    packet_leave_flush(plane); /* the RST must not overtake the segments before it */
+    packet_leave_flush(plane); /* The RST must not overtake earlier segments. */
     if (view.length)
         packet_send_reply(plane,
                           unit->tap ? unit->tap->reader.port : plane->nodes[link->to].spec->port,
@@ -159,7 +160,7 @@ static void sink_deliver(void *context, struct fault_unit *fault_unit)
         drop_unit(link, unit, FAULT_CAUSE_QUEUE, UINT16_MAX);
         return;
     }
-    if (fault_unit->repair && unit->own) /* what was changed has bytes of its own */
+    if (fault_unit->repair && unit->own) /* A modified unit always has its own bytes. */
         repair_packet(unit->own->frame, unit->length, unit->network + packet_unit_bytes(unit));
     packet_leave_unit(link, unit);
 }
@@ -186,7 +187,7 @@ static bool sink_flip(void *context, struct fault_unit *fault_unit, uint64_t bit
     struct packet_unit *unit = packet_unit_of(fault_unit);
     uint64_t at = unit->network + bit / 8;
     if (at >= unit->length)
-        return true; /* it has no bytes */
+        return true; /* The packet is empty. */
     if (!unit_complete(context, unit))
         return false;
     unit->own->frame[at] ^= (unsigned char)(1u << (bit % 8));
@@ -284,13 +285,13 @@ void packet_plane_settle(struct packet_plane *plane)
     plane->unsettled_count = 0;
 }
 
-/* Its pipeline is about to be called. */
+/* Schedules the link for packet_plane_settle. Call it before using the link's pipeline. */
 static void link_unsettle(struct packet_link *link)
 {
     struct packet_plane *plane = link->plane;
     if (link->unsettled)
         return;
-    assert(plane->unsettled_count < RULESET_NODES_MAX); /* a callback is about one node's links */
+    assert(plane->unsettled_count < RULESET_NODES_MAX); /* A callback uses only one node's links. */
     link->unsettled = true;
     plane->unsettled[plane->unsettled_count++] = link;
 }
@@ -369,18 +370,18 @@ static void link_apply(struct packet_link *link)
     packet_plane_settle(plane);
 }
 
-/* What it meets, for the log, if that is something else than before. */
+/* Logs the faults that affect the link, if they have changed. */
 static void link_report(struct packet_link *link)
 {
-    char meets[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
+    char faults[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
     if (!fault_pipeline_report(link->pipeline_ready ? link->pipeline : NULL, link->cut,
-                               &link->logged, meets))
+                               &link->logged, faults))
         return;
     if (!link->number)
         link->number = log_number();
     log_report(link->number, "%s is affected by %s",
                fault_plan_place(link->plane->plan, FAULT_NO_ROUTE, link->from, link->to, place),
-               meets);
+               faults);
 }
 
 void packet_link_open(struct packet_plane *plane, uint16_t from, uint16_t to)
@@ -400,7 +401,7 @@ void packet_link_end(struct packet_link *link)
     loop_timer_cancel(&link->timer);
     if (link->plane && link->number)
         log_report(link->number, "ended");
-    assert(link->charge == 0); /* every block has come back */
+    assert(link->charge == 0);
     link->plane = NULL;
 }
 
@@ -434,7 +435,7 @@ static void drop_segments(struct packet_link *link, const struct packet_view *vi
     struct segmenter segmenter;
     struct packet_view rest = *view;
     rest.segments -= first;
-    if (first == 0 || !packet_is_noted(plane)) {
+    if (first == 0 || !packet_is_traced(plane)) {
         drop_view(link, &rest, FAULT_CAUSE_QUEUE);
         return;
     }
@@ -484,7 +485,7 @@ void packet_link_take(struct packet_link *link, const struct packet_view *view)
         packet_leave(link, view);
     } else {
         link_unsettle(link);
-        if (link->whole || !view->can_be_cut)
+        if (link->whole || !view->segmentable)
             hold_whole(link, view);
         else
             hold_segments(link, view);

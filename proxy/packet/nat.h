@@ -20,8 +20,8 @@
 
 /* Describes the node's own end of a flow. It is all zeros if the host does not track the flow. */
 struct nat_self {
-    struct packet_key address; /* as the peer knows it */
-    uint16_t port;             /* as the peer knows it, in host byte order */
+    struct packet_key address; /* the address that the peer sees */
+    uint16_t port;             /* the port that the peer sees, in host byte order */
     bool hidden;               /* That is not the node's own address. */
     bool opened;               /* The node opened the flow. */
 };
@@ -39,7 +39,7 @@ struct nat_peer {
 /* Takes fd, a NETLINK_NETFILTER socket in the namespace that translates, or a -errno. Without a
  * readable table, every address is taken to be real. */
 struct nat *nat_create(int fd);
-void nat_destroy(struct nat *nat); /* NULL is fine. */
+void nat_destroy(struct nat *nat); /* Accepts NULL. */
 /* Returns 0, or the -errno that prevents reading the table. Any thread may call this. */
 int nat_problem(const struct nat *nat);
 

@@ -10,7 +10,7 @@
 #include "proxy/packet/bytes.h"
 #include "proxy/packet/checksum.h"
 
-/* An ARP packet for Ethernet and IPv4, and where its parts are in it (RFC 826). */
+/* These describe the layout of an ARP packet for Ethernet and IPv4 (RFC 826). */
 enum {
     ARP_BYTES = 28,
     ARP_OPERATION = 6,
@@ -69,7 +69,7 @@ bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length)
            memcmp(packet + ARP_SENDER, packet + ARP_TARGET, 4) != 0;
 }
 
-bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length)
+bool neighbour_is_control_traffic(const unsigned char *bytes, uint32_t length)
 {
     enum { GROUPS_QUERY = 130, ROUTER_SOLICITATION = 133, GROUPS_REPORT = 143 };
     struct frame frame;
@@ -121,7 +121,8 @@ static uint32_t respond_arp(const unsigned char *bytes, uint32_t length, neighbo
     return FRAME_HEADER + ARP_BYTES;
 }
 
-/* One that its receiver would take (RFC 4861, 7.1.1 and 7.1.2), from somebody with an address. */
+/* Returns whether this is a valid message of this type (RFC 4861, 7.1.1 and 7.1.2) from a unicast
+ * address. */
 static bool is_message(const unsigned char *bytes, const struct frame *frame, uint8_t type)
 {
     const unsigned char *ip = bytes + frame->network, *message = bytes + frame->transport;
@@ -197,10 +198,10 @@ static bool read_arp_claim(const unsigned char *bytes, uint32_t length,
     if (length < FRAME_HEADER + ARP_BYTES || memcmp(arp, arp_kind, sizeof(arp_kind)) != 0)
         return false;
     *claim = (struct neighbour_claim){arp + ARP_SENDER, 4, arp + ARP_SENDER_MAC};
-    return !is_zero(claim->address, 4); /* else it is a probe */
+    return !is_zero(claim->address, 4); /* An ARP probe claims no address. */
 }
 
-/* The option of that kind; NULL: there is none. */
+/* Returns the Ethernet address in the option of this kind, or NULL if there is none. */
 static const unsigned char *find_mac(const unsigned char *option, const unsigned char *end,
                                      uint8_t kind)
 {
@@ -226,14 +227,14 @@ bool neighbour_read_claim(const unsigned char *bytes, uint32_t length,
             return false;
     } else {
         frame_parse(bytes, length, &frame);
-        bool asks = is_message(bytes, &frame, SOLICITATION);
-        if (!asks && !is_message(bytes, &frame, ADVERTISEMENT))
+        bool solicits = is_message(bytes, &frame, SOLICITATION);
+        if (!solicits && !is_message(bytes, &frame, ADVERTISEMENT))
             return false;
         const unsigned char *message = bytes + frame.transport;
-        claim->address = asks ? bytes + frame.network + IPV6_SOURCE : message + MESSAGE_TARGET;
+        claim->address = solicits ? bytes + frame.network + IPV6_SOURCE : message + MESSAGE_TARGET;
         claim->size = 16;
         claim->mac = find_mac(message + MESSAGE_BYTES, bytes + frame.transport_end,
-                              asks ? OPTION_SOURCE_MAC : OPTION_TARGET_MAC);
+                              solicits ? OPTION_SOURCE_MAC : OPTION_TARGET_MAC);
     }
     return claim->mac && !frame_is_group(claim->mac) && !is_zero(claim->mac, FRAME_MAC);
 }

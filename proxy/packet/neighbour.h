@@ -14,16 +14,17 @@
 
 enum { NEIGHBOUR_RESPONSE_MAX = FRAME_HEADER + 40 + 32 };
 
-/* Whether a frame, with its Ethernet header at least, may say or ask who has an address; fast for
- * what does not. */
+/* Checks cheaply whether a frame may be ARP or a neighbour solicitation or advertisement. The frame
+ * must have a complete Ethernet header. */
 bool neighbour_is_concerned(const unsigned char *bytes, uint32_t length);
-/* Returns whether the frame is such a query or its reply. An announcement is neither. */
+/* Returns whether the frame is an address resolution query or reply. An announcement is neither. */
 bool neighbour_is_resolution(const unsigned char *bytes, uint32_t length);
-/* Whether it is what kernels say to a group all by themselves: IGMP, MLD, router solicitations. */
-bool neighbour_is_chatter(const unsigned char *bytes, uint32_t length);
+/* Returns whether the frame is multicast control traffic that kernels send on their own: IGMP, MLD
+ * or a router solicitation. */
+bool neighbour_is_control_traffic(const unsigned char *bytes, uint32_t length);
 
-/* The Ethernet address (FRAME_MAC bytes) of the node that has this IPv4 (size 4) or IPv6 (size 16)
- * address; NULL when no node has it. */
+/* Returns the Ethernet address (FRAME_MAC bytes) of the node with this IPv4 (size 4) or IPv6 (size
+ * 16) address, or NULL if no node has it. */
 typedef const unsigned char *neighbour_lookup(const void *context, const unsigned char *address,
                                               uint32_t size);
 
@@ -32,14 +33,14 @@ typedef const unsigned char *neighbour_lookup(const void *context, const unsigne
 uint32_t neighbour_response(const unsigned char *bytes, uint32_t length, neighbour_lookup *lookup,
                             const void *context, unsigned char answer[NEIGHBOUR_RESPONSE_MAX]);
 
-/* What a frame says of who has an address: the sender of an ARP packet, of a solicitation that says
- * where it can be reached, or the target of an advertisement. */
+/* A claim binds an IP address to an Ethernet address. It names the sender of an ARP packet, the
+ * sender of a solicitation with a link-layer address option, or the target of an advertisement. */
 struct neighbour_claim {
-    const unsigned char *address; /* in the frame */
+    const unsigned char *address; /* This points into the frame. */
     uint32_t size;                /* 4 or 16 */
-    const unsigned char *mac;     /* FRAME_MAC bytes, of a host */
+    const unsigned char *mac;     /* a unicast address of FRAME_MAC bytes */
 };
-/* False: it says nothing of this kind. */
+/* Extracts the frame's claim. Returns false if it has none. */
 bool neighbour_read_claim(const unsigned char *bytes, uint32_t length,
                           struct neighbour_claim *claim);
 

@@ -6,8 +6,8 @@
 #include "proxy/base/text.h"
 #include "proxy/packet/cable.h"
 
-enum { ETHERNET = 0xff };                   /* a key's first byte */
-enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8 }; /* the destination follows it */
+enum { ETHERNET = 0xff };                   /* the first byte of an Ethernet address's key */
+enum { IPV4_SOURCE = 12, IPV6_SOURCE = 8 }; /* The destination follows the source. */
 
 struct packet_key packet_key_of(const void *address, size_t size)
 {
@@ -16,7 +16,7 @@ struct packet_key packet_key_of(const void *address, size_t size)
     return key;
 }
 
-/* Whether it is there; *at: where it is, or belongs. */
+/* Returns whether the key is present, and sets *at to its index or insertion point. */
 static bool search(const struct packet_cables *cables, const struct packet_key *key, size_t *at)
 {
     size_t low = SORTED_SEARCH(middle, 0, cables->owner_count,

@@ -42,46 +42,47 @@
 
 enum { PACKET_ADDRESSES_MAX = 4 };
 
-/* This is the Ethernet address of the router that does not exist. A sender is told that the network
- * is unreachable, and its packet counts as one for an address that no node has. */
+/* This is the Ethernet address of the lab's fictitious default router. The sender of a packet for
+ * it gets an ICMP error, and the packet counts as one for an address that no node has. */
 #define PACKET_OUTSIDE_MAC "\x02\x5e\0\0\0\0"
 
 /* One node's port. */
 struct packet_port_spec {
     uint16_t node;   /* the plan's slot */
-    uint64_t serial; /* another value: another device, though the node's slot is the same */
+    uint64_t serial; /* This changes when the slot gets a new device. */
     struct packet_port *port;
     unsigned char mac[6];
-    struct address addresses[PACKET_ADDRESSES_MAX]; /* hosts, port 0: ARP and NDP */
+    /* the IP addresses for ARP and NDP, with port 0 */
+    struct address addresses[PACKET_ADDRESSES_MAX];
     size_t address_count;
-    bool mine; /* this worker reads it; in the table of exactly one worker */
+    bool mine; /* This worker reads the port, as exactly one worker does. */
 };
 
-/* All ports of the lab; the same for every worker but for `mine`. Zero: no lab. */
+/* Lists the lab's ports, and is empty without a lab. The workers' tables differ only in `mine`. */
 struct packet_table {
     const struct packet_port_spec *ports;
     size_t port_count;
-    const struct packet_cables *cables; /* of adopted nodes; NULL: there are none */
+    const struct packet_cables *cables; /* the cables of adopted nodes, or NULL */
 };
 
 struct packet_options {
-    struct loop *loop;               /* borrowed, like all that follows */
-    struct pool *pool;               /* for packets on their way; may be shared with other planes */
-    struct fault_counters *counters; /* this worker's */
-    struct fault_states *states;     /* NULL: no fault shares a rate */
+    struct loop *loop; /* All of these pointers are borrowed. */
+    struct pool *pool; /* It holds packets in flight, and other planes may share it. */
+    struct fault_counters *counters;       /* this worker's counters */
+    struct fault_states *states;           /* If this is NULL, no fault shares a rate. */
     struct fault_connections *connections; /* shared by all workers; it needs `states` */
-    uint64_t link_bytes_max;               /* held on one link; 0: 16 MiB */
-    unsigned worker;                       /* its number, for captures */
+    uint64_t link_bytes_max;               /* the most bytes held on one link, or 0 for 16 MiB */
+    unsigned worker;                       /* the worker's number, for captures */
 };
 
 struct packet_plane;
 
 int packet_plane_create(const struct packet_options *options, struct packet_plane **plane,
                         struct error *error);
-void packet_plane_destroy(struct packet_plane *plane); /* NULL is fine */
+void packet_plane_destroy(struct packet_plane *plane); /* Accepts NULL. */
 
-/* Takes over a plan, its match programs, the ports and the captures (NULL: none); all borrowed
- * until the next apply. When it returns, no packet crosses a link that the plan cuts. */
+/* Applies a plan, its match programs, the ports and the captures (or NULL), and borrows them until
+ * the next call. On return, no packet crosses a link that the plan cuts. */
 void packet_plane_apply(struct packet_plane *plane, const struct fault_plan *plan,
                         const struct match_set *matches, const struct packet_table *table,
                         struct capture_set *captures);

@@ -37,7 +37,7 @@ int packet_plane_create(const struct packet_options *options, struct packet_plan
     return 0;
 }
 
-/* Its links, both ways, and its watches end. */
+/* Closes the node's links in both directions, and stops reading its port. */
 static void close_node(struct packet_plane *plane, struct packet_node *node)
 {
     packet_links_end(plane, node->slot);
@@ -57,7 +57,7 @@ void packet_plane_destroy(struct packet_plane *plane)
     free(plane);
 }
 
-/* The bucket that has this address, or the free one where it belongs. */
+/* Returns the bucket with this address, or the empty bucket where it belongs. */
 static struct packet_mac *find_bucket(struct packet_plane *plane, uint64_t number)
 {
     size_t i = random_mix(number) % PACKET_MAC_BUCKETS;
@@ -79,7 +79,7 @@ struct packet_node *packet_node_find(struct packet_plane *plane, const unsigned 
         struct packet_node *node = &plane->nodes[plane->present[i]];
         uint64_t seen_ns = learned_find(packet_port_learned(node->spec->port), number, now_ns);
         if (seen_ns && !fault_plan_is_cut(plane->plan, node->slot, from->slot))
-            seen_ns += LEARNED_AGE_NS; /* before all that are cut off */
+            seen_ns += LEARNED_AGE_NS; /* Rank it above all nodes that are cut off. */
         if (seen_ns > last_ns) {
             last_ns = seen_ns;
             found = node;
@@ -102,8 +102,7 @@ static bool is_same(const struct packet_node *node, const struct packet_port_spe
     return node->spec && node->serial == spec->serial;
 }
 
-/* Those that are not in the table any more, or have another device, close; the others take over
- * what it says of them. */
+/* Closes the nodes that have left the table or have a new device, and updates the others' specs. */
 static void close_nodes(struct packet_plane *plane, const struct packet_table *table)
 {
     for (unsigned i = 0; i < plane->present_count; i++)
@@ -158,7 +157,7 @@ void packet_plane_apply(struct packet_plane *plane, const struct fault_plan *pla
                         const struct match_set *matches, const struct packet_table *table,
                         struct capture_set *captures)
 {
-    assert(plane->leaving_count == 0 && plane->unsettled_count == 0); /* between two callbacks */
+    assert(plane->leaving_count == 0 && plane->unsettled_count == 0); /* No callback is running. */
     plane->plan = plan;
     plane->applied_ns = loop_arrival_ns(plane->loop);
     plane->matches = matches;

@@ -1,7 +1,7 @@
 /* Theory of operation. When a port has frames, the worker takes a batch, passes each frame to its
  * links, sends the output, and returns the frames to the kernel. A callback handles a bounded
  * number of frames and bytes, because it blocks the loop. Another frame or a reply is likely to
- * follow at once, so the loop lingers.
+ * follow at once, so the loop busy-polls briefly.
  *
  * Frames that overflowed a port were on no link yet, so they count on the node's link to no node.
  * The kernel's drop counter is read shortly after frames arrive, and never while the port is
@@ -18,7 +18,7 @@ enum { ETHERTYPE = 12 };
 #define WATCH_RETRY_NS (100 * NS_PER_MS)
 #define LOST_AFTER_NS (100 * NS_PER_MS)
 
-static void ask_for_lost(struct packet_reader *reader)
+static void count_port_drops(struct packet_reader *reader)
 {
     uint64_t lost = packet_port_lost(reader->port);
     struct fault_link_counters *counters =
@@ -29,7 +29,7 @@ static void ask_for_lost(struct packet_reader *reader)
 
 static void on_lost_timer(struct loop_timer *timer)
 {
-    ask_for_lost(loop_container(timer, struct packet_reader, lost_timer));
+    count_port_drops(loop_container(timer, struct packet_reader, lost_timer));
 }
 
 static bool has_ethertype(const unsigned char *bytes, unsigned char high, unsigned char low)
@@ -55,13 +55,13 @@ struct packet_view packet_view_of(const struct packet_frame *frame)
     view.wire_bytes = frame->length - view.network;
     if (count > 1) {
         view.segments = count;
-        view.can_be_cut = parsed.payload <= PACKET_HEADERS_MAX;
+        view.segmentable = parsed.payload <= PACKET_HEADERS_MAX;
         view.wire_bytes += (count - 1) * (parsed.payload - parsed.network);
     }
     return view;
 }
 
-/* Without its end, or without even an Ethernet header: nobody looks into it. */
+/* Drops a frame that is truncated or lacks an Ethernet header, without parsing it. */
 static void drop_unreadable(const struct packet_reader *reader, const struct packet_frame *frame)
 {
     bool has_header = frame->length >= FRAME_HEADER;
@@ -78,7 +78,7 @@ const struct packet_frame *packet_reader_frame(const struct packet_reader *reade
 {
     struct packet_plane *plane = reader->plane;
     const struct packet_frame *frame = &plane->frames[index];
-    /* What it has waited at the port is part of its delay. */
+    /* The time that the frame waited in the port counts towards its delay. */
     plane->arrived_ns = arrival_time(frame->arrived_ns, plane->taken_wall_ns, plane->taken_ns);
     if (!frame->is_partial && frame->length >= FRAME_HEADER)
         return frame;
@@ -101,7 +101,8 @@ static void on_event(struct loop_watch *watch, uint32_t events)
     struct packet_plane *plane = reader->plane;
     unsigned count = take_batch(reader);
     if (count == 0 && (events & EPOLLERR))
-        socket_take_error(watch->fd); /* its device is gone, or down: not to spin on it */
+        /* The device is gone or down. Clear the error, or the loop would spin. */
+        socket_take_error(watch->fd);
     if (count == 0)
         return;
     reader->take(reader, count);
@@ -155,7 +156,8 @@ static void drop_unread(const struct packet_reader *reader, unsigned index)
     packet_drop(reader->plane, reader->slot, FAULT_NO_NODE, &view, FAULT_CAUSE_QUEUE);
 }
 
-/* What came until now, and some more: who goes on sending does not keep us here. */
+/* This stops at the first batch with a frame newer than the call, so a busy sender cannot prolong
+ * it. */
 void packet_reader_drop_unread(struct packet_reader *reader)
 {
     uint64_t now_ns = (uint64_t)wall_now_ns(), last_ns = 0;
@@ -168,7 +170,7 @@ void packet_reader_drop_unread(struct packet_reader *reader)
             break;
         last_ns = reader->plane->frames[count - 1].arrived_ns;
     }
-    ask_for_lost(reader);
+    count_port_drops(reader);
 }
 
 void packet_reader_close(struct packet_reader *reader)

@@ -15,7 +15,8 @@ enum {
     UDP_HEADER = 8,
 };
 
-/* The packet ends at `end`. A fragment's UDP header speaks of more than the fragment. */
+/* Sets the length fields of a packet that ends at `end`. A fragment's UDP length is kept, because
+ * it covers the whole datagram. */
 static void set_end(unsigned char *bytes, const struct frame *frame, uint32_t end)
 {
     unsigned char *ip = bytes + frame->network, *udp = bytes + frame->transport;

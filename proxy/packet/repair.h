@@ -7,10 +7,10 @@
 
 #include "proxy/packet/frame.h"
 
-/* bytes: a frame of `length` bytes, of which those up to `end` are left. Says in the length fields
- * of IP and UDP what is left, and makes the checksums right (checksum_repair). False when it is not
- * IP, is cut within IP's header, or was changed beyond recognition: then checksums stay wrong. No
- * checksum is left to the device (checksum_complete). */
+/* Corrects the IP and UDP lengths and the checksums of a frame of `length` bytes that now ends at
+ * `end`. Any offloaded checksum must already be complete (checksum_complete). Returns false, and
+ * leaves the checksums wrong, if the frame is not IP, ends within the IP header, or can no longer
+ * be parsed. */
 bool repair_packet(unsigned char *bytes, uint32_t length, uint32_t end);
 
 /* Writes the IP and UDP lengths of a whole UDP datagram whose frame is to end at `end`. */

@@ -53,16 +53,16 @@ enum {
     RESERVE = 6,
     SMALL_SLOT_BYTES = 2048,
     LARGE_SLOT_BYTES = 65664,
-    BLOCK_BYTES = 1 << 20, /* holds 512 small ones, 15 large ones */
-    SEND_MAX = 64,         /* in one system call */
+    BLOCK_BYTES = 1 << 20, /* A block holds 512 small slots or 15 large ones. */
+    SEND_MAX = 64,         /* frames per system call */
     QUEUE_BYTES_MAX = 1 << 30,
     WARM_BYTES = 128 << 10,
     RECEIVE_MIN = 2, /* frames in one system call */
     RECEIVE_MAX = 32,
     RECEIVE_TRIES = 3,
-    TAKE_BYTES = 1 << 20, /* of a ring's large frames, together */
+    TAKE_BYTES = 1 << 20, /* the most bytes in one batch from the rings */
     VLAN_BYTES = 4,
-    ADDRESS_BYTES = 2 * ETH_ALEN, /* what is in front of a VLAN tag */
+    ADDRESS_BYTES = 2 * ETH_ALEN, /* the two addresses before a VLAN tag */
     HEADER_BYTES = sizeof(struct virtio_net_hdr),
     FLAGGED_BYTES = HEADER_BYTES + ETH_ALEN + 1,
     /* These size a buffer's headroom and total length, so that buffers start in different cache
@@ -94,7 +94,8 @@ static uint32_t slots_in_block(enum packet_ring_kind kind)
     return BLOCK_BYTES / slot_bytes(kind);
 }
 
-/* A third of the memory is for small frames; each ring has a block at least. */
+/* Returns the number of blocks in a ring, which is at least 1. Small frames get a third of the
+ * memory. */
 static uint32_t block_count(enum packet_ring_kind kind, uint64_t ring_bytes)
 {
     uint64_t blocks = (ring_bytes ? ring_bytes : PACKET_RING_BYTES) / BLOCK_BYTES;
@@ -108,20 +109,20 @@ struct ring {
     size_t bytes;
     uint32_t slot_bytes, slots_in_block, slots;
     uint32_t taken;        /* number of the next slot to take */
-    uint32_t held;         /* how many before it are not released yet */
+    uint32_t held;         /* the number of earlier slots that are not released yet */
     _Atomic uint64_t lost; /* Sums the kernel's drop count, which each read resets. */
 };
 
 /* Frames received from the large socket, when it has no ring. */
 struct queue {
-    unsigned char *buffers; /* NULL: it has one */
+    unsigned char *buffers; /* This is NULL if the socket has a ring. */
     struct packet_frame frames[RECEIVE_MAX];
     unsigned received, taken;
-    uint32_t usual_bytes; /* of a frame, the last time; 0: there was none yet */
+    uint32_t usual_bytes; /* the mean frame length in the last batch, or 0 */
 };
 
 struct packet_port {
-    struct ring rings[PACKET_RINGS]; /* the large one has no memory when there is a queue */
+    struct ring rings[PACKET_RINGS]; /* The large ring is not mapped if there is a queue. */
     struct queue queue;
     struct learned learned;
     int sender;
@@ -138,7 +139,8 @@ static int set_number(int fd, int name, int value)
     return set_option(fd, SOL_PACKET, name, &value, sizeof(value));
 }
 
-/* All of a frame up to PACKET_SMALL_BYTES, or all of one above. mark: 0 for any. */
+/* Attaches a filter that accepts either the frames up to PACKET_SMALL_BYTES or the larger ones. If
+ * `mark` is not 0, they must also have that mark. */
 static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark)
 {
     uint32_t above = kind == PACKET_RING_SMALL ? 0 : UINT32_MAX;
@@ -170,7 +172,7 @@ static int make_ring(int fd, enum packet_ring_kind kind, uint64_t ring_bytes)
     return result;
 }
 
-/* The socket takes nothing before it is bound, and then only what is for it. */
+/* The socket is bound last, so that it receives nothing before its filter is attached. */
 static int prepare_socket(int fd, int device_index, enum packet_ring_kind kind, uint32_t mark,
                           uint64_t ring_bytes)
 {
@@ -262,7 +264,7 @@ int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct 
     if (!port)
         return error_set(error, -ENOMEM, "out of memory for a port");
     for (int kind = 0; kind < PACKET_RINGS; kind++)
-        port->rings[kind].fd = -1; /* the caller's while this may fail */
+        port->rings[kind].fd = -1; /* The caller keeps the descriptors on failure. */
     for (int kind = 0; kind < PACKET_RINGS; kind++) {
         int code = map_memory(port, (enum packet_ring_kind)kind, fds[kind], ring_bytes);
         if (code == 0)
@@ -315,7 +317,7 @@ static struct tpacket2_hdr *slot_at(const struct ring *ring, uint32_t number)
                                            slot * ring->slot_bytes);
 }
 
-/* How many frames the kernel has completed behind those that are taken, at most `room`. */
+/* Returns the number of complete, unread frames in the ring, up to `room`. */
 static unsigned ring_count(const struct ring *ring, unsigned room)
 {
     unsigned count = 0;
@@ -351,7 +353,7 @@ static struct vlan vlan_of(uint32_t status, uint16_t type, uint16_t tag)
                          .tag = tag};
 }
 
-/* Puts back the tag that the kernel has taken out, in front of what is in the frame. */
+/* Reinserts the VLAN tag that the kernel has stripped from the frame. */
 static void put_vlan_back(const struct vlan *vlan, struct packet_frame *frame)
 {
     if (!vlan->is_there)
@@ -395,7 +397,7 @@ static void ring_release(struct ring *ring)
 
 /* Holds the control messages that come with a frame. */
 union control {
-    struct cmsghdr header; /* for its alignment */
+    struct cmsghdr header; /* This aligns the buffer. */
     char bytes[CMSG_SPACE(sizeof(struct timespec)) + CMSG_SPACE(sizeof(struct tpacket_auxdata))];
 };
 
@@ -450,7 +452,7 @@ static void read_frame(struct mmsghdr *message, struct packet_frame *frame)
     read_control(&message->msg_hdr, frame);
 }
 
-/* Whether there may be more. */
+/* Receives a batch of large frames. Returns whether more may be waiting. */
 static bool queue_receive(struct queue *queue, struct ring *large, unsigned room)
 {
     struct mmsghdr messages[RECEIVE_MAX];
@@ -520,7 +522,7 @@ static unsigned take_with_rings(struct packet_port *port, struct packet_frame *f
     unsigned count = 0;
     for (uint32_t bytes = 0; count < room && bytes < TAKE_BYTES; bytes += frames[count++].length) {
         bool has_small = ring_has_frame(small), has_large = ring_has_frame(large);
-        if (has_large) /* another look: a small one may have come before it */
+        if (has_large) /* Check again, because an earlier small frame may have appeared. */
             has_small = comes_first(small, arrival_of(slot_at(large, large->taken)));
         if (!has_small && !has_large)
             break;
@@ -548,7 +550,7 @@ uint64_t packet_port_lost(struct packet_port *port)
     uint64_t lost = 0;
     for (int kind = 0; kind < PACKET_RINGS; kind++) {
         struct ring *ring = &port->rings[kind];
-        struct tpacket_stats stats; /* since the last time */
+        struct tpacket_stats stats; /* Reading resets the kernel's counters. */
         socklen_t size = sizeof(stats);
         if (getsockopt(ring->fd, SOL_PACKET, PACKET_STATISTICS, &stats, &size) == 0)
             atomic_fetch_add_explicit(&ring->lost, stats.tp_drops, memory_order_relaxed);
@@ -562,7 +564,7 @@ void packet_port_lose(struct packet_port *port)
     atomic_fetch_add_explicit(&port->rings[PACKET_RING_LARGE].lost, 1, memory_order_relaxed);
 }
 
-/* Puts a flagged copy of a frame's beginning in front of the rest: it may be sent again. */
+/* Sets PACKET_FLAG in a copy of the frame's first bytes, because the original may be sent again. */
 static void flag(struct msghdr *message, unsigned char beginning[FLAGGED_BYTES])
 {
     struct iovec *rest = message->msg_iov--;
@@ -573,7 +575,8 @@ static void flag(struct msghdr *message, unsigned char beginning[FLAGGED_BYTES])
     message->msg_iovlen++;
 }
 
-/* One system call. What it took, or -errno when not even the first. */
+/* Sends with one system call. Returns the number of frames sent, or -errno if the first one
+ * failed. */
 static int send_some(const struct packet_port *port, const struct packet_parts *parts,
                      unsigned count)
 {
@@ -594,8 +597,9 @@ static int send_some(const struct packet_port *port, const struct packet_parts *
     return sent < 0 ? -errno : sent;
 }
 
-/* The kernel reports a failed send again at the next call, which is about another packet. */
-static void forget_error(int fd)
+/* Clears the error of a failed send, which the kernel would otherwise report for the next
+ * packet. */
+static void clear_error(int fd)
 {
     int code;
     socklen_t size = sizeof(code);
@@ -614,7 +618,7 @@ unsigned packet_port_send(const struct packet_port *port, const struct packet_pa
         sent += taken > 0 ? (unsigned)taken : 0;
         if (taken < (int)some) {
             if (taken > 0)
-                forget_error(port->sender);
+                clear_error(port->sender);
             break;
         }
     }

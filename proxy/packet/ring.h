@@ -24,16 +24,16 @@
 
 enum packet_ring_kind { PACKET_RING_SMALL, PACKET_RING_LARGE /* or a queue */, PACKET_RINGS };
 enum { PACKET_SMALL_BYTES = 1920, PACKET_BYTES_MAX = 65535 + 14 + 4 };
-#define PACKET_RING_BYTES (UINT64_C(12) << 20) /* the default of a port */
+#define PACKET_RING_BYTES (UINT64_C(12) << 20) /* a port's default buffer size */
 /* This is the default size of the queue for large frames, in the kernel's accounting of about
  * 70 KiB per full GSO packet. A longer queue adds standing delay, cools the caches and slows a
  * stream. */
 enum { PACKET_QUEUE_BYTES = 2 << 20 };
 
-/* Makes and binds both sockets in the network namespace that the calling thread is in. ring_bytes:
- * for frames that wait; a third for small ones, the rest for large ones; 0: PACKET_RING_BYTES, but
- * PACKET_QUEUE_BYTES for a queue. Needs CAP_NET_RAW and CAP_NET_ADMIN there. fds: the caller's to
- * close. They can be handed to another process. -errno. */
+/* Creates and binds both sockets in the calling thread's network namespace, where it needs
+ * CAP_NET_RAW and CAP_NET_ADMIN. A third of ring_bytes buffers small frames, and the rest large
+ * ones. A size of 0 selects PACKET_RING_BYTES, or PACKET_QUEUE_BYTES for a queue. The caller owns
+ * the descriptors, and may pass them to another process. Returns 0 or -errno. */
 int packet_sockets_open(int device_index, uint64_t ring_bytes, int fds[PACKET_RINGS],
                         struct error *error);
 
@@ -43,47 +43,50 @@ int packet_sockets_prepare(const int fds[PACKET_RINGS], int device_index, uint32
 
 struct packet_port;
 
-/* Has what is needed to read from sockets that packet_sockets_open made with the same ring_bytes,
- * in any process; takes them over on success. -ENOMEM, -errno. */
+/* Creates a port from sockets that packet_sockets_open made, in any process, with the same
+ * ring_bytes. On success the port owns them. Returns 0 or -errno. */
 int packet_port_create(const int fds[PACKET_RINGS], uint64_t ring_bytes, struct packet_port **port,
                        struct error *error);
-void packet_port_destroy(struct packet_port *port); /* NULL is fine */
-/* From now on it sends by that packet socket, which is borrowed and takes virtio-net headers.
- * flagged: with PACKET_FLAG in the first byte of the source address, as no real frame has it. */
+void packet_port_destroy(struct packet_port *port); /* Accepts NULL. */
+/* packet_port_send_by makes the port send through a borrowed packet socket that accepts virtio-net
+ * headers. With `flagged`, it sets PACKET_FLAG in the first byte of the source address, which no
+ * real frame does. */
 enum { PACKET_FLAG = 1 };
 void packet_port_send_by(struct packet_port *port, int fd, bool flagged);
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind);
-/* What is known of the node behind it, as long as the port is there. */
+/* Returns the port's table of learned addresses, which lives as long as the port. */
 struct learned *packet_port_learned(struct packet_port *port);
 
-/* A frame that was taken, until it is released. */
+/* A received frame is valid until packet_port_release. */
 struct packet_frame {
-    struct virtio_net_hdr *header; /* right in front of `bytes` */
-    unsigned char *bytes;          /* from the Ethernet header on; may be written to */
-    uint32_t length;               /* of the Ethernet frame, as far as it is there */
-    bool is_partial;               /* it was longer than there is room for: the rest is lost */
+    struct virtio_net_hdr *header; /* It directly precedes `bytes`. */
+    unsigned char *bytes;          /* the writable frame, including its Ethernet header */
+    uint32_t length;               /* the number of bytes received */
+    bool is_partial;               /* The frame was too long for the buffer, and is truncated. */
     enum packet_ring_kind kind;
-    uint64_t arrived_ns; /* wall clock, by the kernel */
+    uint64_t arrived_ns; /* the kernel's wall-clock timestamp */
 };
 
-/* Takes frames in order of arrival, at most `room` (2 or more): what they say stays until they are
- * released, which is done before more are taken. Returns how many; when there are more, one of the
- * descriptors is readable. For one thread alone. */
+/* Reads up to `room` frames (at least 2) in order of arrival, and returns their number. They must
+ * be released before the next call. If more are waiting, one of the descriptors is readable. Only
+ * one thread may read a port. */
 unsigned packet_port_take(struct packet_port *port, struct packet_frame *frames, unsigned room);
-void packet_port_release(struct packet_port *port); /* all that were taken */
-/* Frames that the kernel found no room for, ever. Any thread. */
+void packet_port_release(struct packet_port *port); /* Releases all frames that were read. */
+/* Returns the total number of frames dropped for lack of buffer space. Any thread may call this. */
 uint64_t packet_port_lost(struct packet_port *port);
-void packet_port_lose(struct packet_port *port); /* counts one more */
+void packet_port_lose(struct packet_port *port); /* Adds one to that number. */
 
-/* The frame's first bytes lie right behind the header; the rest of it may be elsewhere. */
+/* Describes a frame to send. Its first bytes directly follow the header, and the rest may be
+ * elsewhere. */
 struct packet_parts {
     const struct virtio_net_hdr *header;
-    uint32_t length; /* behind the header */
+    uint32_t length; /* the number of bytes that follow the header */
     uint32_t rest_length;
-    const unsigned char *rest; /* NULL: there is none */
+    const unsigned char *rest; /* the remaining bytes, or NULL */
 };
-/* Sends to the node; never waits. Any thread, several at once. Returns how many the kernel took,
- * from the first on; one that it did not take is skipped by the caller, who counts it. */
+/* Sends frames to the node without blocking, and returns how many the kernel accepted before the
+ * first failure. The caller must count and skip the frame that failed. Several threads may call
+ * this at once. */
 unsigned packet_port_send(const struct packet_port *port, const struct packet_parts *parts,
                           unsigned count);
 

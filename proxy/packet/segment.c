@@ -26,7 +26,7 @@ enum {
     UDP_CHECKSUM = 6,
 };
 
-/* Whether the packet is what the header says. */
+/* Returns whether the packet's protocols match the GSO type. */
 static bool is_of_type(const struct frame *frame, uint8_t type)
 {
     if (frame->fragment || !frame->payload || frame->routed)
@@ -103,9 +103,9 @@ static void write_tcp(const struct segmenter *segmenter, uint32_t first, uint32_
     bytes_put32(tcp + TCP_SEQUENCE, bytes_get32(tcp + TCP_SEQUENCE) + first * segmenter->size);
 }
 
-/* The checksum is left to the device: the pseudo-header's sum stands in its place. */
-static void leave_checksum(const struct segmenter *segmenter, struct virtio_net_hdr *header,
-                           unsigned char *bytes, uint32_t length)
+/* Marks the checksum as offloaded, and stores the pseudo-header's sum in its field. */
+static void offload_checksum(const struct segmenter *segmenter, struct virtio_net_hdr *header,
+                             unsigned char *bytes, uint32_t length)
 {
     const struct frame *frame = &segmenter->frame;
     uint16_t sum =
@@ -140,11 +140,11 @@ void segment_headers(const struct segmenter *segmenter, uint32_t first, uint32_t
         write_tcp(segmenter, first, count, bytes + frame->transport);
     else
         bytes_put16(bytes + frame->transport + UDP_LENGTH, length - frame->transport);
-    leave_checksum(segmenter, header, bytes, length);
+    offload_checksum(segmenter, header, bytes, length);
     if (count == 1)
         return;
     header->gso_type = segmenter->type;
-    if (first > 0) /* CWR is on the first segment only */
+    if (first > 0) /* Only the first segment has CWR. */
         header->gso_type &= (uint8_t)~VIRTIO_NET_HDR_GSO_ECN;
     header->gso_size = (uint16_t)segmenter->size;
     header->hdr_len = (uint16_t)frame->payload;

@@ -26,16 +26,16 @@
 #define VIRTIO_NET_HDR_GSO_UDP_L4 5
 #endif
 
-enum { SEGMENTS_MAX = 2048 }; /* more than 64 KiB in TCP's smallest segments */
+enum { SEGMENTS_MAX = 2048 }; /* This covers 64 KiB in TCP's smallest segments. */
 
 struct segmenter {
     const unsigned char *bytes; /* The GSO packet is borrowed and never modified. */
     struct frame frame;
-    uint32_t size;  /* of the payload of each but the last */
-    uint32_t index; /* of the next one */
+    uint32_t size;  /* the payload size of each segment except the last */
+    uint32_t index; /* the index of the next segment */
     uint32_t count;
     uint16_t checksum_offset;
-    uint8_t type; /* as the virtio-net header says it */
+    uint8_t type; /* the virtio-net header's gso_type */
 };
 
 /* Returns the number of wire packets that a frame stands for, which is 1, at little cost, for an
@@ -45,11 +45,12 @@ struct segmenter {
 uint32_t segment_begin(struct segmenter *segmenter, const struct virtio_net_hdr *header,
                        const unsigned char *bytes, uint32_t length);
 
-/* The length of the next segment's frame; 0 when there are no more (or segment_begin was not
- * above 1). */
+/* Returns the frame length of the next segment. Returns 0 if none remain, or if segment_begin
+ * returned less than 2. */
 uint32_t segment_length(const struct segmenter *segmenter);
 
-/* Writes the next segment, segment_length bytes, and its header. The same length is returned. */
+/* Writes the next segment and its virtio-net header. Returns its length, which segment_length gives
+ * in advance. */
 uint32_t segment_next(struct segmenter *segmenter, struct virtio_net_hdr *header,
                       unsigned char *bytes);
 

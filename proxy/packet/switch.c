@@ -1,8 +1,8 @@
 /* Chooses the links that carry a frame from a lab's node (packet.h). */
 #include <string.h>
 
-#include "proxy/packet/answer.h"
 #include "proxy/packet/internal.h"
+#include "proxy/packet/respond.h"
 
 static void refuse_outside(struct packet_node *node, const struct packet_frame *frame)
 {
@@ -30,12 +30,13 @@ static void flood(struct packet_node *node, const struct packet_view *view)
             packet_link_take(packet_link_at(plane, node->slot, plane->present[i]), view);
 }
 
-/* For an address that nobody has shown to have, or not for long: it may be that of somebody silent
- * behind a node which has shown to have more than its own. False: there is no such node. */
-static bool search(struct packet_node *node, struct packet_view *view)
+/* Floods a frame for an unknown or expired address to the nodes that have used additional
+ * addresses, because a silent host may be behind one of them. Returns false if there is no such
+ * node. */
+static bool flood_unknown(struct packet_node *node, struct packet_view *view)
 {
     struct packet_plane *plane = node->plane;
-    view->searching = true;
+    view->flooded = true;
     bool any = false;
     for (unsigned i = 0; i < plane->present_count; i++) {
         const struct packet_node *other = &plane->nodes[plane->present[i]];
@@ -63,7 +64,7 @@ static void node_take(struct packet_node *node, const struct packet_frame *frame
     bool outside = !to && memcmp(frame->bytes, PACKET_OUTSIDE_MAC, FRAME_MAC) == 0;
     if (to && to != node)
         packet_link_take(packet_link_at(plane, node->slot, to->slot), &view);
-    else if (to || outside || !search(node, &view))
+    else if (to || outside || !flood_unknown(node, &view))
         packet_drop(plane, node->slot, FAULT_NO_NODE, &view, FAULT_CAUSE_DISCARD);
     if (outside)
         refuse_outside(node, frame);

@@ -8,16 +8,17 @@
 #include "proxy/packet/internal.h"
 #include "proxy/packet/repair.h"
 
-enum { POOL_SHARE = 8 }; /* of what is free a link may hold this part */
+enum { POOL_SHARE = 8 }; /* A link may hold 1/POOL_SHARE of the free memory. */
 
 static_assert(sizeof(struct packet_bytes) == sizeof(struct virtio_net_hdr),
-              "what is held can be sent as it lies");
+              "a held frame directly follows its header");
 static_assert(sizeof(struct packet_unit) + sizeof(struct packet_bytes) + PACKET_BYTES_MAX <=
                       POOL_BLOCK_MAX &&
                   sizeof(struct packet_gso) + PACKET_BYTES_MAX <= POOL_BLOCK_MAX,
               "any frame fits into a block");
 
-/* A block that is charged to the link; NULL when it has its share, or the pool is empty. */
+/* Allocates a block and charges it to the link. Returns NULL if the link has reached its limit or
+ * the pool is empty. */
 static void *block_take(struct packet_link *link, size_t size)
 {
     struct packet_plane *plane = link->plane;
@@ -38,8 +39,8 @@ static void block_give(struct packet_link *link, void *block)
     pool_give(pool, block);
 }
 
-/* Where its bytes are when they are behind it. */
-static struct packet_bytes *behind(struct packet_unit *unit)
+/* Returns the storage that follows the unit in its block. */
+static struct packet_bytes *inline_bytes(struct packet_unit *unit)
 {
     return (struct packet_bytes *)(void *)(unit + 1);
 }
@@ -60,8 +61,8 @@ struct packet_unit *packet_unit_hold(struct packet_link *link, const struct pack
                                  .length = view->length,
                                  .wire_bytes = view->wire_bytes,
                                  .network = view->network,
-                                 .own = behind(unit),
-                                 .searching = view->searching,
+                                 .own = inline_bytes(unit),
+                                 .flooded = view->flooded,
                                  .tap = view->tap};
     memcpy(unit->own, view->header, sizeof(*unit->own) + view->length);
     return unit;
@@ -73,7 +74,7 @@ struct packet_gso *packet_gso_hold(struct packet_link *link, const struct packet
     if (!gso)
         return NULL;
     gso->references = 0;
-    gso->searching = view->searching;
+    gso->flooded = view->flooded;
     gso->tap = view->tap;
     memcpy(&gso->bytes, view->header, sizeof(gso->bytes) + view->length);
     segment_begin(&gso->segmenter, &gso->bytes.header, gso->bytes.frame, view->length);
@@ -97,7 +98,7 @@ struct packet_unit *packet_unit_hold_segment(struct packet_link *link, struct pa
                                  .network = frame->network,
                                  .index = index,
                                  .gso = gso,
-                                 .searching = gso->searching,
+                                 .flooded = gso->flooded,
                                  .tap = gso->tap};
     gso->references++;
     return unit;
@@ -114,7 +115,7 @@ struct packet_unit *packet_unit_copy(struct packet_link *link, const struct pack
     if (unit->gso) {
         unit->gso->references++;
     } else {
-        copy->own = behind(copy);
+        copy->own = inline_bytes(copy);
         memcpy(copy->own, unit->own, sizeof(*copy->own) + unit->length);
     }
     return copy;
@@ -179,7 +180,7 @@ unsigned char *packet_unit_resize(struct packet_link *link, struct packet_unit *
     if (!own)
         return NULL;
     memcpy(own, unit->own, sizeof(*own) + (length < unit->length ? length : unit->length));
-    if (unit->own != behind(unit))
+    if (unit->own != inline_bytes(unit))
         block_give(link, unit->own);
     unit->own = own;
     unit->length = length;
@@ -192,7 +193,7 @@ void packet_unit_release(struct packet_link *link, struct packet_unit *unit)
 {
     if (unit->gso)
         packet_gso_release(link, unit->gso);
-    else if (unit->own != behind(unit))
+    else if (unit->own != inline_bytes(unit))
         block_give(link, unit->own);
     block_give(link, unit);
 }

@@ -8,13 +8,13 @@
 #include <stdbool.h>
 
 #include "proxy/base/internet_checksum.h"
-#include "proxy/packet/answer.h"
 #include "proxy/packet/bytes.h"
 #include "proxy/packet/cable.h"
 #include "proxy/packet/checksum.h"
 #include "proxy/packet/identify.h"
 #include "proxy/packet/nat.h"
 #include "proxy/packet/neighbour.h"
+#include "proxy/packet/respond.h"
 #include "proxy/packet/segment.h"
 
 /* Exactly as long, so that a byte too far is seen. */
@@ -203,7 +203,7 @@ static void check_far_end(const unsigned char *input, uint32_t length)
     if (nat_find_peer(nat, PACKET_IN, input, length, 0, &peer))
         require(packet_key_equals(&peer.real, &peer.seen));
     require(!neighbour_is_resolution(input, length) || neighbour_is_concerned(input, length));
-    require(!neighbour_is_chatter(input, length) || frame_is_group(input));
+    require(!neighbour_is_control_traffic(input, length) || frame_is_group(input));
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

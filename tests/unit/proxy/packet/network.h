@@ -1,11 +1,9 @@
-/* Network namespaces for tests, in this process and with nothing that has a name outside:
+/* Creates anonymous network namespaces for tests. Node N has a device eth0 with the addresses
+ * 10.77.0.N and fd77::N. Its veth peer vN is in the test's own namespace, where the ports are.
  *
- *     node 1 [eth0 10.77.0.1 fd77::1] ---- v1 |
- *     node 2 [eth0 10.77.0.2 fd77::2] ---- v2 | the test's own namespace, where the ports are
- *
- * As an ordinary user the namespaces are a user namespace's. The calling thread is in the test's
- * own namespace but for the time of network_enter to network_leave; a socket stays where it was
- * made. */
+ * For an ordinary user, the namespaces belong to a new user namespace. The calling thread is in the
+ * test's namespace except between network_enter and network_leave. A socket stays in the namespace
+ * in which it was created. */
 #ifndef SEVER_TESTS_PACKET_NETWORK_H
 #define SEVER_TESTS_PACKET_NETWORK_H
 
@@ -32,9 +30,9 @@
 enum { NETWORK_NODES_MAX = 8 };
 
 struct network {
-    int own; /* the test's namespace */
+    int own; /* the test's network namespace */
     int nodes[NETWORK_NODES_MAX];
-    int devices[NETWORK_NODES_MAX]; /* index of the outer end */
+    int devices[NETWORK_NODES_MAX]; /* the interface index of each outer veth end */
     unsigned char macs[NETWORK_NODES_MAX][6];
     unsigned count;
 };
@@ -96,13 +94,13 @@ static inline void network_add_address(struct nl_sock *netlink, const char *text
     assert_int_equal(nl_addr_parse(text, AF_UNSPEC, &local), 0);
     rtnl_addr_set_ifindex(address, (int)if_nametoindex("eth0"));
     assert_int_equal(rtnl_addr_set_local(address, local), 0);
-    rtnl_addr_set_flags(address, IFA_F_NODAD); /* it can be used at once */
+    rtnl_addr_set_flags(address, IFA_F_NODAD); /* This makes the address usable at once. */
     assert_int_equal(rtnl_addr_add(netlink, address, 0), 0);
     nl_addr_put(local);
     rtnl_addr_put(address);
 }
 
-/* The veth pair, made in the test's own namespace with the other end in the node's. */
+/* Creates a veth pair between the test's namespace and the node's. */
 static inline void network_add_pair(struct network *network, unsigned node, uint32_t mtu)
 {
     char name[16];
@@ -125,8 +123,8 @@ static inline void network_add_pair(struct network *network, unsigned node, uint
     nl_socket_free(netlink);
 }
 
-/* Until the device has its carrier: the kernel tells of it by a thread of its own, and till then
- * whatever the device is to send is dropped. */
+/* Waits until the device has a carrier. The kernel sets that asynchronously, and drops the device's
+ * output until then. */
 static inline void network_await_carrier(const char *name)
 {
     struct nl_sock *netlink = network_netlink();
@@ -170,7 +168,8 @@ static inline void network_add_node(struct network *network, uint32_t mtu)
     network_await_carrier(text);
 }
 
-/* mtu: 0 is 1500. Once in a process the namespace is its own for good; each network has one. */
+/* Creates a network of nodes, and permanently moves the caller into a new namespace for it. An MTU
+ * of 0 selects 1500. */
 static inline void network_open(struct network *network, unsigned nodes, uint32_t mtu)
 {
     char map[64];
@@ -188,7 +187,7 @@ static inline void network_open(struct network *network, unsigned nodes, uint32_
         network_add_node(network, mtu);
 }
 
-/* No IPv6 there from now on: then it sends nothing unless it is told to. */
+/* Disables IPv6 in the node, so that its kernel sends no packets of its own. */
 static inline void network_silence(const struct network *network, unsigned node)
 {
     network_enter(network, node);
@@ -203,7 +202,7 @@ static inline void network_close(struct network *network)
     close(network->own);
 }
 
-/* A socket of the node. */
+/* Opens a non-blocking socket in the node's namespace. */
 static inline int network_socket(const struct network *network, unsigned node, int family, int type)
 {
     network_enter(network, node);
@@ -213,7 +212,7 @@ static inline int network_socket(const struct network *network, unsigned node, i
     return fd;
 }
 
-/* Sends all of it, as soon as there is room: a slow machine keeps what was sent for a while. */
+/* Sends a message, and waits if the send buffer is full, which can happen on a slow machine. */
 static inline void network_send(int fd, const void *bytes, size_t size, const void *to,
                                 socklen_t to_size)
 {
@@ -224,7 +223,7 @@ static inline void network_send(int fd, const void *bytes, size_t size, const vo
     assert_int_equal(sent, size);
 }
 
-/* The node's address, as a socket address. */
+/* Writes the node's socket address, and returns its length. */
 static inline socklen_t network_address(unsigned node, int family, uint16_t port,
                                         struct sockaddr_storage *storage)
 {

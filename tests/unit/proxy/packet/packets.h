@@ -1,5 +1,5 @@
-/* Packets made and checked by hand, with the C library's structures and the plainest arithmetic, so
- * that nothing of proxy/packet vouches for itself. */
+/* Builds and checks packets with the C library's structures and simple arithmetic, so that the
+ * tests are independent of proxy/packet. */
 #ifndef SEVER_TESTS_PACKET_PACKETS_H
 #define SEVER_TESTS_PACKET_PACKETS_H
 
@@ -18,12 +18,13 @@
 
 #include <linux/if_ether.h>
 
-/* A frame that grows, from 02:..:01, 10.77.0.1 and fd77::1 to 02:..:02, 10.77.0.2 and fd77::2. */
+/* Holds a frame under construction. It is addressed from 02:..:01, 10.77.0.1 or fd77::1 to
+ * 02:..:02, 10.77.0.2 or fd77::2. */
 struct packet {
-    _Alignas(8) unsigned char before[2]; /* so that what is behind Ethernet is aligned */
+    _Alignas(8) unsigned char before[2]; /* This aligns the IP header. */
     unsigned char bytes[65600];
     uint32_t length;
-    uint32_t network, transport; /* where those headers begin */
+    uint32_t network, transport; /* the offsets of these headers */
     int version, protocol;
 };
 
@@ -55,7 +56,7 @@ static inline void packet_tag(struct packet *packet, uint16_t ethertype, uint16_
     packet_type(packet, tag);
 }
 
-/* options: bytes behind the fixed header, of type "no operation". */
+/* Appends an IPv4 header with `options` bytes of padding options. */
 static inline struct ip *packet_ipv4(struct packet *packet, int protocol, unsigned options)
 {
     struct ip ip = {.ip_v = 4,
@@ -91,7 +92,8 @@ static inline struct ip6_hdr *packet_ipv6(struct packet *packet, int next)
     return (struct ip6_hdr *)(void *)(packet->bytes + packet->network);
 }
 
-/* An extension header of `size` bytes (a multiple of 8), whose next is `next`. */
+/* Appends an IPv6 extension header of `size` bytes (a multiple of 8), whose Next Header is
+ * `next`. */
 static inline unsigned char *packet_extension(struct packet *packet, int next, unsigned size)
 {
     unsigned char header[264] = {(unsigned char)next, (unsigned char)(size / 8 - 1)};
@@ -130,7 +132,7 @@ static inline void packet_payload(struct packet *packet, uint32_t size, unsigned
     packet->length += size;
 }
 
-/* Sets the length fields to what the packet now has. */
+/* Sets the IP and UDP length fields from the packet's current size. */
 static inline void packet_lengths(struct packet *packet)
 {
     uint16_t transport = htons((uint16_t)(packet->length - packet->transport));
@@ -155,7 +157,7 @@ static inline bool packet_ipv4_header_is_right(const unsigned char *ip)
     return packet_sum(0, ip, (uint32_t)(ip[0] & 15) * 4) == 0xffff;
 }
 
-/* Whether the transport from `transport` to `length` has a right checksum. */
+/* Returns whether the bytes in [transport, length) have a valid transport checksum. */
 static inline bool packet_transport_is_right(const unsigned char *bytes, uint32_t network,
                                              uint32_t transport, uint32_t length, int protocol)
 {

@@ -1,4 +1,4 @@
-/* The frames of a port, one after the other. */
+/* Reads the frames of a port one at a time. */
 #ifndef TESTS_UNIT_PROXY_PACKET_READER_H
 #define TESTS_UNIT_PROXY_PACKET_READER_H
 
@@ -6,13 +6,13 @@
 
 #include "proxy/packet/ring.h"
 
-struct reader { /* zero-initialise */
+struct reader { /* Set `port`, and zero the rest. */
     struct packet_port *port;
     struct packet_frame frames[16];
     unsigned count, next;
 };
 
-/* The next frame, which stays until the next call; NULL: there is none. */
+/* Returns the next frame, which is valid until the next call, or NULL if there is none. */
 static inline const struct packet_frame *reader_next(struct reader *reader)
 {
     if (reader->next == reader->count) {
@@ -23,7 +23,7 @@ static inline const struct packet_frame *reader_next(struct reader *reader)
     return reader->next < reader->count ? &reader->frames[reader->next++] : NULL;
 }
 
-/* Whether a frame has come, at the latest after `timeout_ms`. */
+/* Returns whether a frame arrives within `timeout_ms`. */
 static inline bool reader_await(const struct reader *reader, int timeout_ms)
 {
     struct pollfd polled[PACKET_RINGS];

@@ -1,8 +1,8 @@
-/* A lab of up to NETWORK_NODES_MAX nodes n1, n2, ... in namespaces (network.h), and the packet
- * planes of one or two workers between them, all in this thread.
+/* This fixture is a lab with up to NETWORK_NODES_MAX nodes n1, n2, ... in namespaces (network.h).
+ * The packet planes of one or two workers connect them, all in this thread.
  *
- * A test opens the rig, changes rig.ruleset and calls rig_apply, and turns the loops until what it
- * waits for is there (await). Nodes are counted from 0 here. */
+ * A test opens the rig, changes rig.ruleset, calls rig_apply, and uses `await` to run the loops
+ * until a condition holds. The functions number the nodes from 0. */
 #ifndef SEVER_TESTS_PACKET_RIG_H
 #define SEVER_TESTS_PACKET_RIG_H
 
@@ -35,30 +35,30 @@ struct rig {
     struct ruleset ruleset;
     struct fault_plan *plan;
     struct match_set *matches;
-    struct packet_port *ports[NETWORK_NODES_MAX]; /* NULL: the node has none now */
+    struct packet_port *ports[NETWORK_NODES_MAX]; /* NULL for a node without a port */
     uint64_t serials[NETWORK_NODES_MAX];
     uint64_t ring_bytes;
     struct rig_table {
         struct packet_port_spec specs[NETWORK_NODES_MAX];
         struct packet_table table;
-    } tables[2][RIG_WORKERS_MAX]; /* in force, and before: planes borrow them */
-    unsigned turn;                /* of tables */
-    unsigned turns;               /* of the loops, so far */
+    } tables[2][RIG_WORKERS_MAX]; /* the active and the previous tables, which the planes borrow */
+    unsigned turn;                /* the index of the active tables */
+    unsigned turns;               /* the number of loop iterations so far */
     struct capture_set *captures;
-    void (*publish)(struct rig *rig); /* to planes on threads of their own; NULL: rig_apply does */
+    void (*publish)(struct rig *rig); /* Set this if the planes run on their own threads. */
 };
 
 struct rig_options {
     unsigned nodes;
-    unsigned workers;    /* 0: 1 */
-    uint32_t mtu;        /* 0: 1500 */
-    uint64_t pool_bytes; /* 0: 64 MiB */
+    unsigned workers;    /* 0 selects 1. */
+    uint32_t mtu;        /* 0 selects 1500. */
+    uint64_t pool_bytes; /* 0 selects 64 MiB. */
     uint64_t ring_bytes;
-    bool quiet; /* IPv4 only, so that nodes send nothing of their own */
+    bool quiet; /* Disable IPv6, so that the nodes send no packets of their own. */
 };
 
-/* A turn of one worker waits for a millisecond at most: that something comes without waiting for
- * long is told by the number of turns, which is none the greater on a busy machine. */
+/* Runs one iteration of each worker's loop, which waits at most a millisecond. Tests check
+ * promptness by counting iterations, because that count does not grow on a busy machine. */
 static inline void rig_turn(struct rig *rig)
 {
     rig->turns++;
@@ -80,7 +80,7 @@ static inline uint16_t rig_slot(const struct rig *rig, unsigned node)
     return fault_plan_node_slot(rig->plan, rig_name(node));
 }
 
-/* The ports as they are now, for one worker. */
+/* Builds one worker's table of the current ports. */
 static inline const struct packet_table *rig_make_table(struct rig *rig, unsigned worker)
 {
     struct rig_table *made = &rig->tables[rig->turn][worker];
@@ -101,7 +101,7 @@ static inline const struct packet_table *rig_make_table(struct rig *rig, unsigne
     return &made->table;
 }
 
-/* Planes in this thread take over what rig_apply has made. */
+/* Applies the new plan to planes that run in this thread. */
 static inline void rig_publish_here(struct rig *rig)
 {
     for (unsigned i = 0; i < rig->worker_count; i++)
@@ -124,7 +124,7 @@ static inline void rig_apply(struct rig *rig)
     match_set_destroy(old_matches);
 }
 
-/* The node's port, on its device: another one, if it had one before. */
+/* Creates a port with a new serial on the node's device. */
 static inline void rig_add_port(struct rig *rig, unsigned node)
 {
     int fds[PACKET_RINGS];
@@ -203,7 +203,7 @@ static inline void rig_close(struct rig *rig)
     network_close(&rig->network);
 }
 
-/* Of a link, over all workers. */
+/* Returns the packets delivered on a link, summed over all workers. */
 
 static inline uint64_t rig_units(struct rig *rig, unsigned from, unsigned to)
 {
@@ -241,7 +241,7 @@ static inline uint64_t rig_dropped(struct rig *rig, unsigned from, unsigned to,
     return rig_dropped_at(rig, rig_slot(rig, from), rig_slot(rig, to), cause);
 }
 
-/* On the node's link to no node. */
+/* Returns the node's dropped packets that had no destination node. */
 static inline uint64_t rig_stray(struct rig *rig, unsigned from, enum fault_cause cause)
 {
     return rig_dropped_at(rig, rig_slot(rig, from), FAULT_NO_NODE, cause);
@@ -286,7 +286,7 @@ static inline void rig_remove_fault(struct rig *rig, const char *name)
     rig_apply(rig);
 }
 
-/* Frames of RIG_ETHERTYPE, by a packet socket of the node. */
+/* Opens a packet socket in the node for frames of RIG_ETHERTYPE. */
 
 static inline int rig_open_raw(struct rig *rig, unsigned node)
 {
@@ -303,12 +303,13 @@ static inline int rig_open_raw(struct rig *rig, unsigned node)
     return fd;
 }
 
-/* The frame's packet is its number and then bytes that depend on that: bytes of it in all. */
+/* Builds a frame with a payload of `bytes` bytes: the number, followed by a pattern derived from
+ * it. */
 static inline void rig_make_frame(unsigned char *frame, const unsigned char *to, uint32_t number,
                                   uint32_t bytes)
 {
     memcpy(frame, to, 6);
-    memset(frame + 6, 0, 6); /* of nobody: the switch learns nothing from it */
+    memset(frame + 6, 0, 6); /* The switch learns nothing from a zero source address. */
     frame[12] = RIG_ETHERTYPE >> 8;
     frame[13] = RIG_ETHERTYPE & 255;
     for (uint32_t i = 0; i < bytes; i++)
@@ -328,7 +329,7 @@ static inline void rig_send_raw(struct rig *rig, int fd, unsigned to, uint32_t n
     rig_send_raw_to(fd, rig->network.macs[to], number, bytes);
 }
 
-/* One frame, if there is one: the bytes of its packet, or -1. */
+/* Receives one frame's payload and returns its length, or -1 if none is waiting. */
 static inline int rig_take_raw(int fd, unsigned char *packet, size_t size)
 {
     unsigned char frame[RIG_HEADER + 9000];
@@ -346,7 +347,7 @@ static inline uint32_t rig_number(const unsigned char *packet)
            (uint32_t)packet[3] << 24;
 }
 
-/* Takes one whole frame; false: there is none. */
+/* Receives and verifies one frame, and sets *number. Returns false if none is waiting. */
 static inline bool rig_take_number(int fd, uint32_t *number)
 {
     unsigned char packet[9000], sent[RIG_HEADER + 9000];
@@ -359,7 +360,7 @@ static inline bool rig_take_number(int fd, uint32_t *number)
     return true;
 }
 
-/* How many there are now. */
+/* Receives all waiting frames, and returns their number. */
 static inline unsigned rig_drain(int fd)
 {
     unsigned count = 0;

@@ -1,4 +1,5 @@
-/* Faults that act per connection on the links of a lab. Two workers carry the two directions. */
+/* Tests the faults that act per connection on the links of a lab. Two workers carry the two
+ * directions. */
 #include "tests/unit/proxy/packet/traffic.h"
 
 #include "proxy/fault/ruleset_parameter_text.h"
@@ -61,7 +62,7 @@ static void expect_reset(struct rig *rig, const struct connection *connection)
     assert_int_equal(recv(connection->server, &byte, 1, 0), 0);
 }
 
-static void first_counts_the_next_connections(void **state)
+static void first_connections_counts_only_new_connections(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -80,7 +81,7 @@ static void first_counts_the_next_connections(void **state)
     }
 }
 
-static void first_counts_only_connections_that_match(void **state)
+static void first_connections_counts_only_matching_connections(void **state)
 {
     (void)state;
     struct rig rig;
@@ -114,10 +115,10 @@ static void toxicity_is_drawn_once_for_both_directions(void **state)
     }
     assert_non_null(strchr(answers[0], 'y'));
     assert_non_null(strchr(answers[0], 'n'));
-    assert_string_equal(answers[0], answers[1]); /* the ports differ, but the seed is the same */
+    assert_string_equal(answers[0], answers[1]); /* The ports differ, but the seed is the same. */
 }
 
-static void after_counts_from_the_start_of_each_connection(void **state)
+static void a_start_delay_is_measured_per_connection(void **state)
 {
     (void)state;
     struct rig rig;
@@ -139,7 +140,8 @@ static void after_counts_from_the_start_of_each_connection(void **state)
     socklen_t length = network_address(1, AF_INET, PORT, &address);
     uint64_t touched = rig_touched(&rig, "f");
     assert_int_equal(connect(client, (const struct sockaddr *)&address, length), -1);
-    await(&rig, pending_error(client) == ECONNREFUSED); /* by n2, where nobody listens */
+    /* n2 refuses, because it has no listener. */
+    await(&rig, pending_error(client) == ECONNREFUSED);
     assert_int_equal(rig_touched(&rig, "f"), touched);
     close(client);
     disconnect(&connection);
@@ -155,13 +157,13 @@ static void reset_ends_both_sides_when_it_is_due(void **state)
         fault.reset_peer.timeout_ns = i / 2 * 50 * NS_PER_MS;
         rig_open(&rig, two_workers);
         struct connection connection = connect_nodes(&rig, 0, 1, families[i % 2]);
-        rig_turn(&rig); /* it reads the loops' clocks */
+        rig_turn(&rig); /* This updates the loops' clocks. */
         uint64_t begin_ns = loop_now_ns(rig.workers[0].loop);
         rig_add_fault(&rig, 0, 1, fault);
         expect_reset(&rig, &connection);
         assert_compare(monotonic_now_ns() - begin_ns, >=, fault.reset_peer.timeout_ns);
         assert_compare(rig_dropped(&rig, 0, 1, FAULT_CAUSE_DISCARD), >=, 1);
-        ping(&rig, 0, 1, families[i % 2]); /* datagrams pass */
+        ping(&rig, 0, 1, families[i % 2]); /* Pings are unaffected. */
         disconnect(&connection);
         rig_close(&rig);
     }
@@ -190,7 +192,7 @@ static void a_reset_that_waits_for_data_loses_only_the_response(void **state)
     rig_close(&rig);
 }
 
-static void an_idle_connection_is_forgotten_or_reset(void **state)
+static void an_idle_timeout_drops_or_resets_a_connection(void **state)
 {
     (void)state;
     for (size_t resets = 0; resets < 2; resets++) {
@@ -245,13 +247,13 @@ static void open_now_leaves_later_connections_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(first_counts_the_next_connections),
-        cmocka_unit_test(first_counts_only_connections_that_match),
+        cmocka_unit_test(first_connections_counts_only_new_connections),
+        cmocka_unit_test(first_connections_counts_only_matching_connections),
         cmocka_unit_test(toxicity_is_drawn_once_for_both_directions),
-        cmocka_unit_test(after_counts_from_the_start_of_each_connection),
+        cmocka_unit_test(a_start_delay_is_measured_per_connection),
         cmocka_unit_test(reset_ends_both_sides_when_it_is_due),
         cmocka_unit_test(a_reset_that_waits_for_data_loses_only_the_response),
-        cmocka_unit_test(an_idle_connection_is_forgotten_or_reset),
+        cmocka_unit_test(an_idle_timeout_drops_or_resets_a_connection),
         cmocka_unit_test(open_now_leaves_later_connections_alone),
     };
     return cmocka_run_group_tests_name("proxy/packet/connections", tests, NULL, NULL);

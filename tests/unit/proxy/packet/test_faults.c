@@ -1,4 +1,4 @@
-/* Each fault of the packet column on a link, and changes of faults under traffic. */
+/* Tests the packet faults on a lab's link, and changes of faults under traffic. */
 #include <netinet/tcp.h>
 
 #include "tests/lib/backlog.h"
@@ -11,7 +11,7 @@ static const struct ruleset_fault lossy = {
     .name = "lossy", .type = RULESET_LOSS, .loss = {.probability_ppb = 50000000}};
 static const struct ruleset_fault late = {.name = "late", .latency = {.delay_ns = 20 * NS_PER_MS}};
 
-static struct ruleset_fault sure(const char *name, enum ruleset_fault_type type)
+static struct ruleset_fault always(const char *name, enum ruleset_fault_type type)
 {
     struct ruleset_fault fault = {.type = type};
     snprintf(fault.name, sizeof(fault.name), "%s", name);
@@ -28,7 +28,7 @@ static struct ruleset_fault sure(const char *name, enum ruleset_fault_type type)
     return fault;
 }
 
-/* Two nodes, a packet socket in each. */
+/* This fixture has two nodes with a packet socket in each. */
 struct raw {
     struct rig rig;
     int from, to;
@@ -72,7 +72,8 @@ static void latency_is_added(void **state)
         struct connection connection = connect_nodes(&rig, 0, 1, families[i]);
         uint64_t touched = rig_touched(&rig, "late"), units = rig_units(&rig, 0, 1);
         pump(&rig, &connection, 8 << 20, NULL);
-        /* super-packets stay whole: what the fault sees is fewer than the packets */
+        /* GSO packets are not segmented, so the fault sees fewer units than there are wire
+         * packets. */
         assert_compare((rig_touched(&rig, "late") - touched) * 5, <,
                        (rig_units(&rig, 0, 1) - units) * 4);
         disconnect(&connection);
@@ -80,8 +81,7 @@ static void latency_is_added(void **state)
     }
 }
 
-/* What a packet has waited in the ring is part of its delay. */
-static void a_late_worker_does_not_add_up(void **state)
+static void time_in_the_ring_counts_towards_latency(void **state)
 {
     (void)state;
     struct raw raw;
@@ -92,14 +92,14 @@ static void a_late_worker_does_not_add_up(void **state)
     uint64_t begin_ns = monotonic_now_ns();
     while (monotonic_sleep_until(begin_ns + NS_PER_S / 2))
         continue;
-    unsigned begin = raw.rig.turns; /* far fewer than half a second takes */
+    unsigned begin = raw.rig.turns; /* Another half second would take far more iterations. */
     await(&raw.rig, rig_drain(raw.to) == 1);
     assert_compare(raw.rig.turns - begin, <, 200);
     raw_close(&raw);
 }
 
-/* Single packets are lost, not super-packets, and TCP makes it good. */
-static void loss_is_of_wire_packets(void **state)
+/* TCP must recover the lost packets. */
+static void loss_drops_individual_segments_of_gso_packets(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -111,7 +111,8 @@ static void loss_is_of_wire_packets(void **state)
         uint64_t lost = rig_dropped(&rig, 0, 1, FAULT_CAUSE_LOSS), passed = rig_units(&rig, 0, 1);
         assert_int_equal(rig_touched(&rig, "lossy"), lost);
         assert_compare(lost + passed, >=, (4 << 20) / 1460);
-        assert_in_range(lost * 1000 / (lost + passed), 30, 75); /* 5 %, six sigma of 2,900 */
+        /* This is 5 % within six sigma for 2,900 packets. */
+        assert_in_range(lost * 1000 / (lost + passed), 30, 75);
         disconnect(&connection);
         rig_close(&rig);
     }
@@ -126,7 +127,7 @@ static void change_faults(struct rig *rig, unsigned step)
         rig_add_fault(rig, 0, 1, step % 2 ? lossy : late);
 }
 
-static void faults_change_under_a_stream(void **state)
+static void a_stream_stays_intact_while_faults_change(void **state)
 {
     (void)state;
     struct rig rig;
@@ -138,8 +139,7 @@ static void faults_change_under_a_stream(void **state)
     rig_close(&rig);
 }
 
-/* The plane has not had a turn from before the cut until after the heal. */
-static void a_cut_that_nobody_has_looked_at_was_one(void **state)
+static void a_cut_healed_before_the_loop_runs_still_drops_packets(void **state)
 {
     struct rig rig;
     struct ruleset_fault delay = {.name = "d", .type = RULESET_LATENCY};
@@ -159,7 +159,7 @@ static void a_cut_that_nobody_has_looked_at_was_one(void **state)
         rig_heal(&rig);
         rig_send_raw(&rig, from, 1, 3, 100);
         if (delayed)
-            rig_remove_fault(&rig, "d"); /* lets go what is there */
+            rig_remove_fault(&rig, "d"); /* This releases the held packets. */
         await(&rig, rig_take_number(to, &number));
         assert_int_equal(number, 3);
         assert_int_equal(rig_dropped(&rig, 0, 1, FAULT_CAUSE_CUT), 2);
@@ -170,8 +170,8 @@ static void a_cut_that_nobody_has_looked_at_was_one(void **state)
     }
 }
 
-/* However long a worker takes from one link to the next. */
-static void links_are_healed_at_one_moment(void **state)
+/* The time that a worker takes between two links must not matter. */
+static void all_links_of_a_plan_heal_at_the_same_time(void **state)
 {
     struct rig rig;
     struct ruleset_partition partition = {.name = "p"};
@@ -191,8 +191,8 @@ static void links_are_healed_at_one_moment(void **state)
     rig_close(&rig);
 }
 
-/* Nor has the kernel brought it to the port by then: another processor is to do that. */
-static void a_cut_is_over_before_its_frames_come(void **state)
+/* The frames are sent during the cut, but another CPU delivers them to the port after the heal. */
+static void a_cut_drops_frames_in_the_kernel_backlog(void **state)
 {
     enum { ROUNDS = 200 };
     struct rig rig;
@@ -216,7 +216,7 @@ static void a_cut_is_over_before_its_frames_come(void **state)
     rig_close(&rig);
 }
 
-static void what_is_on_its_way_is_cut(void **state)
+static void a_cut_drops_delayed_packets(void **state)
 {
     (void)state;
     enum { FRAMES = 50 };
@@ -228,14 +228,14 @@ static void what_is_on_its_way_is_cut(void **state)
         raw_send(&raw, i, 100);
     await(&raw.rig, pool_used_bytes(raw.rig.workers[0].pool) > 0);
     rig_cut(&raw.rig, 0, 1);
-    rig_remove_fault(&raw.rig, "slow"); /* lets them go */
+    rig_remove_fault(&raw.rig, "slow"); /* This releases the held packets. */
     await(&raw.rig, rig_dropped(&raw.rig, 0, 1, FAULT_CAUSE_CUT) == FRAMES);
     assert_int_equal(rig_drain(raw.to), 0);
     assert_int_equal(rig_units(&raw.rig, 0, 1), 0);
     raw_close(&raw);
 }
 
-static void everything_is_counted_once(void **state)
+static void packets_and_duplicates_are_counted_once(void **state)
 {
     (void)state;
     enum { FRAMES = 2000, ROUND = 50 };
@@ -243,7 +243,7 @@ static void everything_is_counted_once(void **state)
     unsigned arrived = 0;
     raw_open(&raw, (struct rig_options){.pool_bytes = 1});
     rig_add_fault(&raw.rig, 0, 1, lossy);
-    struct ruleset_fault twice = sure("twice", RULESET_DUPLICATE);
+    struct ruleset_fault twice = always("twice", RULESET_DUPLICATE);
     twice.duplicate.probability_ppb /= 4;
     rig_add_fault(&raw.rig, 0, 1, twice);
     for (uint32_t i = 0; i < FRAMES; i++) {
@@ -269,8 +269,8 @@ static void everything_is_counted_once(void **state)
     raw_close(&raw);
 }
 
-/* A pool that is full drops, and is there for others again when it is empty. */
-static void a_full_pool_drops_and_counts(void **state)
+/* The link works again once the pool has been emptied. */
+static void a_full_pool_drops_and_counts_packets(void **state)
 {
     (void)state;
     enum { FRAMES = 6000, ROUND = 100 };
@@ -281,7 +281,8 @@ static void a_full_pool_drops_and_counts(void **state)
     rig_add_fault(&raw.rig, 0, 1, stuck);
     for (uint32_t i = 0; i < FRAMES; i++) {
         raw_send(&raw, i, 1400);
-        for (int turns = 0; i % ROUND == 0 && turns < 4; turns++) /* not to lose any in the ring */
+        /* Keep the ring from overflowing. */
+        for (int turns = 0; i % ROUND == 0 && turns < 4; turns++)
             rig_turn(&raw.rig);
     }
     struct rig *rig = &raw.rig;
@@ -297,7 +298,7 @@ static void a_full_pool_drops_and_counts(void **state)
     raw_close(&raw);
 }
 
-static void ports_go_while_they_hold_packets(void **state)
+static void removing_a_port_drops_its_held_packets(void **state)
 {
     (void)state;
     enum { FRAMES = 40 };
@@ -323,8 +324,8 @@ static void ports_go_while_they_hold_packets(void **state)
     }
 }
 
-/* The same slot with another device, in one step. */
-static void another_device_begins_anew(void **state)
+/* The slot gets a new device in a single change. */
+static void replacing_a_device_resets_its_links(void **state)
 {
     (void)state;
     struct raw raw;
@@ -353,7 +354,7 @@ static void corrupt_flips_one_bit(void **state)
     struct raw raw;
     unsigned char packet[200], sent[RIG_HEADER + 200];
     raw_open(&raw, (struct rig_options){0});
-    rig_add_fault(&raw.rig, 0, 1, sure("corrupt", RULESET_CORRUPT));
+    rig_add_fault(&raw.rig, 0, 1, always("corrupt", RULESET_CORRUPT));
     for (uint32_t i = 0; i < 200; i++) {
         raw_send(&raw, i, 200);
         await(&raw.rig, rig_take_raw(raw.to, packet, sizeof(packet)) == 200);
@@ -366,8 +367,8 @@ static void corrupt_flips_one_bit(void **state)
     raw_close(&raw);
 }
 
-/* The checksum was left to the device: still the receiver sees that something is wrong. */
-static void what_is_corrupted_is_not_believed(void **state)
+/* The receiver must detect the damage although the sender offloaded the checksum. */
+static void the_receiver_discards_corrupted_datagrams(void **state)
 {
     (void)state;
     enum { DATAGRAMS = 50 };
@@ -377,13 +378,13 @@ static void what_is_corrupted_is_not_believed(void **state)
         rig_open(&rig, (struct rig_options){.nodes = 2});
         int client = udp_of(&rig, 0, families[i], 5000),
             server = udp_of(&rig, 1, families[i], 6000);
-        struct ruleset_fault corrupt = sure("corrupt", RULESET_CORRUPT);
+        struct ruleset_fault corrupt = always("corrupt", RULESET_CORRUPT);
         snprintf(corrupt.match, sizeof(corrupt.match), "udp");
         rig_add_fault(&rig, 0, 1, corrupt);
         for (int k = 0; k < DATAGRAMS; k++)
             udp_send(client, 1, families[i], 6000, buffer, sizeof(buffer));
         await(&rig, rig_touched(&rig, "corrupt") == DATAGRAMS);
-        unsigned received = 0; /* with a bit of the hop limit or the like, some are */
+        unsigned received = 0; /* A few arrive, with a flip in a field such as the hop limit. */
         while (recv(server, buffer, sizeof(buffer), 0) == sizeof(buffer)) {
             for (size_t k = 0; k < sizeof(buffer); k++)
                 assert_int_equal(buffer[k], 0);
@@ -399,8 +400,8 @@ static void what_is_corrupted_is_not_believed(void **state)
     }
 }
 
-/* Receives what comes until all datagrams are through the link; counts those with one bit changed
- * in their `bytes` zeros. */
+/* Waits until the link has delivered `until` packets, and receives them. Each was sent as `bytes`
+ * zeros. Returns how many have one bit flipped. */
 static unsigned receive_changed(struct rig *rig, int server, ssize_t bytes, uint64_t until)
 {
     char buffer[1000];
@@ -417,8 +418,8 @@ static unsigned receive_changed(struct rig *rig, int server, ssize_t bytes, uint
     return changed;
 }
 
-/* With `repair` the application reads what the fault did: nearly all bits are its payload's. */
-static void what_is_repaired_is_believed(void **state)
+/* Nearly all flipped bits are in the payload, so the application sees them. */
+static void the_receiver_accepts_repaired_datagrams(void **state)
 {
     (void)state;
     enum { DATAGRAMS = 50 };
@@ -428,8 +429,8 @@ static void what_is_repaired_is_believed(void **state)
         rig_open(&rig, (struct rig_options){.nodes = 2});
         int client = udp_of(&rig, 0, families[i], 5000),
             server = udp_of(&rig, 1, families[i], 6000);
-        struct ruleset_fault corrupt = sure("corrupt", RULESET_CORRUPT),
-                             shorter = sure("shorter", RULESET_TRUNCATE);
+        struct ruleset_fault corrupt = always("corrupt", RULESET_CORRUPT),
+                             shorter = always("shorter", RULESET_TRUNCATE);
         snprintf(corrupt.match, sizeof(corrupt.match), "udp");
         snprintf(shorter.match, sizeof(shorter.match), "udp");
         corrupt.corrupt.repair = shorter.truncate.repair = true;
@@ -453,13 +454,13 @@ static void what_is_repaired_is_believed(void **state)
     }
 }
 
-static void truncate_leaves_so_many_bytes(void **state)
+static void truncate_shortens_packets_to_its_limit(void **state)
 {
     (void)state;
     struct raw raw;
     unsigned char packet[1000], sent[RIG_HEADER + 1000];
     raw_open(&raw, (struct rig_options){0});
-    struct ruleset_fault shorter = sure("shorter", RULESET_TRUNCATE);
+    struct ruleset_fault shorter = always("shorter", RULESET_TRUNCATE);
     shorter.truncate.bytes = 60;
     rig_add_fault(&raw.rig, 0, 1, shorter);
     raw_send(&raw, 1, 1000);
@@ -473,8 +474,8 @@ static void truncate_leaves_so_many_bytes(void **state)
     raw_close(&raw);
 }
 
-/* Its checksum was left to the device, at a place that is not there any more. */
-static void truncated_datagrams_do_not_hurt(void **state)
+/* The offloaded checksum's position may lie beyond the new end. */
+static void datagrams_truncated_within_their_headers_are_forwarded(void **state)
 {
     (void)state;
     struct rig rig;
@@ -482,7 +483,7 @@ static void truncated_datagrams_do_not_hurt(void **state)
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
     int client = udp_of(&rig, 0, AF_INET, 5000), server = udp_of(&rig, 1, AF_INET, 6000);
     for (uint64_t bytes = 0; bytes < 40; bytes += 13) {
-        struct ruleset_fault shorter = sure("shorter", RULESET_TRUNCATE);
+        struct ruleset_fault shorter = always("shorter", RULESET_TRUNCATE);
         uint64_t passed = rig_units(&rig, 0, 1);
         shorter.truncate.bytes = bytes;
         snprintf(shorter.match, sizeof(shorter.match), "udp");
@@ -498,7 +499,7 @@ static void truncated_datagrams_do_not_hurt(void **state)
     rig_close(&rig);
 }
 
-static void a_flap_drops_while_it_is_down(void **state)
+static void a_flap_drops_packets_while_the_link_is_down(void **state)
 {
     (void)state;
     struct raw raw;
@@ -523,14 +524,14 @@ static void a_flap_drops_while_it_is_down(void **state)
     raw_close(&raw);
 }
 
-static void duplicates_follow(void **state)
+static void duplicates_follow_their_originals(void **state)
 {
     (void)state;
     enum { FRAMES = 20 };
     struct raw raw;
     uint32_t number;
     raw_open(&raw, (struct rig_options){0});
-    rig_add_fault(&raw.rig, 0, 1, sure("twice", RULESET_DUPLICATE));
+    rig_add_fault(&raw.rig, 0, 1, always("twice", RULESET_DUPLICATE));
     for (uint32_t i = 0; i < FRAMES; i++)
         raw_send(&raw, i, 100);
     for (uint32_t i = 0; i < 2 * FRAMES; i++) {
@@ -541,7 +542,7 @@ static void duplicates_follow(void **state)
     raw_close(&raw);
 }
 
-static void reorder_lets_others_pass(void **state)
+static void reorder_lets_later_packets_overtake(void **state)
 {
     (void)state;
     enum { FRAMES = 200 };
@@ -558,7 +559,7 @@ static void reorder_lets_others_pass(void **state)
     for (uint32_t i = 0; i < FRAMES; i++)
         raw_send(&raw, i, 100);
     await(&raw.rig, rig_units(&raw.rig, 0, 1) + rig_touched(&raw.rig, "reorder") == FRAMES);
-    rig_remove_fault(&raw.rig, "reorder"); /* lets go those that it holds */
+    rig_remove_fault(&raw.rig, "reorder"); /* This releases the held packets. */
     for (uint32_t i = 0; i < FRAMES; i++) {
         await(&raw.rig, rig_take_number(raw.to, &number));
         late_count += number < highest;
@@ -568,7 +569,7 @@ static void reorder_lets_others_pass(void **state)
     raw_close(&raw);
 }
 
-static void a_rate_is_kept(void **state)
+static void a_rate_fault_limits_throughput(void **state)
 {
     (void)state;
     enum { FRAMES = 100, BYTES = 1000, RATE = 1000000 };
@@ -595,7 +596,7 @@ static int error_of(int fd)
     return code;
 }
 
-static void reject_tells_the_sender(void **state)
+static void reject_notifies_the_sender(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -603,7 +604,7 @@ static void reject_tells_the_sender(void **state)
         struct sockaddr_storage address;
         rig_open(&rig, (struct rig_options){.nodes = 2});
         struct connection before = connect_nodes(&rig, 0, 1, families[i]);
-        rig_add_fault(&rig, 0, 1, sure("no", RULESET_REJECT));
+        rig_add_fault(&rig, 0, 1, always("no", RULESET_REJECT));
         int udp = network_socket(&rig.network, 0, families[i], SOCK_DGRAM);
         int tcp = network_socket(&rig.network, 0, families[i], SOCK_STREAM);
         socklen_t length = network_address(1, families[i], 7000, &address);
@@ -619,7 +620,7 @@ static void reject_tells_the_sender(void **state)
         await(&rig, (code = error_of(before.client)) != 0);
         assert_int_equal(code, ECONNRESET);
         assert_compare(rig_dropped(&rig, 0, 1, FAULT_CAUSE_REJECT), >=, 3);
-        rig_cut(&rig, 1, 0); /* a cut hides a reject */
+        rig_cut(&rig, 1, 0); /* A cut of the reverse link suppresses the reply. */
         assert_int_equal(send(udp, "x", 1, 0), 1);
         uint64_t rejected = rig_dropped(&rig, 0, 1, FAULT_CAUSE_REJECT);
         await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_REJECT) > rejected);
@@ -631,10 +632,9 @@ static void reject_tells_the_sender(void **state)
     }
 }
 
-/* A TCP segment or a datagram from n1 to n2, which somebody else's kernel has made: n1's has no
- * socket of that, and learns nothing from its answer. */
-static void make_stranger(unsigned char frame[RIG_HEADER + 40], const struct rig *rig,
-                          uint8_t protocol)
+/* Builds a TCP or UDP packet from n1 to n2. n1 has no matching socket, so it ignores the reply. */
+static void make_socketless_packet(unsigned char frame[RIG_HEADER + 40], const struct rig *rig,
+                                   uint8_t protocol)
 {
     static const unsigned char from[4] = {10, 77, 0, 1}, to[4] = {10, 77, 0, 2};
     unsigned char *ip = frame + RIG_HEADER;
@@ -662,8 +662,8 @@ static uint64_t untold(struct rig *rig, enum fault_answer kind)
              ->untold[kind]);
 }
 
-/* A flood is dropped, and but for a few that is all; one of datagrams leaves TCP its answers. */
-static void a_flood_is_not_answered(void **state)
+/* ICMP errors and resets have separate limits, so a UDP flood does not suppress TCP's resets. */
+static void reject_replies_are_rate_limited(void **state)
 {
     (void)state;
     enum { FLOOD = 4000, AT_ONCE = 100 };
@@ -672,35 +672,35 @@ static void a_flood_is_not_answered(void **state)
     struct raw raw;
     unsigned char frame[RIG_HEADER + 40];
     raw_open(&raw, (struct rig_options){0});
-    rig_add_fault(&raw.rig, 0, 1, sure("no", RULESET_REJECT));
+    rig_add_fault(&raw.rig, 0, 1, always("no", RULESET_REJECT));
     for (int kind = FAULT_ANSWERS - 1; kind >= 0; kind--) {
         uint64_t before = rig_dropped(&raw.rig, 0, 1, FAULT_CAUSE_REJECT);
         uint64_t begin_ns = monotonic_now_ns();
-        make_stranger(frame, &raw.rig, protocols[kind]);
+        make_socketless_packet(frame, &raw.rig, protocols[kind]);
         for (uint64_t sent = AT_ONCE; sent <= FLOOD; sent += AT_ONCE) {
             for (int i = 0; i < AT_ONCE; i++)
                 assert_int_equal(send(raw.from, frame, sizeof(frame), 0), sizeof(frame));
             await(&raw.rig, rig_dropped(&raw.rig, 0, 1, FAULT_CAUSE_REJECT) - before == sent);
         }
         unsigned burst = kind == FAULT_ANSWER_RESET ? ANSWER_LIMIT_RESETS : ANSWER_LIMIT_BURST;
-        uint64_t told_at_most =
+        uint64_t replies_max =
             burst + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / ANSWER_LIMIT_PER_S);
-        if (told_at_most < FLOOD)
-            assert_in_range(untold(&raw.rig, (enum fault_answer)kind), FLOOD - told_at_most,
+        if (replies_max < FLOOD)
+            assert_in_range(untold(&raw.rig, (enum fault_answer)kind), FLOOD - replies_max,
                             FLOOD - burst);
         assert_true(kind == 0 || untold(&raw.rig, FAULT_ANSWER_RESET) == 0);
     }
     raw_close(&raw);
 }
 
-static void a_match_means_some_packets(void **state)
+static void a_fault_affects_only_matching_packets(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
         struct rig rig;
         char buffer[100];
         rig_open(&rig, (struct rig_options){.nodes = 2});
-        struct ruleset_fault some = sure("some", RULESET_LOSS);
+        struct ruleset_fault some = always("some", RULESET_LOSS);
         snprintf(some.match, sizeof(some.match), "udp dst port 6001");
         rig_add_fault(&rig, 0, 1, some);
         int client = udp_of(&rig, 0, families[i], 5000);
@@ -720,14 +720,13 @@ static void a_match_means_some_packets(void **state)
     }
 }
 
-/* A match sees packets of wire size, and each of them. */
-static void a_match_sees_wire_packets(void **state)
+static void a_match_sees_each_segment_of_a_gso_packet(void **state)
 {
     (void)state;
     struct rig rig;
     rig_open(&rig, (struct rig_options){.nodes = 2});
     struct connection connection = connect_nodes(&rig, 0, 1, AF_INET);
-    struct ruleset_fault larger = sure("larger", RULESET_LOSS);
+    struct ruleset_fault larger = always("larger", RULESET_LOSS);
     snprintf(larger.match, sizeof(larger.match), "len > 1500");
     rig_add_fault(&rig, 0, 1, larger);
     pump(&rig, &connection, 4 << 20, NULL);
@@ -736,7 +735,7 @@ static void a_match_sees_wire_packets(void **state)
     rig_close(&rig);
 }
 
-/* In place of proxy/capture's: nobody captures. */
+/* This stub replaces proxy/capture, and must never be called. */
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet)
 {
     fail_msg("%p %u %p", (const void *)set, worker, (const void *)packet);
@@ -746,31 +745,31 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(latency_is_added),
-        cmocka_unit_test(a_late_worker_does_not_add_up),
-        cmocka_unit_test(loss_is_of_wire_packets),
-        cmocka_unit_test(faults_change_under_a_stream),
-        cmocka_unit_test(what_is_on_its_way_is_cut),
-        cmocka_unit_test(a_cut_that_nobody_has_looked_at_was_one),
-        cmocka_unit_test(everything_is_counted_once),
-        cmocka_unit_test(a_full_pool_drops_and_counts),
-        cmocka_unit_test(ports_go_while_they_hold_packets),
-        cmocka_unit_test(another_device_begins_anew),
+        cmocka_unit_test(time_in_the_ring_counts_towards_latency),
+        cmocka_unit_test(loss_drops_individual_segments_of_gso_packets),
+        cmocka_unit_test(a_stream_stays_intact_while_faults_change),
+        cmocka_unit_test(a_cut_drops_delayed_packets),
+        cmocka_unit_test(a_cut_healed_before_the_loop_runs_still_drops_packets),
+        cmocka_unit_test(packets_and_duplicates_are_counted_once),
+        cmocka_unit_test(a_full_pool_drops_and_counts_packets),
+        cmocka_unit_test(removing_a_port_drops_its_held_packets),
+        cmocka_unit_test(replacing_a_device_resets_its_links),
         cmocka_unit_test(corrupt_flips_one_bit),
-        cmocka_unit_test(what_is_corrupted_is_not_believed),
-        cmocka_unit_test(what_is_repaired_is_believed),
-        cmocka_unit_test(truncate_leaves_so_many_bytes),
-        cmocka_unit_test(truncated_datagrams_do_not_hurt),
-        cmocka_unit_test(a_flap_drops_while_it_is_down),
-        cmocka_unit_test(duplicates_follow),
-        cmocka_unit_test(reorder_lets_others_pass),
-        cmocka_unit_test(a_rate_is_kept),
-        cmocka_unit_test(reject_tells_the_sender),
-        cmocka_unit_test(a_flood_is_not_answered),
-        cmocka_unit_test(a_match_means_some_packets),
-        cmocka_unit_test(a_match_sees_wire_packets),
-        cmocka_unit_test(links_are_healed_at_one_moment),
+        cmocka_unit_test(the_receiver_discards_corrupted_datagrams),
+        cmocka_unit_test(the_receiver_accepts_repaired_datagrams),
+        cmocka_unit_test(truncate_shortens_packets_to_its_limit),
+        cmocka_unit_test(datagrams_truncated_within_their_headers_are_forwarded),
+        cmocka_unit_test(a_flap_drops_packets_while_the_link_is_down),
+        cmocka_unit_test(duplicates_follow_their_originals),
+        cmocka_unit_test(reorder_lets_later_packets_overtake),
+        cmocka_unit_test(a_rate_fault_limits_throughput),
+        cmocka_unit_test(reject_notifies_the_sender),
+        cmocka_unit_test(reject_replies_are_rate_limited),
+        cmocka_unit_test(a_fault_affects_only_matching_packets),
+        cmocka_unit_test(a_match_sees_each_segment_of_a_gso_packet),
+        cmocka_unit_test(all_links_of_a_plan_heal_at_the_same_time),
         cmocka_unit_test(
-            a_cut_is_over_before_its_frames_come), /* last: it stays on its processor */
+            a_cut_drops_frames_in_the_kernel_backlog), /* This pins the CPU, so it is last. */
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

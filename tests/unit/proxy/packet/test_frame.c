@@ -6,7 +6,7 @@
 #include "proxy/io/extensions.h"
 #include "proxy/packet/frame.h"
 
-/* In memory of exactly this size, so that a sanitizer sees a byte too far. */
+/* Parses a copy of the exact size, so that sanitizers detect overruns. */
 static struct frame parse(const unsigned char *bytes, uint32_t length)
 {
     struct frame frame;
@@ -25,7 +25,7 @@ static struct frame parse_packet(const struct packet *packet)
 
 static struct packet packet;
 
-static void ipv4_and_its_transports(void **state)
+static void ipv4_tcp_and_udp_headers_are_located(void **state)
 {
     (void)state;
     packet_start(&packet);
@@ -54,7 +54,7 @@ static void ipv4_and_its_transports(void **state)
     assert_int_equal(frame.transport, 42);
     assert_int_equal(frame.payload, 50);
     assert_int_equal(frame.transport_end, 70);
-    udp->uh_ulen = htons(12); /* what is behind is not the datagram's */
+    udp->uh_ulen = htons(12); /* The remaining bytes are not part of the datagram. */
     frame = parse_packet(&packet);
     assert_int_equal(frame.transport_end, 54);
     assert_int_equal(frame.network_end, 70);
@@ -68,7 +68,7 @@ static void ipv4_and_its_transports(void **state)
     }
 }
 
-static void tags_are_behind_the_addresses(void **state)
+static void up_to_two_vlan_tags_are_skipped(void **state)
 {
     (void)state;
     for (unsigned tags = 0; tags <= 3; tags++) {
@@ -86,7 +86,7 @@ static void tags_are_behind_the_addresses(void **state)
     }
 }
 
-static void extension_headers_are_passed(void **state)
+static void ipv6_extension_headers_are_skipped(void **state)
 {
     (void)state;
     packet_start(&packet);
@@ -94,7 +94,7 @@ static void extension_headers_are_passed(void **state)
     packet_extension(&packet, IPPROTO_DSTOPTS, 16);
     packet_extension(&packet, IPPROTO_ROUTING, 8);
     unsigned char *routing = packet_extension(&packet, IPPROTO_AH, 24);
-    packet_extension(&packet, IPPROTO_FRAGMENT, 24)[1] = 4; /* AH counts in words, less 2 */
+    packet_extension(&packet, IPPROTO_FRAGMENT, 24)[1] = 4; /* AH's length is in words, minus 2. */
     packet_extension(&packet, IPPROTO_ICMPV6, 8);           /* an atomic fragment (RFC 6946) */
     packet_payload(&packet, 9, 0);
     packet_lengths(&packet);
@@ -107,7 +107,7 @@ static void extension_headers_are_passed(void **state)
     assert_false(frame.fragment || frame.routed);
     routing[3] = 1;
     assert_true(parse_packet(&packet).routed);
-    routing[1] = 200; /* ends behind the packet */
+    routing[1] = 200; /* The header now extends beyond the packet. */
     assert_int_equal(parse_packet(&packet).kind, FRAME_BROKEN);
 
     packet_start(&packet);
@@ -119,10 +119,10 @@ static void extension_headers_are_passed(void **state)
     packet_lengths(&packet);
     frame = parse_packet(&packet);
     assert_int_equal(frame.kind, FRAME_IPV6);
-    assert_int_equal(frame.transport, 0); /* one too many to look behind */
+    assert_int_equal(frame.transport, 0); /* There is one extension header too many. */
 }
 
-static void fragments_are_told(void **state)
+static void ip_fragments_are_detected(void **state)
 {
     (void)state;
     static const struct {
@@ -161,7 +161,7 @@ static void fragments_are_told(void **state)
     }
 }
 
-static void what_is_not_ip_or_broken(void **state)
+static void non_ip_and_malformed_frames_are_classified(void **state)
 {
     (void)state;
     packet_start(&packet);
@@ -178,10 +178,10 @@ static void what_is_not_ip_or_broken(void **state)
     packet_lengths(&packet);
     frame = parse_packet(&packet);
     assert_int_equal(frame.transport, 34);
-    assert_int_equal(frame.payload, 0); /* the header is shorter than it can be */
+    assert_int_equal(frame.payload, 0); /* The TCP data offset is below the minimum. */
     for (uint32_t length = 14; length < packet.length; length++)
         assert_int_equal(parse(packet.bytes, length).kind, FRAME_BROKEN);
-    ip->ip_len = htons(39); /* not even the smallest header of TCP */
+    ip->ip_len = htons(39); /* This is too short for a TCP header. */
     frame = parse_packet(&packet);
     assert_int_equal(frame.kind, FRAME_IPV4);
     assert_int_equal(frame.transport, 0);
@@ -207,9 +207,9 @@ static void what_is_not_ip_or_broken(void **state)
         assert_int_equal(parse(packet.bytes, length).kind, FRAME_BROKEN);
 }
 
-/* Bytes that nobody made sensible, and sensible ones with some bits turned: what is said lies
- * within the frame, in order. The sanitizers watch. */
-static void whatever_comes_is_within_the_frame(void **state)
+/* This parses random header chains with flipped bits. Sanitizers detect any read beyond the
+ * frame. */
+static void offsets_of_random_frames_stay_in_bounds(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 3};
@@ -241,12 +241,12 @@ static void whatever_comes_is_within_the_frame(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ipv4_and_its_transports),
-        cmocka_unit_test(tags_are_behind_the_addresses),
-        cmocka_unit_test(extension_headers_are_passed),
-        cmocka_unit_test(fragments_are_told),
-        cmocka_unit_test(what_is_not_ip_or_broken),
-        cmocka_unit_test(whatever_comes_is_within_the_frame),
+        cmocka_unit_test(ipv4_tcp_and_udp_headers_are_located),
+        cmocka_unit_test(up_to_two_vlan_tags_are_skipped),
+        cmocka_unit_test(ipv6_extension_headers_are_skipped),
+        cmocka_unit_test(ip_fragments_are_detected),
+        cmocka_unit_test(non_ip_and_malformed_frames_are_classified),
+        cmocka_unit_test(offsets_of_random_frames_stay_in_bounds),
     };
     return cmocka_run_group_tests_name("proxy/packet/frame", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* What a node can send when it wants to do harm, with the privileges that it has in its own
- * namespace: it is counted once, nothing ends, and other links go on. */
+/* Tests malicious traffic that a node can send with the privileges of its own namespace. Each
+ * packet must be counted once, the plane must survive, and other links must keep working. */
 #include "tests/unit/proxy/packet/packets.h"
 #include "tests/unit/proxy/packet/rig.h"
 
@@ -9,10 +9,10 @@
 #include <linux/if_xdp.h>
 #include <linux/rtnetlink.h>
 
-/* --- frames that are not even an Ethernet header --- */
+/* --- frames shorter than an Ethernet header --- */
 
-/* An AF_XDP socket of the node: the kernel sends its frames without looking at their length. */
-struct express {
+/* The kernel does not check the length of frames that are sent through an AF_XDP socket. */
+struct xdp {
     int fd;
     unsigned char *memory, *ring;
     struct xdp_mmap_offsets offsets;
@@ -26,81 +26,80 @@ static void set_xdp(int fd, int name, const void *value, socklen_t size)
     assert_int_equal(setsockopt(fd, SOL_XDP, name, value, size), 0);
 }
 
-/* False: the kernel has none. */
-static bool express_open(struct express *express, struct rig *rig, unsigned node)
+/* Returns false if the kernel lacks AF_XDP. */
+static bool xdp_open(struct xdp *xdp, struct rig *rig, unsigned node)
 {
     const int count = XDP_FRAMES;
-    socklen_t size = sizeof(express->offsets);
-    *express = (struct express){0};
+    socklen_t size = sizeof(xdp->offsets);
+    *xdp = (struct xdp){0};
     network_enter(&rig->network, node);
     struct sockaddr_xdp address = {
         .sxdp_family = AF_XDP, .sxdp_flags = XDP_COPY, .sxdp_ifindex = if_nametoindex("eth0")};
-    express->fd = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
+    xdp->fd = socket(AF_XDP, SOCK_RAW | SOCK_CLOEXEC, 0);
     network_leave(&rig->network);
-    if (express->fd < 0)
+    if (xdp->fd < 0)
         return false;
     size_t bytes = XDP_FRAME * XDP_FRAMES;
-    express->memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
-                           MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
+    xdp->memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                       MAP_PRIVATE | MAP_ANONYMOUS | MAP_POPULATE, -1, 0);
     struct xdp_umem_reg memory = {
-        .addr = (uintptr_t)express->memory, .len = bytes, .chunk_size = XDP_FRAME};
-    set_xdp(express->fd, XDP_UMEM_REG, &memory, sizeof(memory));
-    set_xdp(express->fd, XDP_UMEM_FILL_RING, &count, sizeof(count));
-    set_xdp(express->fd, XDP_UMEM_COMPLETION_RING, &count, sizeof(count));
-    set_xdp(express->fd, XDP_TX_RING, &count, sizeof(count));
-    assert_int_equal(getsockopt(express->fd, SOL_XDP, XDP_MMAP_OFFSETS, &express->offsets, &size),
-                     0);
-    express->ring = mmap(NULL, express->offsets.tx.desc + XDP_FRAMES * sizeof(struct xdp_desc),
-                         PROT_READ | PROT_WRITE, MAP_SHARED, express->fd, XDP_PGOFF_TX_RING);
-    assert_ptr_not_equal(express->ring, MAP_FAILED);
-    assert_int_equal(bind(express->fd, (struct sockaddr *)&address, sizeof(address)), 0);
+        .addr = (uintptr_t)xdp->memory, .len = bytes, .chunk_size = XDP_FRAME};
+    set_xdp(xdp->fd, XDP_UMEM_REG, &memory, sizeof(memory));
+    set_xdp(xdp->fd, XDP_UMEM_FILL_RING, &count, sizeof(count));
+    set_xdp(xdp->fd, XDP_UMEM_COMPLETION_RING, &count, sizeof(count));
+    set_xdp(xdp->fd, XDP_TX_RING, &count, sizeof(count));
+    assert_int_equal(getsockopt(xdp->fd, SOL_XDP, XDP_MMAP_OFFSETS, &xdp->offsets, &size), 0);
+    xdp->ring = mmap(NULL, xdp->offsets.tx.desc + XDP_FRAMES * sizeof(struct xdp_desc),
+                     PROT_READ | PROT_WRITE, MAP_SHARED, xdp->fd, XDP_PGOFF_TX_RING);
+    assert_ptr_not_equal(xdp->ring, MAP_FAILED);
+    assert_int_equal(bind(xdp->fd, (struct sockaddr *)&address, sizeof(address)), 0);
     return true;
 }
 
-static void express_send(struct express *express, uint32_t length)
+static void xdp_send(struct xdp *xdp, uint32_t length)
 {
-    struct xdp_desc *frames = (void *)(express->ring + express->offsets.tx.desc);
-    uint32_t *producer = (void *)(express->ring + express->offsets.tx.producer);
-    assert_compare(express->produced, <, XDP_FRAMES);
-    frames[express->produced] =
-        (struct xdp_desc){.addr = (uint64_t)express->produced * XDP_FRAME, .len = length};
-    __atomic_store_n(producer, ++express->produced, __ATOMIC_RELEASE);
-    sendto(express->fd, NULL, 0, MSG_DONTWAIT, NULL, 0); /* or the device drops it */
+    struct xdp_desc *frames = (void *)(xdp->ring + xdp->offsets.tx.desc);
+    uint32_t *producer = (void *)(xdp->ring + xdp->offsets.tx.producer);
+    assert_compare(xdp->produced, <, XDP_FRAMES);
+    frames[xdp->produced] =
+        (struct xdp_desc){.addr = (uint64_t)xdp->produced * XDP_FRAME, .len = length};
+    __atomic_store_n(producer, ++xdp->produced, __ATOMIC_RELEASE);
+    sendto(xdp->fd, NULL, 0, MSG_DONTWAIT, NULL, 0); /* The device may drop the frame. */
 }
 
-static void express_close(struct express *express)
+static void xdp_close(struct xdp *xdp)
 {
-    munmap(express->ring, express->offsets.tx.desc + XDP_FRAMES * sizeof(struct xdp_desc));
-    munmap(express->memory, XDP_FRAME * XDP_FRAMES);
-    close(express->fd);
+    munmap(xdp->ring, xdp->offsets.tx.desc + XDP_FRAMES * sizeof(struct xdp_desc));
+    munmap(xdp->memory, XDP_FRAME * XDP_FRAMES);
+    close(xdp->fd);
 }
 
 static void frames_without_an_ethernet_header_are_counted(void **state)
 {
     struct rig rig;
-    struct express express;
+    struct xdp xdp;
     (void)state;
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
-    if (!express_open(&express, &rig, 0)) {
+    if (!xdp_open(&xdp, &rig, 0)) {
         rig_close(&rig);
         skip();
     }
     for (uint32_t length = 1; length < RIG_HEADER; length++)
-        express_send(&express, length);
+        xdp_send(&xdp, length);
     rig_turn_for(&rig, 5 * NS_PER_MS);
-    express_send(&express, RIG_HEADER); /* to nobody */
+    xdp_send(&xdp, RIG_HEADER); /* No node has this frame's address. */
     await(&rig, rig_stray(&rig, 0, FAULT_CAUSE_DISCARD) >= 1);
-    express_close(&express);
+    xdp_close(&xdp);
     rig_close(&rig);
 }
 
-/* --- super-packets that no kernel would make --- */
+/* --- abnormal GSO packets --- */
 
-static int open_super(struct rig *rig, unsigned node, struct sockaddr_ll *device)
+static int open_gso(struct rig *rig, unsigned node, struct sockaddr_ll *device)
 {
     int on = 1, fd = rig_open_raw(rig, node), buffer = 8 << 20;
     socklen_t size = sizeof(*device);
-    *device = (struct sockaddr_ll){0}; /* its name is shorter */
+    *device = (struct sockaddr_ll){0}; /* getsockname fills only part of it. */
     assert_int_equal(getsockname(fd, (struct sockaddr *)device, &size), 0);
     device->sll_protocol = htons(ETH_P_IP);
     assert_int_equal(setsockopt(fd, SOL_PACKET, PACKET_VNET_HDR, &on, sizeof(on)), 0);
@@ -108,8 +107,8 @@ static int open_super(struct rig *rig, unsigned node, struct sockaddr_ll *device
     return fd;
 }
 
-static bool send_super(const struct rig *rig, int fd, const struct sockaddr_ll *device,
-                       uint32_t bytes, uint16_t segment)
+static bool send_gso(const struct rig *rig, int fd, const struct sockaddr_ll *device,
+                     uint32_t bytes, uint16_t segment)
 {
     static struct packet packet;
     static unsigned char message[sizeof(struct virtio_net_hdr) + 200000];
@@ -133,9 +132,9 @@ static bool send_super(const struct rig *rig, int fd, const struct sockaddr_ll *
            (ssize_t)length;
 }
 
-/* A super-packet of 60,000 segments of one byte each costs as much as 60,000 packets, and nobody
- * else's packets cross meanwhile: it is not cut, for a fault it is one packet. */
-static void a_super_packet_of_many_segments_is_not_cut(void **state)
+/* Splitting 60,000 one-byte segments would block all other traffic, so faults treat them as one
+ * packet. */
+static void a_gso_packet_with_too_many_segments_is_not_split(void **state)
 {
     struct rig rig;
     struct sockaddr_ll device;
@@ -144,21 +143,22 @@ static void a_super_packet_of_many_segments_is_not_cut(void **state)
     loss.loss.probability_ppb = RULESET_PROBABILITY_MAX;
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
     rig_add_fault(&rig, 0, 1, loss);
-    int fd = open_super(&rig, 0, &device);
-    assert_true(send_super(&rig, fd, &device, 60000, 1));
+    int fd = open_gso(&rig, 0, &device);
+    assert_true(send_gso(&rig, fd, &device, 60000, 1));
     await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_LOSS) > 0);
     assert_int_equal(rig_dropped(&rig, 0, 1, FAULT_CAUSE_LOSS), 1);
-    assert_true(send_super(&rig, fd, &device, 60000, 48)); /* TCP's smallest segment */
+    assert_true(send_gso(&rig, fd, &device, 60000, 48)); /* TCP's smallest segment */
     await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_LOSS) > 1);
     assert_int_equal(rig_dropped(&rig, 0, 1, FAULT_CAUSE_LOSS), 1 + 1250);
     close(fd);
     rig_close(&rig);
 }
 
-/* As `ip link set eth0 gso_max_size`, and the same for IPv4. False: the kernel allows no more. */
-static bool raise_super_size(struct rig *rig, unsigned node, uint32_t bytes)
+/* Sets gso_max_size and gso_ipv4_max_size on the node's device. Returns false if the kernel
+ * refuses. */
+static bool raise_gso_size(struct rig *rig, unsigned node, uint32_t bytes)
 {
-    enum { GSO_IPV4_MAX_SIZE = 63 }; /* IFLA_, since Linux 6.3 */
+    enum { GSO_IPV4_MAX_SIZE = 63 }; /* IFLA_GSO_IPV4_MAX_SIZE, since Linux 6.3 */
     network_enter(&rig->network, node);
     struct nl_sock *netlink = network_netlink();
     struct ifinfomsg device = {.ifi_index = (int)if_nametoindex("eth0")};
@@ -172,20 +172,20 @@ static bool raise_super_size(struct rig *rig, unsigned node, uint32_t bytes)
     return result == 0;
 }
 
-/* One that is longer than a slot of the ring is there in part: it does not cross as if whole. */
+/* The port receives only part of such a frame, which must not be forwarded. */
 static void a_frame_longer_than_its_slot_is_lost_and_counted(void **state)
 {
     struct rig rig;
     struct sockaddr_ll device;
     (void)state;
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
-    int fd = open_super(&rig, 0, &device);
-    if (!raise_super_size(&rig, 0, 200000) || !send_super(&rig, fd, &device, 100000, 1000)) {
+    int fd = open_gso(&rig, 0, &device);
+    if (!raise_gso_size(&rig, 0, 200000) || !send_gso(&rig, fd, &device, 100000, 1000)) {
         close(fd);
         rig_close(&rig);
         skip();
     }
-    assert_true(send_super(&rig, fd, &device, 1000, 500));
+    assert_true(send_gso(&rig, fd, &device, 1000, 500));
     await(&rig, rig_units(&rig, 0, 1) >= 2);
     assert_int_equal(rig_units(&rig, 0, 1), 2);
     assert_int_equal(rig_stray(&rig, 0, FAULT_CAUSE_QUEUE), 1);
@@ -193,10 +193,10 @@ static void a_frame_longer_than_its_slot_is_lost_and_counted(void **state)
     rig_close(&rig);
 }
 
-/* --- much of everything --- */
+/* --- floods and spoofing --- */
 
-/* Held for an hour: at the bound of memory all the rest is dropped, and counted. */
-static void a_flood_that_is_held_for_an_hour_is_bounded(void **state)
+/* Once the link reaches its memory limit, further packets are dropped and counted. */
+static void a_delayed_flood_uses_bounded_memory(void **state)
 {
     enum { FRAMES = 4000, BYTES = 1400 };
     struct rig rig;
@@ -217,11 +217,11 @@ static void a_flood_that_is_held_for_an_hour_is_bounded(void **state)
         most = used > most ? used : most;
     }
     await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_QUEUE) > 0);
-    assert_compare(most, <=, 1 << 20); /* a link's share, and some */
+    assert_compare(most, <=, 1 << 20); /* This is a link's share, with a margin. */
     rig_send_raw(&rig, from, 2, 9, 100);
     await(&rig, rig_units(&rig, 0, 2) == 1);
     assert_int_equal(rig_drain(other), 1);
-    rig_remove_port(&rig, 1); /* now those are counted that were held, too */
+    rig_remove_port(&rig, 1); /* This counts the held packets as dropped too. */
     assert_int_equal(
         rig_dropped(&rig, 0, 1, FAULT_CAUSE_QUEUE) + rig_stray(&rig, 0, FAULT_CAUSE_QUEUE), sent);
     close(from);
@@ -229,8 +229,8 @@ static void a_flood_that_is_held_for_an_hour_is_bounded(void **state)
     rig_close(&rig);
 }
 
-/* Whose address a packet claims as its source is nothing: the link is known by the port. */
-static void a_packet_is_on_the_link_of_its_port(void **state)
+/* The port on which a packet arrives determines its link. */
+static void a_spoofed_source_address_does_not_bypass_a_cut(void **state)
 {
     struct rig rig;
     unsigned char frame[RIG_HEADER + 100];
@@ -249,8 +249,7 @@ static void a_packet_is_on_the_link_of_its_port(void **state)
     rig_close(&rig);
 }
 
-/* What is in the ring of a node that goes is counted. */
-static void what_a_leaving_node_has_sent_is_counted(void **state)
+static void unread_frames_of_a_removed_node_are_counted(void **state)
 {
     struct rig rig;
     (void)state;
@@ -266,10 +265,10 @@ static void what_a_leaving_node_has_sent_is_counted(void **state)
 }
 
 static struct {
-    uint64_t parts, wholes; /* dropped */
+    uint64_t parts, wholes; /* dropped segments and dropped GSO packets */
 } noted;
 
-/* In place of proxy/capture's. */
+/* This mock replaces proxy/capture. */
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet)
 {
     assert_non_null(set);
@@ -278,8 +277,8 @@ void capture_note(struct capture_set *set, unsigned worker, const struct capture
     noted.wholes += packet->fate == CAPTURE_DROPPED && packet->length >= 200;
 }
 
-/* Memory for some of a super-packet's segments: a capture shows the others as what they are. */
-static void a_capture_sees_the_segments_that_found_no_room(void **state)
+/* There is memory for only some segments of a GSO packet. */
+static void a_capture_shows_each_segment_dropped_for_lack_of_memory(void **state)
 {
     enum { SEGMENTS = 1250 };
     struct rig rig;
@@ -290,11 +289,11 @@ static void a_capture_sees_the_segments_that_found_no_room(void **state)
     hour.latency.delay_ns = 3600 * NS_PER_S;
     hour.latency.reorder = true;
     rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true, .pool_bytes = 1 << 20});
-    rig.captures = (struct capture_set *)&noted; /* never looked into */
+    rig.captures = (struct capture_set *)&noted; /* This is never dereferenced. */
     rig_add_fault(&rig, 0, 1, hour);
-    int fd = open_super(&rig, 0, &device);
+    int fd = open_gso(&rig, 0, &device);
     for (int i = 0; i < 100 && !noted.wholes; i++) {
-        assert_true(send_super(&rig, fd, &device, 60000, 60000 / SEGMENTS));
+        assert_true(send_gso(&rig, fd, &device, 60000, 60000 / SEGMENTS));
         rig_turn(&rig);
     }
     assert_compare(noted.wholes, >, 0);
@@ -310,12 +309,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(frames_without_an_ethernet_header_are_counted),
-        cmocka_unit_test(a_super_packet_of_many_segments_is_not_cut),
+        cmocka_unit_test(a_gso_packet_with_too_many_segments_is_not_split),
         cmocka_unit_test(a_frame_longer_than_its_slot_is_lost_and_counted),
-        cmocka_unit_test(a_flood_that_is_held_for_an_hour_is_bounded),
-        cmocka_unit_test(a_packet_is_on_the_link_of_its_port),
-        cmocka_unit_test(what_a_leaving_node_has_sent_is_counted),
-        cmocka_unit_test(a_capture_sees_the_segments_that_found_no_room),
+        cmocka_unit_test(a_delayed_flood_uses_bounded_memory),
+        cmocka_unit_test(a_spoofed_source_address_does_not_bypass_a_cut),
+        cmocka_unit_test(unread_frames_of_a_removed_node_are_counted),
+        cmocka_unit_test(a_capture_shows_each_segment_dropped_for_lack_of_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

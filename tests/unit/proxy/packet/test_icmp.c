@@ -62,7 +62,7 @@ static void the_sender_lowers_its_path_mtu_and_the_transfer_completes(void **sta
     rig_close(&rig);
 }
 
-static void a_black_hole_passes_only_small_packets_and_tells_nobody(void **state)
+static void an_mtu_black_hole_drops_large_packets_silently(void **state)
 {
     (void)state;
     static char bytes[PATH_MTU];
@@ -89,7 +89,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(connect_fails_with_the_chosen_error),
         cmocka_unit_test(the_sender_lowers_its_path_mtu_and_the_transfer_completes),
-        cmocka_unit_test(a_black_hole_passes_only_small_packets_and_tells_nobody),
+        cmocka_unit_test(an_mtu_black_hole_drops_large_packets_silently),
     };
     return cmocka_run_group_tests_name("proxy/packet/icmp", tests, NULL, NULL);
 }

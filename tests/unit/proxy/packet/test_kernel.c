@@ -1,10 +1,8 @@
-/* The kernel as the judge: packets that its own TCP and UDP made, and what it makes of the same
- * ones. Nodes 1 and 2 talk through this test, which is the switch between them; node 3's outer
- * device has its offloads off, so that the kernel cuts a super-packet that is sent there, and sums
- * it, on its way to the socket that reads in node 3.
+/* Compares proxy/packet with the kernel's own TCP, UDP and segmentation code.
  *
- *     node 1 [eth0] -- v1 | test | v2 -- [eth0] node 2
- *                         |      | v3 -- [eth0] node 3, read by a packet socket */
+ * The test acts as the switch between nodes 1 and 2. Node 3's outer device has its offloads
+ * disabled, so the kernel segments and checksums any GSO packet that is sent there. A packet socket
+ * in node 3 reads the result. */
 #include "tests/unit/proxy/packet/network.h"
 #include "tests/unit/proxy/packet/packets.h"
 #include "tests/unit/proxy/packet/reader.h"
@@ -18,20 +16,20 @@
 #include "proxy/base/internet_checksum.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
-#include "proxy/packet/answer.h"
 #include "proxy/packet/checksum.h"
 #include "proxy/packet/neighbour.h"
 #include "proxy/packet/probe.h"
+#include "proxy/packet/respond.h"
 #include "proxy/packet/ring.h"
 #include "proxy/packet/segment.h"
 
-enum { NODES = 3, SEGMENTING = 2, PORT = 2379, CLOSED = 2380, PATIENCE_MS = 10000 };
+enum { NODES = 3, SEGMENTING = 2, PORT = 2379, CLOSED = 2380, TIMEOUT_MS = 10000 };
 
 #ifndef UDP_SEGMENT
 #define UDP_SEGMENT 103
 #endif
 
-/* A virtio-net header with its frame behind it, as they are sent. */
+/* A message is a virtio-net header followed by its frame. */
 struct message {
     struct virtio_net_hdr header;
     unsigned char bytes[PACKET_BYTES_MAX];
@@ -41,11 +39,11 @@ struct message {
 struct rig {
     struct network network;
     struct reader readers[NODES];
-    int reader; /* in node 3 */
+    int reader; /* a packet socket in node 3 */
     bool reject;
-    bool complete;                  /* the next segment's checksum is computed here */
-    bool tells_udp;                 /* the kernel's header knows UDP's super-packets */
-    unsigned supers, most_segments; /* seen so far */
+    bool complete;    /* The next segment is forwarded with a completed checksum. */
+    bool has_udp_gso; /* The kernel's virtio-net header supports UDP GSO. */
+    unsigned gso_packets, most_segments;
 };
 
 static void turn_off(const struct rig *rig, uint32_t command)
@@ -85,12 +83,12 @@ static void rig_open(struct rig *rig)
     struct nl_sock *netlink = network_netlink();
     network_set_up(netlink, "lo", 65536);
     nl_socket_free(netlink);
-    rig->tells_udp = packet_probe_udp();
+    rig->has_udp_gso = packet_probe_udp();
     turn_off(rig, ETHTOOL_SGSO);
     turn_off(rig, ETHTOOL_STSO);
     turn_off(rig, ETHTOOL_STXCSUM);
     rig->reader = open_reader(rig);
-    network_enter(&rig->network, 1); /* each error is told, however many */
+    network_enter(&rig->network, 1); /* Disable the ICMP rate limits. */
     network_write_file("/proc/sys/net/ipv4/icmp_ratelimit", "0");
     network_write_file("/proc/sys/net/ipv6/icmp/ratelimit", "0");
     network_leave(&rig->network);
@@ -126,13 +124,13 @@ static void send_to(const struct rig *rig, unsigned node, const struct virtio_ne
     assert_int_equal(packet_port_send(rig->readers[node].port, &parts, 1), 1);
 }
 
-/* The next frame in node 3 that is not of its own. Returns its length. */
+/* Reads the next frame from `source` in node 3, and returns its length. */
 static uint32_t read_wire(const struct rig *rig, const unsigned char *source, unsigned char *bytes,
                           size_t room)
 {
     for (;;) {
         struct pollfd poll_fd = {.fd = rig->reader, .events = POLLIN};
-        if (poll(&poll_fd, 1, PATIENCE_MS) != 1)
+        if (poll(&poll_fd, 1, TIMEOUT_MS) != 1)
             fail_msg("the kernel sent nothing more");
         ssize_t length = recv(rig->reader, bytes, room, 0);
         assert_compare(length, >=, FRAME_HEADER);
@@ -141,8 +139,8 @@ static uint32_t read_wire(const struct rig *rig, const unsigned char *source, un
     }
 }
 
-/* A sum of zero has two forms, of which the kernel takes the one here and the other there; only to
- * UDP they are not the same. */
+/* A zero checksum can be written as 0 or 0xffff, and the kernel uses both. The difference matters
+ * only for UDP. */
 static void assert_same_packet(const unsigned char *wire, struct message *ours)
 {
     struct frame frame;
@@ -154,7 +152,8 @@ static void assert_same_packet(const unsigned char *wire, struct message *ours)
     assert_memory_equal(wire, ours->bytes, ours->length);
 }
 
-/* Cuts it here and in the kernel, byte for byte the same. Each segment goes to `take` as well. */
+/* Checks that the segmenter and the kernel produce identical segments. Each segment is also passed
+ * to `take`. */
 static void compare_segments(struct rig *rig, const struct virtio_net_hdr *header,
                              const unsigned char *bytes, uint32_t length,
                              void (*take)(struct rig *rig, struct message *segment))
@@ -164,7 +163,7 @@ static void compare_segments(struct rig *rig, const struct virtio_net_hdr *heade
     struct segmenter segmenter;
     uint32_t count = segment_begin(&segmenter, header, bytes, length);
     assert_compare(count, >, 1);
-    rig->supers++;
+    rig->gso_packets++;
     if (count > rig->most_segments)
         rig->most_segments = count;
     send_to(rig, SEGMENTING, header, length);
@@ -186,7 +185,7 @@ static void forward_segment(struct rig *rig, struct message *segment)
     send_to(rig, node, &segment->header, segment->length);
 }
 
-/* One frame from a node through the switch. */
+/* Forwards or answers one frame from a node. */
 static void forward(struct rig *rig, unsigned from, const struct packet_frame *frame)
 {
     static struct message answer;
@@ -207,7 +206,8 @@ static void forward(struct rig *rig, unsigned from, const struct packet_frame *f
         send_to(rig, !from, frame->header, frame->length);
 }
 
-/* Waits up to a millisecond for a frame: TCP has timers, and sockets become ready without one. */
+/* Waits at most a millisecond for a frame, because TCP's timers can make a socket ready without
+ * one. */
 static void wait_frame(const struct rig *rig)
 {
     struct pollfd polled[2 * PACKET_RINGS];
@@ -227,13 +227,13 @@ static void pump(struct rig *rig)
             forward(rig, node, frame);
 }
 
-/* Until the condition holds. */
+/* Forwards frames until the condition holds. */
 #define pump_until(rig, condition)                                                                 \
     do {                                                                                           \
-        uint64_t pump_deadline_ns = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;                  \
+        uint64_t pump_deadline_ns = monotonic_now_ns() + TIMEOUT_MS * NS_PER_MS;                   \
         while (!(condition)) {                                                                     \
             if (monotonic_now_ns() > pump_deadline_ns)                                             \
-                fail_msg("waited in vain for: %s", #condition);                                    \
+                fail_msg("timed out waiting for: %s", #condition);                                 \
             pump(rig);                                                                             \
         }                                                                                          \
     } while (0)
@@ -275,14 +275,15 @@ static int open_client(const struct rig *rig, int family, int type, uint16_t por
 
 static const int families[] = {AF_INET, AF_INET6};
 
-static void tcp_crosses_in_segments(void **state)
+static void a_segmented_tcp_stream_arrives_intact(void **state)
 {
     (void)state;
     enum { BYTES = 3 << 20 };
     static unsigned char sent[BYTES], received[BYTES];
     struct rig rig;
     rig_open(&rig);
-    /* TCP sizes super-packets by its rate: a slow machine needs a minimum, which BBR ignores. */
+    /* TCP sizes GSO packets by its rate, so a slow machine needs a minimum size. BBR ignores that
+     * setting. */
     network_enter(&rig.network, 0);
     network_write_file("/proc/sys/net/ipv4/tcp_congestion_control", "reno");
     network_write_file("/proc/sys/net/ipv4/tcp_min_tso_segs", "8");
@@ -310,22 +311,22 @@ static void tcp_crosses_in_segments(void **state)
         close(server);
         close(listener);
     }
-    print_message("%u super-packets, up to %u segments\n", rig.supers, rig.most_segments);
-    assert_compare(rig.supers, >, 50);
+    print_message("%u GSO packets, up to %u segments\n", rig.gso_packets, rig.most_segments);
+    assert_compare(rig.gso_packets, >, 50);
     assert_compare(rig.most_segments, >, 2);
     rig_close(&rig);
 }
 
-static void udp_crosses_in_segments(void **state)
+static void segmented_udp_datagrams_arrive_intact(void **state)
 {
     (void)state;
     enum { BYTES = 30500, SIZE = 1000 };
     static unsigned char sent[BYTES], received[2 * SIZE];
     struct rig rig;
     rig_open(&rig);
-    if (!rig.tells_udp) {
+    if (!rig.has_udp_gso) {
         rig_close(&rig);
-        print_message("this kernel's header can't tell of them\n");
+        print_message("SKIPPED: this kernel's packet sockets do not support UDP GSO\n");
         skip();
     }
     for (size_t i = 0; i < BYTES; i++)
@@ -345,16 +346,17 @@ static void udp_crosses_in_segments(void **state)
         close(client);
         close(server);
     }
-    assert_int_equal(rig.supers, 2);
+    assert_int_equal(rig.gso_packets, 2);
     assert_int_equal(rig.most_segments, 31);
     rig_close(&rig);
 }
 
-/* A super-packet that no kernel sends: any flags, options, an identification that overflows. */
-static void make_super(struct random_stream *random, bool tells_udp, struct packet *packet,
-                       struct virtio_net_hdr *header)
+/* Builds an unusual GSO packet, with random flags and options and an IPv4 identification that wraps
+ * around. */
+static void make_gso(struct random_stream *random, bool has_udp_gso, struct packet *packet,
+                     struct virtio_net_hdr *header)
 {
-    bool udp = random_next(random) % 3 == 0 && tells_udp, ipv4 = random_next(random) % 2;
+    bool udp = random_next(random) % 3 == 0 && has_udp_gso, ipv4 = random_next(random) % 2;
     int protocol = udp ? IPPROTO_UDP : IPPROTO_TCP;
     uint16_t size = (uint16_t)(500 + random_next(random) % 900);
     packet_start(packet);
@@ -391,7 +393,7 @@ static void make_super(struct random_stream *random, bool tells_udp, struct pack
     memcpy(packet->bytes + packet->transport + header->csum_offset, &sum, 2);
 }
 
-static void any_super_packet_is_cut_as_the_kernel_does(void **state)
+static void segmentation_of_random_gso_packets_matches_the_kernel(void **state)
 {
     (void)state;
     static struct packet packet;
@@ -400,22 +402,22 @@ static void any_super_packet_is_cut_as_the_kernel_does(void **state)
     struct rig rig;
     rig_open(&rig);
     for (int round = 0; round < 1000; round++) {
-        make_super(&random, rig.tells_udp, &packet, &message.header);
+        make_gso(&random, rig.has_udp_gso, &packet, &message.header);
         memcpy(message.bytes, packet.bytes, packet.length);
         compare_segments(&rig, &message.header, message.bytes, packet.length, NULL);
     }
     rig_close(&rig);
 }
 
-/* The next frame from a node that `is_wanted`; all others go their way. */
+/* Waits for the next frame from the node that satisfies `is_wanted`, and forwards all others. */
 static void take_from(struct rig *rig, unsigned node,
                       bool (*is_wanted)(const struct packet_frame *frame), struct message *message)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_MS * NS_PER_MS;
     const struct packet_frame *frame;
     while (!(frame = reader_next(&rig->readers[node])) || !is_wanted(frame)) {
         if (monotonic_now_ns() > deadline_ns)
-            fail_msg("the frame does not come");
+            fail_msg("the expected frame did not arrive");
         if (frame)
             forward(rig, node, frame);
         else
@@ -440,7 +442,8 @@ static bool is_arp(const struct packet_frame *frame, int operation)
     return frame->bytes[12] == 8 && frame->bytes[13] == 6 && frame->bytes[21] == operation;
 }
 
-/* About an address of ours: a node also asks whether the link-local one that it made is free. */
+/* Matches only the test's addresses, because a node also runs duplicate address detection for its
+ * link-local one. */
 static bool is_discovery(const struct packet_frame *frame, int type)
 {
     return !is_arp(frame, frame->bytes[21]) && is_arp_or_discovery(frame) &&
@@ -467,20 +470,20 @@ static bool is_advertisement(const struct packet_frame *frame)
     return is_discovery(frame, ND_NEIGHBOR_ADVERT);
 }
 
-static void neighbours_are_told_what_the_kernel_tells(void **state)
+static void arp_and_ndp_replies_match_the_kernel(void **state)
 {
     (void)state;
-    static struct message question, reply;
+    static struct message request, reply;
     unsigned char answer[NEIGHBOUR_RESPONSE_MAX];
     struct rig rig;
     rig_open(&rig);
     for (size_t i = 0; i < 2; i++) {
         int client = open_client(&rig, families[i], SOCK_DGRAM, PORT);
         assert_int_equal(send(client, "x", 1, 0), 1);
-        take_from(&rig, 0, i ? is_solicitation : is_arp_request, &question);
-        send_to(&rig, 1, &question.header, question.length);
+        take_from(&rig, 0, i ? is_solicitation : is_arp_request, &request);
+        send_to(&rig, 1, &request.header, request.length);
         take_from(&rig, 1, i ? is_advertisement : is_arp_reply, &reply);
-        assert_int_equal(neighbour_response(question.bytes, question.length, look_up, &rig, answer),
+        assert_int_equal(neighbour_response(request.bytes, request.length, look_up, &rig, answer),
                          reply.length);
         assert_memory_equal(answer, reply.bytes, reply.length);
         close(client);
@@ -497,9 +500,9 @@ static bool is_tcp_or_icmp(const struct packet_frame *frame)
             (parsed.protocol == IPPROTO_ICMPV6 && frame->bytes[54] == ICMP6_DST_UNREACH));
 }
 
-/* Sends the packet to node 2, whose kernel must answer, and holds our answer against its own; how
- * far the packet may go, and how it is labelled, is each one's own affair. */
-static void compare_answers(struct rig *rig, struct packet *packet)
+/* Sends the packet to node 2, and compares its kernel's reply with that of respond_reject. IP
+ * fields such as the TTL and the flow label may differ. */
+static void compare_replies(struct rig *rig, struct packet *packet)
 {
     static struct message message, kernel;
     unsigned char answer[RESPONSE_BYTES_MAX];
@@ -538,7 +541,7 @@ static void start_ip(struct packet *packet, int family, int protocol)
         packet_ipv6(packet, protocol);
 }
 
-static void resets_are_those_of_the_kernel(void **state)
+static void tcp_resets_match_the_kernel(void **state)
 {
     (void)state;
     static struct packet packet;
@@ -551,12 +554,12 @@ static void resets_are_those_of_the_kernel(void **state)
             start_ip(&packet, families[i], IPPROTO_TCP);
             packet_tcp(&packet, flags, flags % 3 * 4)->th_dport = htons(CLOSED);
             packet_payload(&packet, flags % 2 ? flags : 0, flags);
-            compare_answers(&rig, &packet);
+            compare_replies(&rig, &packet);
         }
     rig_close(&rig);
 }
 
-static void unreachables_are_those_of_the_kernel(void **state)
+static void port_unreachable_errors_match_the_kernel(void **state)
 {
     (void)state;
     static const uint32_t sizes[] = {0, 1, 519, 520, 521, 1183, 1184, 1185, 1440};
@@ -566,14 +569,14 @@ static void unreachables_are_those_of_the_kernel(void **state)
     for (size_t i = 0; i < 2; i++)
         for (size_t j = 0; j < sizeof(sizes) / sizeof(sizes[0]); j++) {
             start_ip(&packet, families[i], IPPROTO_UDP);
-            packet_udp(&packet)->uh_sum = 1; /* to be computed */
+            packet_udp(&packet)->uh_sum = 1; /* A nonzero value makes checksum_repair compute it. */
             packet_payload(&packet, sizes[j], 1);
-            compare_answers(&rig, &packet);
+            compare_replies(&rig, &packet);
         }
     rig_close(&rig);
 }
 
-static void programs_are_refused(void **state)
+static void reject_replies_cause_socket_errors(void **state)
 {
     (void)state;
     struct rig rig;
@@ -607,13 +610,13 @@ static void programs_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tcp_crosses_in_segments),
-        cmocka_unit_test(udp_crosses_in_segments),
-        cmocka_unit_test(any_super_packet_is_cut_as_the_kernel_does),
-        cmocka_unit_test(neighbours_are_told_what_the_kernel_tells),
-        cmocka_unit_test(resets_are_those_of_the_kernel),
-        cmocka_unit_test(unreachables_are_those_of_the_kernel),
-        cmocka_unit_test(programs_are_refused),
+        cmocka_unit_test(a_segmented_tcp_stream_arrives_intact),
+        cmocka_unit_test(segmented_udp_datagrams_arrive_intact),
+        cmocka_unit_test(segmentation_of_random_gso_packets_matches_the_kernel),
+        cmocka_unit_test(arp_and_ndp_replies_match_the_kernel),
+        cmocka_unit_test(tcp_resets_match_the_kernel),
+        cmocka_unit_test(port_unreachable_errors_match_the_kernel),
+        cmocka_unit_test(reject_replies_cause_socket_errors),
     };
     return cmocka_run_group_tests_name("proxy/packet/kernel", tests, NULL, NULL);
 }

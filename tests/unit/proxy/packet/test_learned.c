@@ -1,5 +1,5 @@
-/* What the switch learns of Ethernet addresses behind its ports: macvlans, virtual routers,
- * bridges. */
+/* Tests how the switch learns the Ethernet addresses of macvlans, virtual routers and bridges
+ * behind its ports. */
 #include "tests/unit/proxy/packet/packets.h"
 #include "tests/unit/proxy/packet/rig.h"
 
@@ -11,7 +11,7 @@
 
 #define NOW (1000 * NS_PER_S)
 
-static void addresses_age_and_are_bounded(void **state)
+static void learned_addresses_expire_and_are_evicted(void **state)
 {
     (void)state;
     struct learned *learned = calloc(1, sizeof(*learned));
@@ -23,7 +23,8 @@ static void addresses_age_and_are_bounded(void **state)
     assert_int_equal(learned_find(learned, 7, NOW + LEARNED_AGE_NS), NOW);
     assert_int_equal(learned_find(learned, 7, NOW + LEARNED_AGE_NS + 1), 0);
     assert_int_equal(learned_find(learned, 8, NOW), 0);
-    for (uint64_t i = 1; i <= 100 * LEARNED_MAX; i++) { /* a storm of them, and one in use */
+    /* One address stays in use during a flood. */
+    for (uint64_t i = 1; i <= 100 * LEARNED_MAX; i++) {
         learned_note(learned, 1000 + i, NOW + 2 * i);
         learned_note(learned, 7, NOW + 2 * i + 1);
         assert_int_equal(learned_find(learned, 1000 + i, NOW + 2 * i), NOW + 2 * i);
@@ -61,7 +62,7 @@ static void raws_close(struct raws *raws)
     rig_close(&raws->rig);
 }
 
-/* The next frame of that node; the others get none. */
+/* Checks that this node receives the expected frame, and that no node receives another. */
 static void expect(struct raws *raws, unsigned node, uint32_t expected)
 {
     uint32_t number = 0;
@@ -71,8 +72,8 @@ static void expect(struct raws *raws, unsigned node, uint32_t expected)
         assert_false(rig_take_number(raws->fds[i], &number));
 }
 
-/* Of several workers, each knows what the others have learned. */
-static void an_address_is_where_it_was_seen_last(void **state)
+/* Each worker sees the addresses that the others have learned. */
+static void frames_go_to_the_port_that_last_used_their_address(void **state)
 {
     (void)state;
     for (unsigned workers = 1; workers <= RIG_WORKERS_MAX; workers++) {
@@ -83,14 +84,15 @@ static void an_address_is_where_it_was_seen_last(void **state)
         expect(&raws, 0, 1);
         send_from(raws.fds[0], rig->network.macs[0], virtual_mac, 2);
         expect(&raws, 1, 2);
-        send_from(raws.fds[2], virtual_mac, rig->network.macs[0], 3); /* it moves */
+        send_from(raws.fds[2], virtual_mac, rig->network.macs[0], 3); /* The address moves. */
         expect(&raws, 0, 3);
         send_from(raws.fds[0], rig->network.macs[0], virtual_mac, 4);
         expect(&raws, 2, 4);
         assert_int_equal(rig_units(rig, 0, 2), 1);
-        send_from(raws.fds[2], rig->network.macs[2], virtual_mac, 5); /* behind its own port */
+        /* The address is behind the sender's own port. */
+        send_from(raws.fds[2], rig->network.macs[2], virtual_mac, 5);
         await(rig, rig_stray(rig, 2, FAULT_CAUSE_DISCARD) == 1);
-        rig_cut(rig, 2, 0); /* node 0 does not hear that one: the other has taken over, for him */
+        rig_cut(rig, 2, 0); /* Node 0 no longer receives from node 2, so its frames go to node 1. */
         send_from(raws.fds[1], virtual_mac, rig->network.macs[0], 6);
         expect(&raws, 0, 6);
         send_from(raws.fds[2], virtual_mac, rig->network.macs[0], 7);
@@ -102,9 +104,8 @@ static void an_address_is_where_it_was_seen_last(void **state)
     }
 }
 
-/* The device's own address is nobody else's; what nobody has is looked for where there is more than
- * one address. */
-static void silent_ones_are_looked_for(void **state)
+/* This also checks that a device's own address is never learned on another port. */
+static void unknown_addresses_are_flooded_to_nodes_with_learned_addresses(void **state)
 {
     (void)state;
     struct raws raws;
@@ -117,7 +118,7 @@ static void silent_ones_are_looked_for(void **state)
     expect(&raws, 0, 2);
     send_from(raws.fds[0], zero, silent, 3);
     expect(&raws, 2, 3);
-    send_from(raws.fds[2], one, zero, 4); /* as a loop would have it */
+    send_from(raws.fds[2], one, zero, 4); /* This imitates a switching loop. */
     expect(&raws, 0, 4);
     send_from(raws.fds[0], zero, one, 5);
     expect(&raws, 1, 5);
@@ -140,8 +141,8 @@ static int open_for(struct rig *rig, unsigned node, uint16_t ethertype)
     return fd;
 }
 
-/* A reject says "refused" in the place of who was asked, not of who may have been. */
-static void nobody_refuses_for_a_silent_one(void **state)
+/* A reject replies only on behalf of a node that is known to own the address. */
+static void a_flooded_frame_gets_no_reject_reply(void **state)
 {
     (void)state;
     struct packet packet;
@@ -182,8 +183,8 @@ static void send_arp(int fd, const unsigned char *mac, unsigned char from, unsig
     assert_int_equal(send(fd, frame, sizeof(frame), 0), sizeof(frame));
 }
 
-/* Whom node 0 is told to have the address of node 1. */
-static void expect_answer(struct rig *rig, int fd, const unsigned char *mac)
+/* Sends an ARP request for node 1's address from node 0, and checks that the reply names `mac`. */
+static void expect_reply(struct rig *rig, int fd, const unsigned char *mac)
 {
     unsigned char answer[64];
     send_arp(fd, rig->network.macs[0], 1, 2);
@@ -193,39 +194,39 @@ static void expect_answer(struct rig *rig, int fd, const unsigned char *mac)
     assert_memory_equal(answer + 22, mac, 6);
 }
 
-/* Who has said that he has a node's IP address may have given it back without a word: so the nodes
- * answer themselves, but to who is cut off from one of them. */
-static void who_has_a_taken_address_says_so(void **state)
+/* A node that has claimed another's IP address may release it silently. The nodes therefore answer
+ * for themselves, and severd answers only if a cut separates the querier from one of them. */
+static void arp_for_a_moved_address_is_proxied_only_across_a_cut(void **state)
 {
     (void)state;
     struct rig rig;
     rig_open(&rig, (struct rig_options){.nodes = 3, .quiet = true});
-    int asking = open_for(&rig, 0, ETH_P_ARP), other = open_for(&rig, 2, ETH_P_ARP);
+    int querier = open_for(&rig, 0, ETH_P_ARP), other = open_for(&rig, 2, ETH_P_ARP);
     const unsigned char *one = rig.network.macs[1], *two = rig.network.macs[2];
-    expect_answer(&rig, asking, one);
+    expect_reply(&rig, querier, one);
     assert_int_equal(rig_units(&rig, 0, 1), 0);
-    send_arp(other, two, 2, 2); /* gratuitous */
+    send_arp(other, two, 2, 2); /* This is a gratuitous ARP. */
     await(&rig, rig_units(&rig, 2, 0) == 1);
-    expect_answer(&rig, asking, one); /* node 1's own */
+    expect_reply(&rig, querier, one); /* Node 1 replies itself. */
     assert_int_equal(rig_units(&rig, 0, 1), 1);
     assert_int_equal(rig_units(&rig, 0, 2), 1);
     rig_cut(&rig, 1, 0);
-    expect_answer(&rig, asking, two);
+    expect_reply(&rig, querier, two);
     rig_heal(&rig);
     rig_cut(&rig, 2, 0);
-    expect_answer(&rig, asking, one);
+    expect_reply(&rig, querier, one);
     rig_heal(&rig);
     rig_cut(&rig, 0, 1);
-    expect_answer(&rig, asking, one); /* whom he has heard last */
+    expect_reply(&rig, querier, one); /* Node 1 made the most recent claim. */
     rig_heal(&rig);
     assert_int_equal(rig_units(&rig, 0, 1), 1);
     send_arp(other, virtual_mac, 2, 2);
     await(&rig, rig_units(&rig, 2, 0) == 2);
     rig_cut(&rig, 1, 0);
-    expect_answer(&rig, asking, virtual_mac);
-    rig_remove_port(&rig, 2); /* who had it has gone */
-    expect_answer(&rig, asking, one);
-    close(asking);
+    expect_reply(&rig, querier, virtual_mac);
+    rig_remove_port(&rig, 2); /* The claimant is removed. */
+    expect_reply(&rig, querier, one);
+    close(querier);
     close(other);
     rig_close(&rig);
 }
@@ -233,11 +234,11 @@ static void who_has_a_taken_address_says_so(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_age_and_are_bounded),
-        cmocka_unit_test(an_address_is_where_it_was_seen_last),
-        cmocka_unit_test(silent_ones_are_looked_for),
-        cmocka_unit_test(nobody_refuses_for_a_silent_one),
-        cmocka_unit_test(who_has_a_taken_address_says_so),
+        cmocka_unit_test(learned_addresses_expire_and_are_evicted),
+        cmocka_unit_test(frames_go_to_the_port_that_last_used_their_address),
+        cmocka_unit_test(unknown_addresses_are_flooded_to_nodes_with_learned_addresses),
+        cmocka_unit_test(a_flooded_frame_gets_no_reject_reply),
+        cmocka_unit_test(arp_for_a_moved_address_is_proxied_only_across_a_cut),
     };
     return cmocka_run_group_tests_name("learned", tests, NULL, NULL);
 }

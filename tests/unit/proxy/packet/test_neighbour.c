@@ -1,5 +1,5 @@
-/* What is answered and what is left alone. That the answers are those of a kernel is in
- * test_kernel.c. */
+/* Tests which ARP and NDP packets are answered. test_kernel.c checks that the replies match the
+ * kernel's. */
 #include "tests/unit/proxy/packet/packets.h"
 
 #include <net/if_arp.h>
@@ -14,7 +14,7 @@ static const unsigned char mac_one[6] = {2, 0, 0, 0, 0, 1}, mac_two[6] = {2, 0, 
 static struct packet packet;
 static unsigned char answer[NEIGHBOUR_RESPONSE_MAX];
 
-/* Knows node 1 and node 2. */
+/* Resolves the addresses of nodes 1 and 2. */
 static const unsigned char *look_up(const void *context, const unsigned char *address,
                                     uint32_t size)
 {
@@ -26,8 +26,8 @@ static const unsigned char *look_up(const void *context, const unsigned char *ad
     return last == 1 ? mac_one : last == 2 ? mac_two : NULL;
 }
 
-/* In memory of exactly this size. */
-static uint32_t ask_length(uint32_t length)
+/* Builds the reply from a copy of the exact size, so that sanitizers detect overruns. */
+static uint32_t respond_to_prefix(uint32_t length)
 {
     unsigned char *copy = malloc(length ? length : 1);
     assert_non_null(copy);
@@ -38,9 +38,9 @@ static uint32_t ask_length(uint32_t length)
     return size;
 }
 
-static uint32_t ask(void)
+static uint32_t respond(void)
 {
-    return ask_length(packet.length);
+    return respond_to_prefix(packet.length);
 }
 
 static struct ether_arp *make_arp(uint16_t operation, const char *sender, const char *target)
@@ -66,45 +66,45 @@ static void arp_requests_are_answered(void **state)
                                              0,  1,  8, 0, 6, 4, 0, 2, 2, 0, 0,  0,  0, 2,
                                              10, 77, 0, 2, 2, 0, 0, 0, 0, 1, 10, 77, 0, 1};
     make_arp(ARPOP_REQUEST, "10.77.0.1", "10.77.0.2");
-    assert_int_equal(ask(), sizeof(expected));
+    assert_int_equal(respond(), sizeof(expected));
     assert_memory_equal(answer, expected, sizeof(expected));
-    memcpy(packet.bytes, mac_two, 6); /* to one host, to see whether it is still there */
+    memcpy(packet.bytes, mac_two, 6); /* A unicast request checks that a host is still reachable. */
     packet_payload(&packet, 18, 0);   /* padding */
-    assert_int_equal(ask(), sizeof(expected));
+    assert_int_equal(respond(), sizeof(expected));
     assert_memory_equal(answer, expected, sizeof(expected));
     for (uint32_t length = 0; length < 42; length++)
-        assert_int_equal(ask_length(length), 0);
+        assert_int_equal(respond_to_prefix(length), 0);
 }
 
-static void other_arp_is_left_alone(void **state)
+static void other_arp_packets_are_not_answered(void **state)
 {
     (void)state;
     static const struct {
         uint16_t operation;
         const char *sender, *target;
     } cases[] = {
-        {ARPOP_REPLY, "10.77.0.1", "10.77.0.2"},   /* an answer */
-        {ARPOP_REPLY, "10.77.0.1", "10.77.0.1"},   /* gratuitous */
-        {ARPOP_REQUEST, "10.77.0.1", "10.77.0.1"}, /* gratuitous, as an announcement */
-        {ARPOP_REQUEST, "0.0.0.0", "10.77.0.1"},   /* a probe for the node's own */
-        {ARPOP_REQUEST, "0.0.0.0", "10.77.0.2"},   /* a probe for another's: who has it says so */
-        {ARPOP_REQUEST, "10.77.0.9", "10.77.0.1"}, /* about itself, from another address */
-        {ARPOP_REQUEST, "10.77.0.1", "10.77.0.3"}, /* nobody has it */
+        {ARPOP_REPLY, "10.77.0.1", "10.77.0.2"},   /* a reply */
+        {ARPOP_REPLY, "10.77.0.1", "10.77.0.1"},   /* a gratuitous reply */
+        {ARPOP_REQUEST, "10.77.0.1", "10.77.0.1"}, /* an announcement */
+        {ARPOP_REQUEST, "0.0.0.0", "10.77.0.1"},   /* a probe for the node's own address */
+        {ARPOP_REQUEST, "0.0.0.0", "10.77.0.2"},   /* a probe that the owner must answer */
+        {ARPOP_REQUEST, "10.77.0.9", "10.77.0.1"}, /* a request for the node's own address */
+        {ARPOP_REQUEST, "10.77.0.1", "10.77.0.3"}, /* an unknown address */
         {ARPOP_REQUEST, "10.77.0.1", "10.78.0.2"}, {ARPOP_RREQUEST, "10.77.0.1", "10.77.0.2"},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         make_arp(cases[i].operation, cases[i].sender, cases[i].target);
-        if (ask())
+        if (respond())
             fail_msg("case %zu is answered", i);
     }
-    for (uint32_t i = 0; i < 6; i++) { /* not of Ethernet, not of IPv4 */
+    for (uint32_t i = 0; i < 6; i++) { /* Corrupt the hardware and protocol types and sizes. */
         make_arp(ARPOP_REQUEST, "10.77.0.1", "10.77.0.2");
         packet.bytes[14 + i] ^= 1;
-        assert_int_equal(ask(), 0);
+        assert_int_equal(respond(), 0);
     }
     make_arp(ARPOP_REQUEST, "10.77.0.1", "10.77.0.2");
-    packet.bytes[6] |= 1; /* a group is no sender */
-    assert_int_equal(ask(), 0);
+    packet.bytes[6] |= 1; /* A multicast source is invalid. */
+    assert_int_equal(respond(), 0);
 }
 
 static void finish_solicitation(void)
@@ -136,11 +136,11 @@ static void solicitations_are_answered(void **state)
 {
     (void)state;
     make_solicitation("fd77::1", "fd77::2");
-    assert_int_equal(ask(), 14 + 40 + 32);
+    assert_int_equal(respond(), 14 + 40 + 32);
     assert_memory_equal(answer, mac_one, 6);
     assert_memory_equal(answer + 6, mac_two, 6);
     assert_memory_equal(answer + 12, "\x86\xdd\x60\0\0\0\0\x20\x3a\xff", 10);
-    assert_memory_equal(answer + 22, packet.bytes + 62, 16); /* from the target */
+    assert_memory_equal(answer + 22, packet.bytes + 62, 16); /* The source is the target address. */
     assert_memory_equal(answer + 38, packet.bytes + 22, 16);
     assert_memory_equal(answer + 54, "\x88\0", 2);
     assert_memory_equal(answer + 58, "\x60\0\0\0", 4); /* solicited, override, no router */
@@ -149,46 +149,47 @@ static void solicitations_are_answered(void **state)
     assert_memory_equal(answer + 80, mac_two, 6);
     assert_true(packet_transport_is_right(answer, 14, 54, sizeof(answer), IPPROTO_ICMPV6));
     for (uint32_t length = 0; length < packet.length; length++)
-        assert_int_equal(ask_length(length), 0);
+        assert_int_equal(respond_to_prefix(length), 0);
 }
 
-static void other_discovery_is_left_alone(void **state)
+static void invalid_and_unknown_solicitations_are_not_answered(void **state)
 {
     (void)state;
-    make_solicitation("::", "fd77::2"); /* is it free? */
-    assert_int_equal(ask(), 0);
-    make_solicitation("fd77::1", "fd77::1"); /* about itself */
-    assert_int_equal(ask(), 0);
-    make_solicitation("fd77::1", "fd77::3"); /* nobody has it */
-    assert_int_equal(ask(), 0);
-    make_solicitation("ff02::1", "fd77::2"); /* from a group */
-    assert_int_equal(ask(), 0);
-    make_solicitation("fd77::1", "ff77::2"); /* for a group */
-    assert_int_equal(ask(), 0);
-    make_solicitation("fd77::1", "fd77::2")->ip6_hlim = 254; /* from behind a router */
-    assert_int_equal(ask(), 0);
-    static const uint32_t places[] = {54, 55, 56, 70}; /* type, code, checksum, target */
+    make_solicitation("::", "fd77::2"); /* duplicate address detection */
+    assert_int_equal(respond(), 0);
+    make_solicitation("fd77::1", "fd77::1"); /* the node's own address */
+    assert_int_equal(respond(), 0);
+    make_solicitation("fd77::1", "fd77::3"); /* an unknown address */
+    assert_int_equal(respond(), 0);
+    make_solicitation("ff02::1", "fd77::2"); /* a multicast source */
+    assert_int_equal(respond(), 0);
+    make_solicitation("fd77::1", "ff77::2"); /* a multicast target */
+    assert_int_equal(respond(), 0);
+    /* a packet that has crossed a router */
+    make_solicitation("fd77::1", "fd77::2")->ip6_hlim = 254;
+    assert_int_equal(respond(), 0);
+    static const uint32_t offsets[] = {54, 55, 56, 70}; /* type, code, checksum, target */
     for (size_t i = 0; i < 4; i++) {
         make_solicitation("fd77::1", "fd77::2");
-        packet.bytes[places[i]] ^= 1;
+        packet.bytes[offsets[i]] ^= 1;
         if (i < 2)
             finish_solicitation();
-        assert_int_equal(ask(), 0);
+        assert_int_equal(respond(), 0);
     }
 }
 
-/* A tag is part of the question; who hears it is none of our business. */
-static void tagged_questions_are_left_alone(void **state)
+/* severd does not know which nodes belong to a VLAN. */
+static void vlan_tagged_requests_are_not_answered(void **state)
 {
     (void)state;
     make_arp(ARPOP_REQUEST, "10.77.0.1", "10.77.0.2");
     memmove(packet.bytes + 16, packet.bytes + 12, packet.length - 12);
     memcpy(packet.bytes + 12, "\x81\x00\x00\x05", 4);
     packet.length += 4;
-    assert_int_equal(ask(), 0);
+    assert_int_equal(respond(), 0);
 }
 
-/* What the packet says of who has an address, in memory of exactly its size; "": nothing. */
+/* Formats the packet's claim, or returns "" if it has none. It parses a copy of the exact size. */
 static const char *claim_of(uint32_t length)
 {
     static char text[128];
@@ -207,7 +208,7 @@ static const char *claim_of(uint32_t length)
     return text;
 }
 
-static void claims_are_read(void **state)
+static void address_claims_are_read_from_arp_and_ndp(void **state)
 {
     (void)state;
     make_arp(ARPOP_REQUEST, "10.77.0.9", "10.77.0.2");
@@ -216,11 +217,11 @@ static void claims_are_read(void **state)
         assert_string_equal(claim_of(length), "");
     make_arp(ARPOP_REPLY, "10.77.0.8", "10.77.0.8");
     assert_string_equal(claim_of(packet.length), "10.77.0.8 1");
-    make_arp(ARPOP_REQUEST, "0.0.0.0", "10.77.0.2"); /* a probe claims nothing yet */
+    make_arp(ARPOP_REQUEST, "0.0.0.0", "10.77.0.2"); /* A probe claims no address. */
     assert_string_equal(claim_of(packet.length), "");
     make_solicitation("fd77::9", "fd77::2");
     assert_string_equal(claim_of(packet.length), "fd77::9 1");
-    packet.bytes[78] = ND_OPT_MTU; /* no address of Ethernet */
+    packet.bytes[78] = ND_OPT_MTU; /* Replace the link-layer address option. */
     finish_solicitation();
     assert_string_equal(claim_of(packet.length), "");
     make_solicitation("fd77::9", "fd77::2");
@@ -230,11 +231,11 @@ static void claims_are_read(void **state)
     assert_string_equal(claim_of(packet.length), "fd77::2 1");
     for (uint32_t length = 0; length < packet.length; length++)
         assert_string_equal(claim_of(length), "");
-    packet.bytes[60] ^= 1; /* its checksum */
+    packet.bytes[60] ^= 1; /* This invalidates the checksum. */
     assert_string_equal(claim_of(packet.length), "");
 }
 
-static void link_local_addresses(void **state)
+static void a_link_local_address_is_derived_from_the_mac(void **state)
 {
     (void)state;
     unsigned char address[16], expected[16];
@@ -248,7 +249,7 @@ static bool resolves(void)
     return neighbour_is_resolution(packet.bytes, packet.length);
 }
 
-static void questions_and_answers_resolve_but_announcements_do_not(void **state)
+static void announcements_do_not_count_as_address_resolution(void **state)
 {
     (void)state;
     for (uint16_t operation = ARPOP_REQUEST; operation <= ARPOP_REPLY; operation++) {
@@ -272,13 +273,13 @@ static void questions_and_answers_resolve_but_announcements_do_not(void **state)
     assert_false(resolves());
 }
 
-static bool chatters(void)
+static bool is_control_traffic(void)
 {
     packet_lengths(&packet);
-    return neighbour_is_chatter(packet.bytes, packet.length);
+    return neighbour_is_control_traffic(packet.bytes, packet.length);
 }
 
-static void what_kernels_tell_groups_is_chatter(void **state)
+static void igmp_mld_and_router_solicitations_are_control_traffic(void **state)
 {
     (void)state;
     for (unsigned type = 0; type < 256; type++) {
@@ -287,18 +288,19 @@ static void what_kernels_tell_groups_is_chatter(void **state)
         packet_ipv6(&packet, IPPROTO_HOPOPTS);
         packet_extension(&packet, IPPROTO_ICMPV6, 8);
         packet_append(&packet, (unsigned char[8]){(unsigned char)type}, 8);
-        assert_int_equal(chatters(), type == MLD_LISTENER_QUERY || type == MLD_LISTENER_REPORT ||
-                                         type == MLD_LISTENER_REDUCTION ||
-                                         type == ND_ROUTER_SOLICIT || type == 143 /* MLDv2 */);
+        assert_int_equal(is_control_traffic(),
+                         type == MLD_LISTENER_QUERY || type == MLD_LISTENER_REPORT ||
+                             type == MLD_LISTENER_REDUCTION || type == ND_ROUTER_SOLICIT ||
+                             type == 143 /* MLDv2 */);
     }
     for (int protocol = 0; protocol < 256; protocol++) {
         packet_start(&packet);
         packet.bytes[0] = 1;
         packet_ipv4(&packet, protocol, 4);
         packet_payload(&packet, 20, 0);
-        assert_int_equal(chatters(), protocol == IPPROTO_IGMP);
-        packet.bytes[0] = 2; /* to one station */
-        assert_false(chatters());
+        assert_int_equal(is_control_traffic(), protocol == IPPROTO_IGMP);
+        packet.bytes[0] = 2; /* Make the destination unicast. */
+        assert_false(is_control_traffic());
     }
 }
 
@@ -306,14 +308,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(arp_requests_are_answered),
-        cmocka_unit_test(other_arp_is_left_alone),
+        cmocka_unit_test(other_arp_packets_are_not_answered),
         cmocka_unit_test(solicitations_are_answered),
-        cmocka_unit_test(other_discovery_is_left_alone),
-        cmocka_unit_test(tagged_questions_are_left_alone),
-        cmocka_unit_test(claims_are_read),
-        cmocka_unit_test(questions_and_answers_resolve_but_announcements_do_not),
-        cmocka_unit_test(what_kernels_tell_groups_is_chatter),
-        cmocka_unit_test(link_local_addresses),
+        cmocka_unit_test(invalid_and_unknown_solicitations_are_not_answered),
+        cmocka_unit_test(vlan_tagged_requests_are_not_answered),
+        cmocka_unit_test(address_claims_are_read_from_arp_and_ndp),
+        cmocka_unit_test(announcements_do_not_count_as_address_resolution),
+        cmocka_unit_test(igmp_mld_and_router_solicitations_are_control_traffic),
+        cmocka_unit_test(a_link_local_address_is_derived_from_the_mac),
     };
     return cmocka_run_group_tests_name("proxy/packet/neighbour", tests, NULL, NULL);
 }

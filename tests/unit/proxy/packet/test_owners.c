@@ -1,4 +1,4 @@
-/* Who is at the far end of an adopted node's cable. */
+/* Tests how the peer of an adopted node's packet is identified. */
 #include "tests/unit/proxy/packet/packets.h"
 
 #include "proxy/base/text.h"
@@ -53,7 +53,7 @@ static struct packet_owner far_end(enum packet_direction direction)
     return packet_cables_far_end(cables, cables->list, direction, packet.bytes, packet.length);
 }
 
-static void peers_end_where_the_subnet_does(void **state)
+static void the_subnet_boundary_separates_peers_from_world(void **state)
 {
     (void)state;
     assert_int_equal(owner_of(key_of("10.1.15.255")), WORLD);
@@ -79,7 +79,7 @@ static void an_address_stays_with_its_first_owner(void **state)
     assert_int_equal(owner_of(key_of("10.9.0.100")), WORLD);
 }
 
-static void an_ethernet_address_is_no_ip_address(void **state)
+static void ethernet_and_ip_keys_do_not_collide(void **state)
 {
     (void)state;
     own(packet_key_of((uint8_t[]){0xff, 0xff, 10, 9, 0, 1}, FRAME_MAC), 1);
@@ -99,7 +99,7 @@ static void make_datagram(int version, bool tagged)
     packet_lengths(&packet);
 }
 
-static void behind_a_router_the_ip_address_tells(void **state)
+static void a_node_behind_a_router_is_identified_by_ip_address(void **state)
 {
     (void)state;
     own(key_of("10.77.0.1"), HOST);
@@ -115,7 +115,7 @@ static void behind_a_router_the_ip_address_tells(void **state)
     }
 }
 
-static void a_neighbour_is_known_whatever_it_sends(void **state)
+static void a_neighbour_is_identified_by_ethernet_address(void **state)
 {
     (void)state;
     make_datagram(4, false);
@@ -128,7 +128,7 @@ static void a_neighbour_is_known_whatever_it_sends(void **state)
     assert_int_equal(far_end(PACKET_OUT).node, PEERS);
 }
 
-static void a_shared_ethernet_address_tells_nothing(void **state)
+static void a_shared_ethernet_address_is_ignored(void **state)
 {
     (void)state;
     make_datagram(4, false);
@@ -143,9 +143,12 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(peers_end_where_the_subnet_does),        TEST(an_address_stays_with_its_first_owner),
-        TEST(an_ethernet_address_is_no_ip_address),   TEST(behind_a_router_the_ip_address_tells),
-        TEST(a_neighbour_is_known_whatever_it_sends), TEST(a_shared_ethernet_address_tells_nothing),
+        TEST(the_subnet_boundary_separates_peers_from_world),
+        TEST(an_address_stays_with_its_first_owner),
+        TEST(ethernet_and_ip_keys_do_not_collide),
+        TEST(a_node_behind_a_router_is_identified_by_ip_address),
+        TEST(a_neighbour_is_identified_by_ethernet_address),
+        TEST(a_shared_ethernet_address_is_ignored),
     };
     return cmocka_run_group_tests_name("proxy/packet/owners", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The switch without faults, cuts, and what is counted. */
+/* Tests the switch's forwarding, cuts, counters and capture records. */
 #include "tests/unit/proxy/packet/traffic.h"
 
 static void datagrams_cross(struct rig *rig, unsigned from, unsigned to, int family)
@@ -14,7 +14,7 @@ static void datagrams_cross(struct rig *rig, unsigned from, unsigned to, int fam
     close(server);
 }
 
-static void everything_crosses(void **state)
+static void icmp_udp_and_tcp_are_forwarded(void **state)
 {
     (void)state;
     for (unsigned workers = 1; workers <= 2; workers++) {
@@ -35,8 +35,7 @@ static void everything_crosses(void **state)
     }
 }
 
-/* Super-packets: the packets that they stand for are counted. */
-static void a_stream_is_intact(void **state)
+static void a_gso_stream_is_intact_and_counted_in_segments(void **state)
 {
     (void)state;
     enum { BYTES = 32 << 20, PAYLOAD_MAX = 1460 };
@@ -44,7 +43,8 @@ static void a_stream_is_intact(void **state)
         struct rig rig;
         rig_open(&rig, (struct rig_options){.nodes = 2});
         struct connection connection = connect_nodes(&rig, 0, 1, families[i]);
-        /* No more under way than the rings take, however small a slow machine's packets are. */
+        /* Limit the data in flight to what the rings hold, even if a slow machine sends small
+         * packets. */
         int room = 48 << 10;
         assert_int_equal(setsockopt(connection.client, SOL_SOCKET, SO_SNDBUF, &room, sizeof(room)),
                          0);
@@ -67,14 +67,14 @@ static void frames_are_counted_exactly(void **state)
     uint32_t number;
     rig_open(&rig, (struct rig_options){.nodes = 3, .quiet = true});
     int from = rig_open_raw(&rig, 0), to[2] = {rig_open_raw(&rig, 1), rig_open_raw(&rig, 2)};
-    for (uint32_t i = 0; i < FRAMES; i += ROUND) { /* no more than a socket's buffer holds */
+    for (uint32_t i = 0; i < FRAMES; i += ROUND) { /* One round fits into a socket's buffer. */
         for (uint32_t k = i; k < i + ROUND; k++) {
             rig_send_raw(&rig, from, 1 + k % 2, k, 46 + k % PERIOD);
             bytes += k % 2 ? 0 : 46 + k % PERIOD;
         }
         for (uint32_t k = i; k < i + ROUND; k++) {
             await(&rig, rig_take_number(to[k % 2], &number));
-            assert_int_equal(number, k); /* in order */
+            assert_int_equal(number, k); /* The order is preserved. */
         }
     }
     assert_int_equal(rig_units(&rig, 0, 1), FRAMES / 2);
@@ -87,7 +87,7 @@ static void frames_are_counted_exactly(void **state)
     rig_close(&rig);
 }
 
-static void broadcast_goes_to_all_others(void **state)
+static void a_broadcast_goes_to_all_other_nodes(void **state)
 {
     (void)state;
     static const unsigned char groups[][6] = {{255, 255, 255, 255, 255, 255}, {3, 0, 0, 0, 0, 9}};
@@ -114,7 +114,7 @@ static void broadcast_goes_to_all_others(void **state)
     rig_close(&rig);
 }
 
-static void a_cut_takes_what_arrives_after_it(void **state)
+static void a_cut_drops_frames_that_are_still_unread(void **state)
 {
     (void)state;
     enum { ROUNDS = 20, FRAMES = 100 };
@@ -126,7 +126,7 @@ static void a_cut_takes_what_arrives_after_it(void **state)
             rig_send_raw(&rig, from, 1, i, 100);
             rig_send_raw(&rig, from, 2, i, 100);
         }
-        rig_cut(&rig, 0, 1); /* no loop has turned since: all of it arrives after */
+        rig_cut(&rig, 0, 1); /* The loop has not run, so all frames are read after the cut. */
         await(&rig, rig_dropped(&rig, 0, 1, FAULT_CAUSE_CUT) == (round + 1) * FRAMES);
         assert_int_equal(rig_drain(to), 0);
         rig_heal(&rig);
@@ -143,8 +143,8 @@ static void a_cut_takes_what_arrives_after_it(void **state)
     rig_close(&rig);
 }
 
-/* One way: the SYN crosses, its answer does not. The addresses of nodes are known all the same. */
-static void a_cut_is_silence(void **state)
+/* The SYN crosses and the SYN-ACK is dropped. Address resolution still works. */
+static void a_one_way_cut_makes_connect_hang_without_an_error(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -174,7 +174,7 @@ static void a_cut_is_silence(void **state)
     }
 }
 
-static void frames_for_nobody_are_counted(void **state)
+static void frames_without_a_destination_are_counted(void **state)
 {
     (void)state;
     struct rig rig;
@@ -188,7 +188,7 @@ static void frames_for_nobody_are_counted(void **state)
     rig_close(&rig);
 }
 
-static void what_the_ring_has_no_room_for_is_counted(void **state)
+static void ring_overflows_are_counted(void **state)
 {
     (void)state;
     enum { FRAMES = 700 };
@@ -205,7 +205,7 @@ static void what_the_ring_has_no_room_for_is_counted(void **state)
     rig_close(&rig);
 }
 
-static void what_the_device_refuses_is_counted(void **state)
+static void frames_that_the_device_refuses_are_counted(void **state)
 {
     (void)state;
     struct rig rig;
@@ -216,7 +216,7 @@ static void what_the_device_refuses_is_counted(void **state)
     network_set_up(netlink, "v2", 1500);
     nl_socket_free(netlink);
     rig_send_raw(&rig, from, 1, 1, 1000);
-    rig_send_raw(&rig, from, 1, 2, 5000); /* too long for the outer end of node 2 */
+    rig_send_raw(&rig, from, 1, 2, 5000); /* This exceeds the MTU of v2. */
     rig_send_raw(&rig, from, 1, 3, 1000);
     await(&rig, rig_units(&rig, 0, 1) == 2);
     assert_int_equal(rig_dropped(&rig, 0, 1, FAULT_CAUSE_QUEUE), 1);
@@ -229,14 +229,14 @@ static void what_the_device_refuses_is_counted(void **state)
     rig_close(&rig);
 }
 
-/* Captures. */
+/* --- captures --- */
 
 static struct {
     unsigned delivered, dropped, answered, answers, refusals;
     struct capture_packet last, answer;
 } noted;
 
-/* In place of proxy/capture's. */
+/* This mock replaces proxy/capture. */
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet)
 {
     assert_non_null(set);
@@ -254,7 +254,7 @@ void capture_note(struct capture_set *set, unsigned worker, const struct capture
     noted.answer.bytes = NULL;
 }
 
-static void captures_are_told_of_each_fate(void **state)
+static void captures_record_delivered_and_dropped_packets(void **state)
 {
     (void)state;
     struct rig rig;
@@ -263,7 +263,7 @@ static void captures_are_told_of_each_fate(void **state)
     memset(&noted, 0, sizeof(noted));
     rig_send_raw(&rig, from, 1, 1, 200);
     await(&rig, rig_units(&rig, 0, 1) == 1);
-    assert_int_equal(noted.delivered, 0); /* nobody listens */
+    assert_int_equal(noted.delivered, 0); /* No capture is active yet. */
     rig.captures = (struct capture_set *)&noted;
     rig_add_fault(&rig, 0, 1,
                   (struct ruleset_fault){.name = "late", .latency = {.delay_ns = NS_PER_MS}});
@@ -292,8 +292,8 @@ static void captures_are_told_of_each_fate(void **state)
     rig_close(&rig);
 }
 
-/* In the place of node 1, to node 0: who has its address, and a refusal. */
-static void captures_are_told_what_severd_says(void **state)
+/* severd sends node 0 a neighbour reply and a reject on behalf of node 1. */
+static void captures_record_replies_from_severd(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 2; i++) {
@@ -328,17 +328,17 @@ static void captures_are_told_what_severd_says(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everything_crosses),
-        cmocka_unit_test(a_stream_is_intact),
+        cmocka_unit_test(icmp_udp_and_tcp_are_forwarded),
+        cmocka_unit_test(a_gso_stream_is_intact_and_counted_in_segments),
         cmocka_unit_test(frames_are_counted_exactly),
-        cmocka_unit_test(broadcast_goes_to_all_others),
-        cmocka_unit_test(a_cut_takes_what_arrives_after_it),
-        cmocka_unit_test(a_cut_is_silence),
-        cmocka_unit_test(frames_for_nobody_are_counted),
-        cmocka_unit_test(what_the_ring_has_no_room_for_is_counted),
-        cmocka_unit_test(what_the_device_refuses_is_counted),
-        cmocka_unit_test(captures_are_told_of_each_fate),
-        cmocka_unit_test(captures_are_told_what_severd_says),
+        cmocka_unit_test(a_broadcast_goes_to_all_other_nodes),
+        cmocka_unit_test(a_cut_drops_frames_that_are_still_unread),
+        cmocka_unit_test(a_one_way_cut_makes_connect_hang_without_an_error),
+        cmocka_unit_test(frames_without_a_destination_are_counted),
+        cmocka_unit_test(ring_overflows_are_counted),
+        cmocka_unit_test(frames_that_the_device_refuses_are_counted),
+        cmocka_unit_test(captures_record_delivered_and_dropped_packets),
+        cmocka_unit_test(captures_record_replies_from_severd),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,15 @@
-/* Packets that were changed or cut short are taken by their receiver. */
+/* Tests that modified and truncated packets are made valid again. */
 #include "tests/unit/proxy/packet/packets.h"
 
 #include "proxy/base/random.h"
 #include "proxy/packet/repair.h"
 
 static struct packet packet;
-static struct random_stream dice = {.key = 8};
+static struct random_stream generator = {.key = 8};
 
 static uint32_t below(uint32_t limit)
 {
-    return (uint32_t)random_below(random_next(&dice), limit);
+    return (uint32_t)random_below(random_next(&generator), limit);
 }
 
 static void make(int version, int protocol, uint32_t payload)
@@ -35,7 +35,7 @@ static uint32_t field(uint32_t at)
     return (uint32_t)packet.bytes[at] << 8 | packet.bytes[at + 1];
 }
 
-/* That what ends at `end` says so, and has right checksums as far as it has headers. */
+/* Checks that the length fields match `end`, and that each complete header has a valid checksum. */
 static void expect_whole(uint32_t end)
 {
     static const uint32_t headers[] = {[IPPROTO_TCP] = 20, [IPPROTO_UDP] = 8};
@@ -54,7 +54,7 @@ static void expect_whole(uint32_t end)
         packet_transport_is_right(packet.bytes, network, packet.transport, end, packet.protocol));
 }
 
-static void what_is_cut_short_says_so(void **state)
+static void truncated_packets_get_correct_lengths(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 4000; i++) {
@@ -68,12 +68,12 @@ static void what_is_cut_short_says_so(void **state)
             expect_whole(end);
         else
             assert_memory_equal(packet.bytes, before.bytes, packet.length);
-        /* nothing behind the end was written to */
+        /* The bytes after the end must be unchanged. */
         assert_memory_equal(packet.bytes + end, before.bytes + end, packet.length - end);
     }
 }
 
-static void what_was_changed_is_right_again(void **state)
+static void modified_packets_get_correct_checksums(void **state)
 {
     (void)state;
     for (unsigned i = 0; i < 4000; i++) {
@@ -88,8 +88,8 @@ static void what_was_changed_is_right_again(void **state)
     }
 }
 
-/* An Ethernet frame has 60 bytes at least: what goes with the padding is nothing of the packet. */
-static void padding_may_go(void **state)
+/* Ethernet pads frames to 60 bytes, and the padding is not part of the IP packet. */
+static void truncating_padding_keeps_the_packet_length(void **state)
 {
     (void)state;
     make(4, IPPROTO_UDP, 3);
@@ -101,17 +101,17 @@ static void padding_may_go(void **state)
     expect_whole(end - 1);
 }
 
-static void what_cannot_be_read_is_left_alone(void **state)
+static void malformed_packets_and_udp_headers_of_fragments_are_unchanged(void **state)
 {
     (void)state;
     make(4, IPPROTO_UDP, 100);
-    packet.bytes[packet.network] ^= 0x10; /* version 5 */
+    packet.bytes[packet.network] ^= 0x10; /* This makes the IP version 5. */
     struct packet before = packet;
     assert_false(repair_packet(packet.bytes, packet.length, packet.length));
     assert_false(repair_packet(packet.bytes, packet.length, packet.length - 50));
     assert_memory_equal(packet.bytes, before.bytes, packet.length);
 
-    make(4, IPPROTO_UDP, 100); /* the first of several: its UDP header speaks of them all */
+    make(4, IPPROTO_UDP, 100); /* A first fragment's UDP header describes the whole datagram. */
     packet.bytes[packet.network + 6] |= 0x20;
     before = packet;
     assert_true(repair_packet(packet.bytes, packet.length, packet.length - 50));
@@ -122,10 +122,10 @@ static void what_cannot_be_read_is_left_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_cut_short_says_so),
-        cmocka_unit_test(what_was_changed_is_right_again),
-        cmocka_unit_test(padding_may_go),
-        cmocka_unit_test(what_cannot_be_read_is_left_alone),
+        cmocka_unit_test(truncated_packets_get_correct_lengths),
+        cmocka_unit_test(modified_packets_get_correct_checksums),
+        cmocka_unit_test(truncating_padding_keeps_the_packet_length),
+        cmocka_unit_test(malformed_packets_and_udp_headers_of_fragments_are_unchanged),
     };
     return cmocka_run_group_tests_name("proxy/packet/repair", tests, NULL, NULL);
 }

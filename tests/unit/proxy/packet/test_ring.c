@@ -1,4 +1,4 @@
-/* The frames of a port: what comes in, in which order and how long, and what goes out. */
+/* Tests the order and sizes of the frames that a port receives, and how it sends frames. */
 #include "tests/unit/proxy/packet/network.h"
 
 #include <errno.h>
@@ -20,7 +20,8 @@
 
 enum { TEST_ETHERTYPE = 0x88b5 /* for local experiments */, TAG = 4 };
 
-/* The least with which large frames have a ring when they may have no long queue: one of 15. */
+/* These are the smallest ring size, and the numbers of small and large frames that such rings
+ * hold. */
 enum { LEAST_BYTES = 1 << 20, LEAST_SMALL = 512, LEAST_LARGE = 15 };
 
 struct rig {
@@ -29,7 +30,7 @@ struct rig {
     int node; /* packet socket of the node, for frames of TEST_ETHERTYPE */
 };
 
-static bool has_large_ring; /* what this group of tests is about */
+static bool has_large_ring; /* The current test group receives large frames through a ring. */
 
 static void assert_kind_of_port(const struct packet_port *port)
 {
@@ -71,7 +72,7 @@ static unsigned char pattern(uint32_t seed, uint32_t position)
     return (unsigned char)(seed * 31 + position * 7 + (position >> 8));
 }
 
-/* A frame of our type, `length` bytes in all. */
+/* Builds a frame of TEST_ETHERTYPE with a total of `length` bytes. */
 static void make_frame(unsigned char *bytes, uint32_t length, uint32_t seed)
 {
     memset(bytes, 2, 2 * ETH_ALEN);
@@ -93,7 +94,7 @@ static bool is_ours(const struct packet_frame *frame)
     return frame->bytes[12] == TEST_ETHERTYPE >> 8 && frame->bytes[13] == (TEST_ETHERTYPE & 255);
 }
 
-/* The next ones of ours; what the node's kernel sends of its own is passed over. */
+/* Reads the next batch of test frames, and skips the kernel's own traffic. */
 static unsigned take_ours(struct rig *rig, struct packet_frame *frames, unsigned room)
 {
     unsigned taken, count = 0;
@@ -121,13 +122,13 @@ static void assert_frame(const struct packet_frame *frame, uint32_t length, uint
     assert_ptr_equal((unsigned char *)frame->header + sizeof(*frame->header), frame->bytes);
     for (uint32_t i = ETH_HLEN; i < length; i++)
         if (frame->bytes[i] != pattern(seed, i))
-            fail_msg("byte %u of %u is another", i, length);
+            fail_msg("byte %u of %u is wrong", i, length);
 }
 
-enum { ORDERED = 10000, IN_FLIGHT = 50 /* which there is room for */ };
+enum { ORDERED = 10000, IN_FLIGHT = 50 /* The port has room for this many. */ };
 
-/* Of the i-th frame: any mixture. */
-static uint32_t mixed(uint32_t i)
+/* Returns a pseudo-random length for frame i. */
+static uint32_t frame_length(uint32_t i)
 {
     static const uint32_t lengths[] = {
         60, 9000, PACKET_SMALL_BYTES, PACKET_SMALL_BYTES + 1, 65000, 100, 1000, 3000};
@@ -135,11 +136,11 @@ static uint32_t mixed(uint32_t i)
     return lengths[random_below(random_next(&random), 8)];
 }
 
-/* How many wait, and how many may be taken at once, is any mixture, too. */
-static cpu_set_t processors; /* that we may have */
+static cpu_set_t processors; /* the CPUs that this process may use */
 
-/* Frames that two processors bring in have no order: whoever sends stays on one. */
-static void stay_on_one_of(const cpu_set_t *allowed)
+/* Pins the thread to one CPU, because frames that are sent from different CPUs have no defined
+ * order. */
+static void pin_to_one_of(const cpu_set_t *allowed)
 {
     cpu_set_t one;
     CPU_ZERO(&one);
@@ -148,16 +149,16 @@ static void stay_on_one_of(const cpu_set_t *allowed)
     assert_int_equal(sched_setaffinity(0, sizeof(one), &one), 0);
 }
 
-static int stay(void **state)
+static int pin_thread(void **state)
 {
     (void)state;
     if (CPU_COUNT(&processors) == 0)
         sched_getaffinity(0, sizeof(processors), &processors);
-    stay_on_one_of(&processors);
+    pin_to_one_of(&processors);
     return 0;
 }
 
-static void frames_come_in_order_of_arrival(void **state)
+static void frames_are_read_in_order_of_arrival(void **state)
 {
     (void)state;
     static const unsigned rooms[] = {2, 3, 5, 20, 64};
@@ -171,13 +172,13 @@ static void frames_come_in_order_of_arrival(void **state)
         if (sent == taken && end == sent)
             end++;
         for (; sent < end && sent < ORDERED && sent < taken + IN_FLIGHT; sent++)
-            node_send(&rig, mixed(sent), sent);
+            node_send(&rig, frame_length(sent), sent);
         unsigned room = rooms[random_below(random_next(&random), 5)];
         unsigned count = take_ours(&rig, frames, room);
         assert_compare(count, >, 0);
         assert_compare(count, <=, room);
         for (unsigned i = 0; i < count; i++, taken++) {
-            assert_frame(&frames[i], mixed(taken), taken);
+            assert_frame(&frames[i], frame_length(taken), taken);
             assert_int_equal(frames[i].kind, frames[i].length > PACKET_SMALL_BYTES);
             assert_compare(frames[i].arrived_ns, >=, before_ns);
             before_ns = frames[i].arrived_ns;
@@ -196,20 +197,21 @@ static void *send_frames(void *context)
 {
     struct sender *sender = context;
     cpu_set_t others = processors;
-    CPU_CLR((unsigned)sched_getcpu(), &others); /* inherited: whoever takes has that one */
-    stay_on_one_of(CPU_COUNT(&others) ? &others : &processors);
+    /* Avoid the reader's CPU, which this thread inherited. */
+    CPU_CLR((unsigned)sched_getcpu(), &others);
+    pin_to_one_of(CPU_COUNT(&others) ? &others : &processors);
     for (uint32_t sent = 0; sent < ORDERED; sent++) {
         while (sent >= atomic_load(&sender->taken) + IN_FLIGHT)
             sched_yield();
-        node_send(&sender->rig, mixed(sent), sent);
+        node_send(&sender->rig, frame_length(sent), sent);
     }
     return NULL;
 }
 
-static void frames_come_in_order_while_others_arrive(void **state)
+static void frames_are_read_in_order_during_concurrent_sends(void **state)
 {
     (void)state;
-    static struct sender sender; /* not on the stack: a failure leaves the thread */
+    static struct sender sender; /* This is static because the thread outlives a failed test. */
     struct packet_frame frames[64];
     pthread_t thread;
     uint64_t deadline_ns = monotonic_now_ns() + 120 * NS_PER_S;
@@ -219,7 +221,7 @@ static void frames_come_in_order_while_others_arrive(void **state)
     for (uint32_t taken = 0; taken < ORDERED; atomic_store(&sender.taken, taken)) {
         unsigned count = take_ours(&sender.rig, frames, 64);
         for (unsigned i = 0; i < count; i++, taken++)
-            assert_frame(&frames[i], mixed(taken), taken);
+            assert_frame(&frames[i], frame_length(taken), taken);
         assert_compare(monotonic_now_ns(), <, deadline_ns);
     }
     pthread_join(thread, NULL);
@@ -227,8 +229,8 @@ static void frames_come_in_order_while_others_arrive(void **state)
     rig_close(&sender.rig);
 }
 
-/* Frames that are not released yet keep what they say, however many are there behind them. */
-static void no_more_are_taken_than_there_are(void **state)
+/* Frames stay intact until they are released, however many others are waiting. */
+static void a_full_ring_returns_each_frame_once(void **state)
 {
     (void)state;
     enum { SENT = LEAST_LARGE };
@@ -246,7 +248,7 @@ static void no_more_are_taken_than_there_are(void **state)
     rig_close(&rig);
 }
 
-static void what_finds_no_room_is_counted(void **state)
+static void frames_that_overflow_the_port_are_counted(void **state)
 {
     (void)state;
     enum { SENT = 600, LARGE_SENT = 200 };
@@ -277,13 +279,12 @@ static void what_finds_no_room_is_counted(void **state)
                     SENT - LEAST_SMALL + LARGE_SENT - large + 20);
     node_send(&rig, 100, 1);
     assert_int_equal(take_ours(&rig, frames, 64), 1);
-    assert_int_equal(packet_port_lost(rig.port), lost); /* it is never reset */
+    assert_int_equal(packet_port_lost(rig.port), lost); /* The count is cumulative. */
     rig_close(&rig);
 }
 
-/* What a device left before it went is all there, in its order, though sockets have an error to
- * tell. */
-static void frames_of_a_device_that_went_are_there(void **state)
+/* The frames keep their order, although the sockets have a pending error. */
+static void frames_can_be_read_after_their_device_is_deleted(void **state)
 {
     (void)state;
     static const uint32_t sent[] = {9000, 9000, 9000, 9000, 9000, 100};
@@ -308,7 +309,7 @@ static void frames_of_a_device_that_went_are_there(void **state)
     rig_close(&rig);
 }
 
-static void a_vlan_tag_is_in_its_place(void **state)
+static void a_stripped_vlan_tag_is_restored(void **state)
 {
     (void)state;
     static unsigned char sent[9000];
@@ -339,7 +340,7 @@ static void a_vlan_tag_is_in_its_place(void **state)
     rig_close(&rig);
 }
 
-static void what_is_sent_arrives_and_is_not_seen_in_the_rings(void **state)
+static void sent_frames_reach_the_node_and_do_not_loop_back(void **state)
 {
     (void)state;
     enum { FRAMES = 150, LENGTH = 300 };
@@ -367,8 +368,8 @@ static void what_is_sent_arrives_and_is_not_seen_in_the_rings(void **state)
     rig_close(&rig);
 }
 
-/* It is told once, about the one that it is about. */
-static void what_cannot_be_sent_is_skipped(void **state)
+/* The error is reported only for the frame that caused it. */
+static void a_failed_send_does_not_affect_later_frames(void **state)
 {
     (void)state;
     static struct {
@@ -395,7 +396,7 @@ static void what_cannot_be_sent_is_skipped(void **state)
     rig_close(&rig);
 }
 
-static void a_frame_wakes_who_waits(void **state)
+static void a_frame_makes_the_port_readable(void **state)
 {
     (void)state;
     struct rig rig;
@@ -412,8 +413,8 @@ static void a_frame_wakes_who_waits(void **state)
     rig_close(&rig);
 }
 
-/* As where a user may not have so long a queue for the large frames: asking for one changes
- * nothing, so they have a ring. */
+/* Simulates a user who may not enlarge receive buffers, so that large frames use a ring instead of
+ * a queue. */
 static int refuse_long_queues(void **state)
 {
     (void)state;
@@ -438,17 +439,17 @@ static int refuse_long_queues(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(frames_come_in_order_of_arrival),
-        cmocka_unit_test(frames_come_in_order_while_others_arrive),
-        cmocka_unit_test(no_more_are_taken_than_there_are),
-        cmocka_unit_test(what_finds_no_room_is_counted),
-        cmocka_unit_test(frames_of_a_device_that_went_are_there),
-        cmocka_unit_test(a_vlan_tag_is_in_its_place),
-        cmocka_unit_test(what_is_sent_arrives_and_is_not_seen_in_the_rings),
-        cmocka_unit_test(what_cannot_be_sent_is_skipped),
-        cmocka_unit_test(a_frame_wakes_who_waits),
+        cmocka_unit_test(frames_are_read_in_order_of_arrival),
+        cmocka_unit_test(frames_are_read_in_order_during_concurrent_sends),
+        cmocka_unit_test(a_full_ring_returns_each_frame_once),
+        cmocka_unit_test(frames_that_overflow_the_port_are_counted),
+        cmocka_unit_test(frames_can_be_read_after_their_device_is_deleted),
+        cmocka_unit_test(a_stripped_vlan_tag_is_restored),
+        cmocka_unit_test(sent_frames_reach_the_node_and_do_not_loop_back),
+        cmocka_unit_test(a_failed_send_does_not_affect_later_frames),
+        cmocka_unit_test(a_frame_makes_the_port_readable),
     };
-    int failed = cmocka_run_group_tests_name("a queue for large frames", tests, stay, NULL);
+    int failed = cmocka_run_group_tests_name("a queue for large frames", tests, pin_thread, NULL);
     return failed +
            cmocka_run_group_tests_name("a ring for large frames", tests, refuse_long_queues, NULL);
 }

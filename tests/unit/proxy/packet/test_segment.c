@@ -1,4 +1,4 @@
-/* Super-packets made by hand. How the kernel cuts the same ones is in test_kernel.c. */
+/* Tests the segmentation of synthetic GSO packets. test_kernel.c compares it with the kernel's. */
 #include "tests/unit/proxy/packet/packets.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 static struct packet packet;
 
-/* A super-packet of random shape; returns its header. */
+/* Builds a GSO packet with random headers, and returns its virtio-net header. */
 static struct virtio_net_hdr make_random(struct random_stream *random, uint32_t payload,
                                          uint16_t size, unsigned flags)
 {
@@ -55,7 +55,7 @@ static uint16_t get16(const unsigned char *at)
     return ntohs(value);
 }
 
-/* The fields of segment `index` of `count` against the super-packet's. */
+/* Checks the header fields of segment `index` of `count` against those of the GSO packet. */
 static void check_segment(const unsigned char *bytes, uint32_t length, uint32_t index,
                           uint32_t count, uint32_t offset)
 {
@@ -86,12 +86,12 @@ static void check_segment(const unsigned char *bytes, uint32_t length, uint32_t 
     assert_memory_equal(transport + 18, old + 18, (size_t)(old[12] >> 4) * 4 - 18);
 }
 
-static void cut_and_check(const struct virtio_net_hdr *super, uint32_t payload)
+static void segment_and_check(const struct virtio_net_hdr *gso, uint32_t payload)
 {
     struct segmenter segmenter;
     struct virtio_net_hdr header;
-    uint32_t size = super->gso_size, headers = packet.length - payload, offset = 0, index = 0;
-    uint32_t count = segment_begin(&segmenter, super, packet.bytes, packet.length), length;
+    uint32_t size = gso->gso_size, headers = packet.length - payload, offset = 0, index = 0;
+    uint32_t count = segment_begin(&segmenter, gso, packet.bytes, packet.length), length;
     assert_int_equal(count, payload <= size ? 1 : (payload + size - 1) / size);
     for (; (length = segment_length(&segmenter)) > 0; index++) {
         unsigned char *bytes = malloc(length);
@@ -112,7 +112,7 @@ static void cut_and_check(const struct virtio_net_hdr *super, uint32_t payload)
     assert_int_equal(segment_next(&segmenter, &header, NULL), 0);
 }
 
-static void segments_together_are_the_super_packet(void **state)
+static void segments_carry_the_payload_and_headers_of_the_gso_packet(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 6};
@@ -123,11 +123,12 @@ static void segments_together_are_the_super_packet(void **state)
         struct virtio_net_hdr header = make_random(&random, payload, size, flags);
         if (header.gso_type != VIRTIO_NET_HDR_GSO_UDP_L4 && (flags & 0x80))
             header.gso_type |= VIRTIO_NET_HDR_GSO_ECN;
-        cut_and_check(&header, payload);
+        segment_and_check(&header, payload);
     }
 }
 
-/* Segments first to first + count - 1, put together and, when they are several, cut again. */
+/* Merges `count` segments from `first` on, and checks that splitting the result gives the same
+ * segments. */
 static void check_run(const struct segmenter *whole, uint32_t first, uint32_t count)
 {
     static unsigned char run[70000], once[70000], twice[70000];
@@ -145,13 +146,13 @@ static void check_run(const struct segmenter *whole, uint32_t first, uint32_t co
         assert_memory_equal(twice, once, length);
         assert_memory_equal(&left, &expected, sizeof(left));
     }
-    header.gso_type = VIRTIO_NET_HDR_GSO_NONE; /* the sum of all of it */
+    header.gso_type = VIRTIO_NET_HDR_GSO_NONE; /* Checksum the merged packet as a whole. */
     assert_true(checksum_complete(&header, run, headers + payload));
     assert_true(packet_transport_is_right(run, packet.network, packet.transport, headers + payload,
                                           packet.protocol));
 }
 
-static void segments_can_be_put_together_again(void **state)
+static void adjacent_segments_can_be_merged(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 9};
@@ -169,13 +170,13 @@ static void segments_can_be_put_together_again(void **state)
     }
 }
 
-static void the_last_one_may_be_full(void **state)
+static void the_last_segment_may_have_any_size(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 7};
     for (uint32_t payload = 0; payload < 40; payload++) {
         struct virtio_net_hdr header = make_random(&random, payload, 10, TH_ACK | TH_PUSH);
-        cut_and_check(&header, payload);
+        segment_and_check(&header, payload);
     }
 }
 
@@ -188,7 +189,7 @@ static void padding_is_not_payload(void **state)
     assert_int_equal(segment_begin(&segmenter, &header, packet.bytes, packet.length + 15), 2);
 }
 
-static void what_is_one_packet_is_not_cut(void **state)
+static void an_ordinary_packet_is_not_segmented(void **state)
 {
     (void)state;
     struct segmenter segmenter;
@@ -199,7 +200,7 @@ static void what_is_one_packet_is_not_cut(void **state)
     assert_int_equal(segment_next(&segmenter, &none, NULL), 0);
 }
 
-static void what_is_not_as_it_says_cannot_be_cut(void **state)
+static void an_inconsistent_gso_packet_is_not_segmented(void **state)
 {
     (void)state;
     struct segmenter segmenter;
@@ -232,12 +233,12 @@ static void what_is_not_as_it_says_cannot_be_cut(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(segments_together_are_the_super_packet),
-        cmocka_unit_test(segments_can_be_put_together_again),
-        cmocka_unit_test(the_last_one_may_be_full),
+        cmocka_unit_test(segments_carry_the_payload_and_headers_of_the_gso_packet),
+        cmocka_unit_test(adjacent_segments_can_be_merged),
+        cmocka_unit_test(the_last_segment_may_have_any_size),
         cmocka_unit_test(padding_is_not_payload),
-        cmocka_unit_test(what_is_one_packet_is_not_cut),
-        cmocka_unit_test(what_is_not_as_it_says_cannot_be_cut),
+        cmocka_unit_test(an_ordinary_packet_is_not_segmented),
+        cmocka_unit_test(an_inconsistent_gso_packet_is_not_segmented),
     };
     return cmocka_run_group_tests_name("proxy/packet/segment", tests, NULL, NULL);
 }

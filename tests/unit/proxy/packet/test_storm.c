@@ -1,5 +1,5 @@
-/* Random traffic, super-packets among it, under faults, cuts and ports that come and go: whatever
- * happens, each packet is counted once, and no memory is kept. */
+/* Sends random traffic, including GSO packets, while faults, cuts and ports are added and removed.
+ * Every packet must be counted exactly once, and no memory may leak. */
 #include "tests/unit/proxy/packet/packets.h"
 #include "tests/unit/proxy/packet/rig.h"
 
@@ -14,14 +14,16 @@ enum { NODES = 4, ROUNDS = 600, SEGMENT = 1000, FAULTS_MAX = 6 };
 struct storm {
     struct rig rig;
     struct random_stream random;
-    int raw;                   /* of node 0, with virtio-net headers */
-    struct sockaddr_ll device; /* its own */
-    uint64_t sent;             /* packets of wire size, each copy of a broadcast */
+    int raw;                   /* node 0's packet socket, with virtio-net headers */
+    struct sockaddr_ll device; /* that socket's address */
+    uint64_t sent;             /* wire-size packets sent, counting each copy of a broadcast */
     bool gone[NODES];
-    bool small;      /* the pool: then nothing is duplicated, for who had no memory is not known */
-    uint64_t copies; /* by faults that are gone */
+    /* The pool is small. Duplicate faults are then avoided, because the number of failed copies
+     * would be unknown. */
+    bool small;
+    uint64_t copies; /* duplicates made by faults that have been removed */
     uint16_t copying[FAULTS_MAX];
-    uint64_t copied_before[FAULTS_MAX]; /* touched, when its slot was another fault's */
+    uint64_t copied_before[FAULTS_MAX]; /* each slot's count from its previous faults */
     unsigned copying_count;
 };
 
@@ -47,22 +49,22 @@ static void storm_open(struct storm *storm, uint64_t seed, bool small)
     assert_int_equal(setsockopt(storm->raw, SOL_PACKET, PACKET_VNET_HDR, &on, sizeof(on)), 0);
 }
 
-/* A frame for the node (0: for all), of one packet or of several. */
+/* Sends an ordinary or GSO packet to the node, or broadcasts it if `to` is 0. */
 static void send_one(struct storm *storm, unsigned to)
 {
     static struct packet packet;
     static unsigned char message[sizeof(struct virtio_net_hdr) + sizeof(packet.bytes)];
     static const unsigned char all[6] = {255, 255, 255, 255, 255, 255};
-    bool super = below(storm, 3) == 0;
+    bool gso = below(storm, 3) == 0;
     uint32_t payload = 1 + (uint32_t)below(storm, SEGMENT);
-    if (super)
+    if (gso)
         payload += SEGMENT + (uint32_t)below(storm, 40 * SEGMENT);
-    uint32_t segments = super ? (payload + SEGMENT - 1) / SEGMENT : 1;
+    uint32_t segments = gso ? (payload + SEGMENT - 1) / SEGMENT : 1;
     struct virtio_net_hdr header = {0};
     packet_start(&packet);
     packet_ipv4(&packet, IPPROTO_TCP, 0);
     packet_tcp(&packet, TH_ACK, 12);
-    if (super)
+    if (gso)
         header = (struct virtio_net_hdr){.flags = VIRTIO_NET_HDR_F_NEEDS_CSUM,
                                          .gso_type = VIRTIO_NET_HDR_GSO_TCPV4,
                                          .gso_size = SEGMENT,
@@ -181,7 +183,8 @@ static int still_in_kernel(const struct storm *storm)
     return bytes;
 }
 
-/* Everything that was sent to it has left the ring by then, so that one knows what is counted. */
+/* Adds or removes a port. All sent frames are processed first, so that the number of broadcast
+ * copies is known. */
 static void change_ports(struct storm *storm)
 {
     struct rig *rig = &storm->rig;
@@ -268,14 +271,14 @@ static void each_packet_is_counted_once(void **state)
         run(seed, false);
 }
 
-static void so_it_is_without_memory(void **state)
+static void each_packet_is_counted_once_when_memory_runs_out(void **state)
 {
     (void)state;
     for (uint64_t seed = 11; seed <= 14; seed++)
         run(seed, true);
 }
 
-/* In place of proxy/capture's: nobody captures. */
+/* This stub replaces proxy/capture, and must never be called. */
 void capture_note(struct capture_set *set, unsigned worker, const struct capture_packet *packet)
 {
     fail_msg("%p %u %p", (const void *)set, worker, (const void *)packet);
@@ -285,7 +288,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_packet_is_counted_once),
-        cmocka_unit_test(so_it_is_without_memory),
+        cmocka_unit_test(each_packet_is_counted_once_when_memory_runs_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

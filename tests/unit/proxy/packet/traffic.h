@@ -1,4 +1,4 @@
-/* What nodes say to each other over IP: pings, datagrams, streams. */
+/* Generates IP traffic between nodes: pings, UDP datagrams and TCP streams. */
 #ifndef SEVER_TESTS_PACKET_TRAFFIC_H
 #define SEVER_TESTS_PACKET_TRAFFIC_H
 
@@ -38,7 +38,7 @@ static inline void ping(struct rig *rig, unsigned from, unsigned to, int family)
     network_enter(&rig->network, from);
     int fd = socket(family, SOCK_RAW | SOCK_NONBLOCK, is_ipv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6);
     network_leave(&rig->network);
-    if (is_ipv4) { /* the kernel computes that of ICMPv6 */
+    if (is_ipv4) { /* For ICMPv6, the kernel computes the checksum. */
         uint32_t sum = 0x0800 + 0x0102 + 0x0304;
         request[2] = (unsigned char)(~sum >> 8);
         request[3] = (unsigned char)~sum;
@@ -46,7 +46,7 @@ static inline void ping(struct rig *rig, unsigned from, unsigned to, int family)
     assert_int_equal(
         sendto(fd, request, sizeof(request), 0, (const struct sockaddr *)&address, length),
         sizeof(request));
-    do { /* among what else a raw socket hears */
+    do { /* A raw socket also receives other ICMP messages. */
         await(rig, (got = recv(fd, reply, sizeof(reply), 0)) > 0);
     } while (reply[is_ipv4 ? 20 : 0] != (is_ipv4 ? 0 : 129));
     assert_int_equal(got, sizeof(request) + (is_ipv4 ? 20u : 0));
@@ -85,8 +85,8 @@ static inline unsigned char stream_byte(uint64_t position)
     return (unsigned char)(position * 131 + (position >> 9));
 }
 
-/* Moves so many bytes, and looks at each of them. on_step is called now and then. Fails when none
- * comes any more. */
+/* Transfers and verifies `bytes` bytes, and fails if the stream stalls. on_step, if given, is
+ * called at the start and after each eighth. */
 static inline void pump(struct rig *rig, const struct connection *connection, uint64_t bytes,
                         void (*on_step)(struct rig *rig, unsigned step))
 {
@@ -106,7 +106,7 @@ static inline void pump(struct rig *rig, const struct connection *connection, ui
         for (ssize_t got; (got = recv(connection->server, in, CHUNK, 0)) > 0;)
             for (ssize_t i = 0; i < got; i++, received++)
                 if (in[i] != stream_byte(received))
-                    fail_msg("byte %llu is another", (unsigned long long)received);
+                    fail_msg("byte %llu is wrong", (unsigned long long)received);
         if (on_step && received * STEPS >= step * bytes)
             on_step(rig, step++);
         if (monotonic_now_ns() > deadline_ns)

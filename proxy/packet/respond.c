@@ -1,9 +1,9 @@
-/* Builds TCP resets and ICMP errors (answer.h).
+/* Builds TCP resets and ICMP errors (respond.h).
  *
  * Theory of operation. A reply returns along the packet's path, so the Ethernet and IP addresses
  * are swapped and VLAN tags are kept. The headers are written in order, from Ethernet to transport,
  * and the checksums are computed last. */
-#include "proxy/packet/answer.h"
+#include "proxy/packet/respond.h"
 
 #include <netinet/in.h>
 #include <stdbool.h>
@@ -36,7 +36,8 @@ enum {
     MARK = 0x5e7e,
 };
 
-/* RFC 1122, 3.2.1.3: no group, not everybody, nobody or this host itself. */
+/* Returns false for multicast, broadcast, unspecified and loopback addresses (RFC 1122,
+ * 3.2.1.3). */
 static bool is_host_ipv4(const unsigned char *address)
 {
     return address[0] != 0 && address[0] != 127 && address[0] < 224;
@@ -84,15 +85,16 @@ static bool may_be_answered(const unsigned char *bytes, const struct frame *fram
     return true;
 }
 
-/* Everything in front of the transport, for `length` bytes of it. Returns where it is. */
+/* Writes the Ethernet and IP headers for `length` bytes of transport data, and returns where that
+ * data goes. */
 static unsigned char *write_headers(const unsigned char *bytes, const struct frame *frame,
-                                    uint8_t protocol, uint32_t length, unsigned char *answer)
+                                    uint8_t protocol, uint32_t length, unsigned char *reply)
 {
     const unsigned char *from = bytes + frame->network;
-    unsigned char *ip = answer + frame->network;
-    memcpy(answer, bytes, frame->network);
-    memcpy(answer, frame_source(bytes), FRAME_MAC);
-    memcpy(answer + FRAME_MAC, bytes, FRAME_MAC);
+    unsigned char *ip = reply + frame->network;
+    memcpy(reply, bytes, frame->network);
+    memcpy(reply, frame_source(bytes), FRAME_MAC);
+    memcpy(reply + FRAME_MAC, bytes, FRAME_MAC);
     if (frame->kind == FRAME_IPV4) {
         memset(ip, 0, IPV4_HEADER);
         ip[0] = 0x45;
@@ -115,20 +117,20 @@ static unsigned char *write_headers(const unsigned char *bytes, const struct fra
     return ip + IPV6_HEADER;
 }
 
-static uint32_t finish(unsigned char *answer, uint32_t length)
+static uint32_t finish(unsigned char *reply, uint32_t length)
 {
     struct frame frame;
-    frame_parse(answer, length, &frame);
-    checksum_repair(answer, &frame);
+    frame_parse(reply, length, &frame);
+    checksum_repair(reply, &frame);
     return length;
 }
 
-/* RFC 9293, 3.10.7.1. */
+/* Writes a RST as RFC 9293, 3.10.7.1 specifies. */
 static uint32_t write_reset(const unsigned char *bytes, const struct frame *frame,
-                            unsigned char *answer)
+                            unsigned char *reply)
 {
     const unsigned char *tcp = bytes + frame->transport;
-    unsigned char *reset = write_headers(bytes, frame, IPPROTO_TCP, TCP_HEADER, answer);
+    unsigned char *reset = write_headers(bytes, frame, IPPROTO_TCP, TCP_HEADER, reply);
     unsigned flags = tcp[13];
     memset(reset, 0, TCP_HEADER);
     memcpy(reset, tcp + 2, 2);
@@ -143,13 +145,13 @@ static uint32_t write_reset(const unsigned char *bytes, const struct frame *fram
         reset[13] |= TCP_ACK;
         bytes_put32(reset + 8, bytes_get32(tcp + 4) + used);
     }
-    return finish(answer, (uint32_t)(reset - answer) + TCP_HEADER);
+    return finish(reply, (uint32_t)(reset - reply) + TCP_HEADER);
 }
 
 /* `mtu` is 0 for the errors that have no such field. It takes the last two bytes of an ICMP header
  * (RFC 1191, 4), and the last four of an ICMPv6 header (RFC 4443, 3.2). */
 static uint32_t write_error(const unsigned char *bytes, const struct frame *frame, uint8_t code,
-                            uint16_t mtu, unsigned char *answer)
+                            uint16_t mtu, unsigned char *reply)
 {
     bool ipv4 = frame->kind == FRAME_IPV4;
     uint32_t quoted = frame->network_end - frame->network;
@@ -157,48 +159,49 @@ static uint32_t write_error(const unsigned char *bytes, const struct frame *fram
     if (quoted > most - ICMP_HEADER)
         quoted = most - ICMP_HEADER;
     unsigned char *icmp = write_headers(bytes, frame, ipv4 ? IPPROTO_ICMP : IPPROTO_ICMPV6,
-                                        ICMP_HEADER + quoted, answer);
+                                        ICMP_HEADER + quoted, reply);
     memset(icmp, 0, ICMP_HEADER);
     icmp[0] = ipv4 ? ICMP_UNREACHABLE : mtu ? ICMPV6_TOO_BIG : ICMPV6_UNREACHABLE;
     icmp[1] = code;
     bytes_put16(icmp + 6, mtu);
     memcpy(icmp + ICMP_HEADER, bytes + frame->network, quoted);
-    return finish(answer, (uint32_t)(icmp - answer) + ICMP_HEADER + quoted);
+    return finish(reply, (uint32_t)(icmp - reply) + ICMP_HEADER + quoted);
 }
 
 uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
-                        unsigned char answer[RESPONSE_BYTES_MAX])
+                        unsigned char reply[RESPONSE_BYTES_MAX])
 {
     if (!may_be_answered(bytes, frame))
         return 0;
     uint8_t port_unreachable = frame->kind == FRAME_IPV4 ? 3 : 4;
-    return frame->protocol == IPPROTO_TCP ? write_reset(bytes, frame, answer)
-                                          : write_error(bytes, frame, port_unreachable, 0, answer);
+    return frame->protocol == IPPROTO_TCP ? write_reset(bytes, frame, reply)
+                                          : write_error(bytes, frame, port_unreachable, 0, reply);
 }
 
 uint32_t respond_unreachable(const unsigned char *bytes, const struct frame *frame, bool is_host,
-                             unsigned char answer[RESPONSE_BYTES_MAX])
+                             unsigned char reply[RESPONSE_BYTES_MAX])
 {
     enum { NO_ROUTE = 0, HOST = 1, ADDRESS6 = 3 }; /* RFC 792; RFC 4443, 3.1 */
     uint8_t host = frame->kind == FRAME_IPV4 ? HOST : ADDRESS6;
     if (!may_be_answered(bytes, frame))
         return 0;
-    return write_error(bytes, frame, is_host ? host : NO_ROUTE, 0, answer);
+    return write_error(bytes, frame, is_host ? host : NO_ROUTE, 0, reply);
 }
 
 uint32_t respond_too_big(const unsigned char *bytes, const struct frame *frame, uint16_t mtu,
-                         unsigned char answer[RESPONSE_BYTES_MAX])
+                         unsigned char reply[RESPONSE_BYTES_MAX])
 {
     enum { FRAGMENTATION_NEEDED = 4 };
     if (!may_be_answered(bytes, frame))
         return 0;
     return write_error(bytes, frame, frame->kind == FRAME_IPV4 ? FRAGMENTATION_NEEDED : 0, mtu,
-                       answer);
+                       reply);
 }
 
-/* It is the reply to the RST that the sender gets, with the sequence number of the segment. */
+/* The receiver's RST is built as a reply to the sender's RST, so that it has the segment's sequence
+ * number. */
 uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
-                                unsigned char answer[RESPONSE_BYTES_MAX])
+                                unsigned char reply[RESPONSE_BYTES_MAX])
 {
     unsigned char back[RESPONSE_BYTES_MAX];
     struct frame parsed;
@@ -207,16 +210,16 @@ uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *
     frame_parse(back, write_reset(bytes, frame, back), &parsed);
     back[parsed.transport + 13] = TCP_ACK;
     memcpy(back + parsed.transport + 8, bytes + frame->transport + 4, 4);
-    return write_reset(back, &parsed, answer);
+    return write_reset(back, &parsed, reply);
 }
 
 uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
-                         unsigned char answer[RESPONSE_BYTES_MAX])
+                         unsigned char reply[RESPONSE_BYTES_MAX])
 {
-    enum { NETWORK_PROHIBITED = 9 }; /* "network unreachable" ends no datagram socket's wait */
+    enum { NETWORK_PROHIBITED = 9 }; /* A blocked UDP socket ignores "network unreachable". */
     if (frame->kind != FRAME_IPV4 || !may_be_answered(bytes, frame))
         return 0;
-    return write_error(bytes, frame, NETWORK_PROHIBITED, 0, answer);
+    return write_error(bytes, frame, NETWORK_PROHIBITED, 0, reply);
 }
 
 /* The mark is in the identification of IPv4, or in the flow label of IPv6. */
@@ -225,12 +228,12 @@ static uint32_t mark_offset(const struct frame *frame)
     return frame->network + (frame->kind == FRAME_IPV4 ? 4 : 2);
 }
 
-void respond_mark(unsigned char *answer, uint32_t length)
+void respond_mark(unsigned char *reply, uint32_t length)
 {
     struct frame frame;
-    frame_parse(answer, length, &frame);
-    bytes_put16(answer + mark_offset(&frame), MARK);
-    checksum_repair(answer, &frame);
+    frame_parse(reply, length, &frame);
+    bytes_put16(reply + mark_offset(&frame), MARK);
+    checksum_repair(reply, &frame);
 }
 
 bool respond_is_marked(const unsigned char *bytes, uint32_t length)

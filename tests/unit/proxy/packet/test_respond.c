@@ -1,19 +1,19 @@
-/* Who is told what. That the answers are those of a kernel, and reach programs, is in
- * test_kernel.c. */
+/* Tests which reply each rejected packet gets. test_kernel.c checks that the replies match the
+ * kernel's and reach applications. */
 #include "tests/unit/proxy/packet/packets.h"
 
 #include <stdlib.h>
 
-#include "proxy/packet/answer.h"
+#include "proxy/packet/respond.h"
 
 static struct packet packet;
-static unsigned char answer[RESPONSE_BYTES_MAX];
+static unsigned char reply[RESPONSE_BYTES_MAX];
 
-typedef uint32_t answer_function(const unsigned char *bytes, const struct frame *frame,
-                                 unsigned char answer[RESPONSE_BYTES_MAX]);
+typedef uint32_t reply_function(const unsigned char *bytes, const struct frame *frame,
+                                unsigned char reply[RESPONSE_BYTES_MAX]);
 
-/* From and into memory of exactly this size. */
-static uint32_t ask(answer_function *function)
+/* Builds the reply in buffers of the exact size, so that sanitizers detect overruns. */
+static uint32_t build_reply(reply_function *function)
 {
     struct frame frame;
     unsigned char *copy = malloc(packet.length), *room = malloc(RESPONSE_BYTES_MAX);
@@ -21,7 +21,7 @@ static uint32_t ask(answer_function *function)
     memcpy(copy, packet.bytes, packet.length);
     frame_parse(copy, packet.length, &frame);
     uint32_t size = function(copy, &frame, room);
-    memcpy(answer, room, size);
+    memcpy(reply, room, size);
     free(room);
     free(copy);
     return size;
@@ -29,7 +29,7 @@ static uint32_t ask(answer_function *function)
 
 static uint32_t reject(void)
 {
-    return ask(respond_reject);
+    return build_reply(respond_reject);
 }
 
 static void start(int version, int protocol)
@@ -54,19 +54,19 @@ static void assert_reset(int version, const char *sequence, const char *acknowle
                          unsigned flags)
 {
     uint32_t tcp = version == 4 ? 34 : 54;
-    assert_memory_equal(answer, "\x02\0\0\0\0\x01\x02\0\0\0\0\x02", 12);
-    assert_memory_equal(answer + tcp, "\x09\x4b\x9c\x40", 4); /* 2379, 40000 */
-    assert_memory_equal(answer + tcp + 4, sequence, 4);
-    assert_memory_equal(answer + tcp + 8, acknowledged, 4);
-    assert_int_equal(answer[tcp + 12], 0x50);
-    assert_int_equal(answer[tcp + 13], flags);
-    assert_true(packet_transport_is_right(answer, 14, tcp, tcp + 20, IPPROTO_TCP));
+    assert_memory_equal(reply, "\x02\0\0\0\0\x01\x02\0\0\0\0\x02", 12);
+    assert_memory_equal(reply + tcp, "\x09\x4b\x9c\x40", 4); /* ports 2379 and 40000 */
+    assert_memory_equal(reply + tcp + 4, sequence, 4);
+    assert_memory_equal(reply + tcp + 8, acknowledged, 4);
+    assert_int_equal(reply[tcp + 12], 0x50);
+    assert_int_equal(reply[tcp + 13], flags);
+    assert_true(packet_transport_is_right(reply, 14, tcp, tcp + 20, IPPROTO_TCP));
     if (version == 4)
-        assert_true(packet_ipv4_header_is_right(answer + 14));
+        assert_true(packet_ipv4_header_is_right(reply + 14));
 }
 
 /* The packets have sequence number 0xfffffff0 and acknowledge 77777. */
-static void tcp_is_reset(void **state)
+static void rejected_tcp_segments_get_a_reset(void **state)
 {
     (void)state;
     static const int versions[] = {4, 6};
@@ -85,12 +85,12 @@ static void tcp_is_reset(void **state)
         assert_int_equal(reject_tcp(version, TH_RST | TH_ACK, 0), 0);
     }
     start(4, IPPROTO_TCP);
-    packet_tcp(&packet, TH_ACK, 0)->th_off = 4; /* a header that can't be */
+    packet_tcp(&packet, TH_ACK, 0)->th_off = 4; /* This header length is invalid. */
     packet_lengths(&packet);
     assert_int_equal(reject(), 0);
 }
 
-static void others_get_port_unreachable(void **state)
+static void other_protocols_get_port_unreachable(void **state)
 {
     (void)state;
     static const int protocols[] = {IPPROTO_UDP, 132, 47};
@@ -102,10 +102,10 @@ static void others_get_port_unreachable(void **state)
             packet_lengths(&packet);
             uint32_t quoted = 28 + payload < 548 ? 28 + payload : 548;
             assert_int_equal(reject(), 14 + 28 + quoted);
-            assert_memory_equal(answer + 34, "\x03\x03", 2);
-            assert_memory_equal(answer + 42, packet.bytes + 14, quoted);
-            assert_true(packet_transport_is_right(answer, 14, 34, 14 + 28 + quoted, IPPROTO_ICMP));
-            assert_true(packet_ipv4_header_is_right(answer + 14));
+            assert_memory_equal(reply + 34, "\x03\x03", 2);
+            assert_memory_equal(reply + 42, packet.bytes + 14, quoted);
+            assert_true(packet_transport_is_right(reply, 14, 34, 14 + 28 + quoted, IPPROTO_ICMP));
+            assert_true(packet_ipv4_header_is_right(reply + 14));
 
             start(6, protocols[i]);
             packet_udp(&packet);
@@ -113,32 +113,31 @@ static void others_get_port_unreachable(void **state)
             packet_lengths(&packet);
             quoted = 48 + payload < 1232 ? 48 + payload : 1232;
             assert_int_equal(reject(), 14 + 48 + quoted);
-            assert_memory_equal(answer + 54, "\x01\x04", 2);
-            assert_memory_equal(answer + 62, packet.bytes + 14, quoted);
-            assert_true(
-                packet_transport_is_right(answer, 14, 54, 14 + 48 + quoted, IPPROTO_ICMPV6));
+            assert_memory_equal(reply + 54, "\x01\x04", 2);
+            assert_memory_equal(reply + 62, packet.bytes + 14, quoted);
+            assert_true(packet_transport_is_right(reply, 14, 54, 14 + 48 + quoted, IPPROTO_ICMPV6));
         }
 }
 
-static void outside_is_a_network_that_is_prohibited(void **state)
+static void packets_leaving_the_lab_get_network_prohibited(void **state)
 {
     (void)state;
     start(4, IPPROTO_TCP);
     packet_tcp(&packet, 0x02, 8);
     packet_lengths(&packet);
-    assert_compare(ask(respond_outside), >, 42);
-    assert_memory_equal(answer + 34, "\x03\x09", 2);
+    assert_compare(build_reply(respond_outside), >, 42);
+    assert_memory_equal(reply + 34, "\x03\x09", 2);
     start(4, IPPROTO_ICMP);
-    packet_append(&packet, "\3\3\0\0\0\0\0\0", 8); /* an error itself */
+    packet_append(&packet, "\3\3\0\0\0\0\0\0", 8); /* This is itself an ICMP error. */
     packet_lengths(&packet);
-    assert_int_equal(ask(respond_outside), 0);
+    assert_int_equal(build_reply(respond_outside), 0);
     start(6, IPPROTO_TCP);
     packet_tcp(&packet, 0x02, 8);
     packet_lengths(&packet);
-    assert_int_equal(ask(respond_outside), 0);
+    assert_int_equal(build_reply(respond_outside), 0);
 }
 
-static void tags_stay(void **state)
+static void replies_keep_vlan_tags(void **state)
 {
     (void)state;
     packet_start(&packet);
@@ -149,10 +148,10 @@ static void tags_stay(void **state)
     packet_payload(&packet, 2000, 1);
     packet_lengths(&packet);
     assert_int_equal(reject(), RESPONSE_BYTES_MAX);
-    assert_memory_equal(answer + 12, packet.bytes + 12, 10);
+    assert_memory_equal(reply + 12, packet.bytes + 12, 10);
 }
 
-static void nobody_is_told_of_errors(void **state)
+static void icmp_errors_get_no_reply(void **state)
 {
     (void)state;
     for (unsigned type = 0; type < 256; type++) {
@@ -165,13 +164,13 @@ static void nobody_is_told_of_errors(void **state)
         start(6, IPPROTO_ICMPV6);
         packet_append(&packet, icmp, sizeof(icmp));
         packet_lengths(&packet);
-        /* Errors; listeners; routers, neighbours, redirects; listener reports. */
+        /* These are errors, MLD, neighbour discovery and MLDv2 reports. */
         is_error = type < 128 || (type >= 130 && type <= 137) || type == 143;
         assert_int_equal(reject() > 0, !is_error);
     }
 }
 
-static void fragments(void **state)
+static void only_the_first_fragment_gets_a_reply(void **state)
 {
     (void)state;
     start(4, IPPROTO_UDP);
@@ -208,7 +207,7 @@ static uint32_t reject_between(const char *source, const char *destination)
     return reject();
 }
 
-static void only_single_hosts_are_told(void **state)
+static void only_packets_between_unicast_hosts_get_a_reply(void **state)
 {
     (void)state;
     static const char *const ipv4[] = {"0.0.0.0",        "0.1.2.3",         "127.0.0.1",
@@ -225,9 +224,10 @@ static void only_single_hosts_are_told(void **state)
         assert_int_equal(reject_between(ipv6[i], "fd77::2"), 0);
         assert_int_equal(reject_between("fd77::1", ipv6[i]), 0);
     }
-    for (unsigned place = 0; place <= 6; place += 6) { /* Ethernet: a group, or from one */
+    for (unsigned offset = 0; offset <= 6;
+         offset += 6) { /* Make each Ethernet address multicast. */
         reject_between("10.77.0.1", "10.77.0.255");
-        packet.bytes[place] |= 1;
+        packet.bytes[offset] |= 1;
         assert_int_equal(reject(), 0);
     }
     packet_start(&packet);
@@ -239,13 +239,13 @@ static void only_single_hosts_are_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tcp_is_reset),
-        cmocka_unit_test(others_get_port_unreachable),
-        cmocka_unit_test(outside_is_a_network_that_is_prohibited),
-        cmocka_unit_test(tags_stay),
-        cmocka_unit_test(nobody_is_told_of_errors),
-        cmocka_unit_test(fragments),
-        cmocka_unit_test(only_single_hosts_are_told),
+        cmocka_unit_test(rejected_tcp_segments_get_a_reset),
+        cmocka_unit_test(other_protocols_get_port_unreachable),
+        cmocka_unit_test(packets_leaving_the_lab_get_network_prohibited),
+        cmocka_unit_test(replies_keep_vlan_tags),
+        cmocka_unit_test(icmp_errors_get_no_reply),
+        cmocka_unit_test(only_the_first_fragment_gets_a_reply),
+        cmocka_unit_test(only_packets_between_unicast_hosts_get_a_reply),
     };
-    return cmocka_run_group_tests_name("proxy/packet/answer", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/packet/respond", tests, NULL, NULL);
 }

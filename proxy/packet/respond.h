@@ -8,8 +8,8 @@
  * reports, packets in which frame_parse finds no transport (such as later fragments), Ethernet or
  * IP multicast and broadcast, or packets whose source is not a single host (RFC 1122 3.2.2,
  * RFC 4443 2.4 e). The caller limits the rate of replies. */
-#ifndef SEVER_PACKET_ANSWER_H
-#define SEVER_PACKET_ANSWER_H
+#ifndef SEVER_PACKET_RESPOND_H
+#define SEVER_PACKET_RESPOND_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -21,24 +21,24 @@ enum { RESPONSE_BYTES_MAX = FRAME_HEADER + FRAME_TAGS_MAX * FRAME_TAG + 1280 };
 /* Writes the reply for this frame's sender, including its checksums. Returns its length, or 0 if
  * there is no reply. `frame` is the result of frame_parse for the bytes. */
 uint32_t respond_reject(const unsigned char *bytes, const struct frame *frame,
-                        unsigned char answer[RESPONSE_BYTES_MAX]);
+                        unsigned char reply[RESPONSE_BYTES_MAX]);
 /* Writes "host unreachable" or "network unreachable" instead, also for TCP. Their ICMPv6
  * equivalents are "address unreachable" and "no route to destination". */
 uint32_t respond_unreachable(const unsigned char *bytes, const struct frame *frame, bool is_host,
-                             unsigned char answer[RESPONSE_BYTES_MAX]);
+                             unsigned char reply[RESPONSE_BYTES_MAX]);
 /* Writes "fragmentation needed" or "packet too big" instead. `mtu` must not be 0. */
 uint32_t respond_too_big(const unsigned char *bytes, const struct frame *frame, uint16_t mtu,
-                         unsigned char answer[RESPONSE_BYTES_MAX]);
-/* Writes the RST that the receiver of this TCP segment gets in its place. */
+                         unsigned char reply[RESPONSE_BYTES_MAX]);
+/* Writes the RST that the receiver gets instead of this TCP segment. */
 uint32_t respond_reset_receiver(const unsigned char *bytes, const struct frame *frame,
-                                unsigned char answer[RESPONSE_BYTES_MAX]);
+                                unsigned char reply[RESPONSE_BYTES_MAX]);
 /* An IPv4 packet for an address outside the lab gets "network prohibited", which fails connections
  * and datagram sockets at once. The same exceptions apply. IPv6 gets no reply. */
 uint32_t respond_outside(const unsigned char *bytes, const struct frame *frame,
-                         unsigned char answer[RESPONSE_BYTES_MAX]);
+                         unsigned char reply[RESPONSE_BYTES_MAX]);
 
 /* Marks one of these replies as severd's own, in a way that survives routing and NAT. */
-void respond_mark(unsigned char *answer, uint32_t length);
+void respond_mark(unsigned char *reply, uint32_t length);
 bool respond_is_marked(const unsigned char *bytes, uint32_t length);
 
 #endif
