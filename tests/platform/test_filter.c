@@ -1,6 +1,6 @@
-/* What proxy/io/filter takes for granted of the kernel, with real sockets on loopback, for programs
- * that are attached as they are (classic) and for those that were loaded once. Where the kernel
- * refuses filters, the tests that need them are skipped and say so. */
+/* Tests the kernel behaviour on which proxy/io/filter relies, with real sockets on loopback. It
+ * covers both classic programs and programs loaded with bpf(2). Tests that need filters are
+ * skipped, with a message, if the kernel refuses them. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -28,7 +28,8 @@ enum { NOBODY = 65534, WAIT_MS = 20000 };
 
 static const char *const form_names[] = {"classic", "loaded"};
 
-/* Skips the test where filters are refused. Returns how many forms there are: 1 or 2. */
+/* Skips the test if filters are refused. Returns 2 if programs can also be loaded, and 1
+ * otherwise. */
 static int forms_or_skip(void)
 {
     int allowed = filter_allowed();
@@ -60,7 +61,7 @@ static void make_program(struct filter_program *program, const struct filter_spe
 static void attach_and_free(int fd, struct filter_program *program)
 {
     assert_int_equal(filter_attach(fd, program), 0);
-    filter_free(program); /* what is attached stays */
+    filter_free(program); /* The filter stays attached. */
 }
 
 static void attach(int fd, const struct filter_spec *spec, int form)
@@ -77,7 +78,7 @@ static void parse(const char *text, struct address *address)
         fail_msg("%s", error.message);
 }
 
-/* Returns the listener, or -errno where the machine has no such address. */
+/* Returns the listener, or -errno if the machine has no such address. */
 static int listen_on(const char *text, struct address *bound)
 {
     struct address any;
@@ -125,7 +126,7 @@ static struct tcp_info info(int fd)
     return value;
 }
 
-/* False when `until` has not come true within WAIT_MS. */
+/* Waits until the condition holds. Returns false after WAIT_MS. */
 static bool await(bool (*until)(int fd, int64_t value), int fd, int64_t value)
 {
     uint64_t deadline_ns = monotonic_now_ns() + WAIT_MS * NS_PER_MS;
@@ -158,8 +159,8 @@ static void connect_pair(int *client, int *server)
     close(listener);
 }
 
-/* A listener with a filter does not answer a SYN, on IPv4, IPv6 and both; connect() hangs, and
- * goes through when the filter is gone. What was dropped is counted at the listener. */
+/* A filtered IPv4, IPv6 or dual-stack listener ignores SYNs and counts them as dropped. connect()
+ * hangs, and succeeds once the filter is removed. */
 static void a_cut_listener_answers_no_syn(void **state)
 {
     (void)state;
@@ -195,8 +196,8 @@ static void a_cut_listener_answers_no_syn(void **state)
     }
 }
 
-/* The peer of a cut connection gets no ACK: it retransmits, each time after twice as long; nothing
- * comes in. After the heal the data is there. */
+/* The peer gets no ACK, and retransmits with exponential backoff. Its data arrives only after the
+ * heal. */
 static void a_cut_connection_makes_the_peer_back_off(void **state)
 {
     (void)state;
@@ -229,7 +230,6 @@ static void a_cut_connection_makes_the_peer_back_off(void **state)
     }
 }
 
-/* FIN and RST don't cross a cut either. */
 static void a_cut_hides_fin_and_reset(void **state)
 {
     (void)state;
@@ -251,8 +251,7 @@ static void a_cut_hides_fin_and_reset(void **state)
     }
 }
 
-/* A filter on a socket that connects later drops the answer. */
-static void a_cut_before_connect_hides_the_answer(void **state)
+static void a_filter_attached_before_connect_drops_the_syn_ack(void **state)
 {
     (void)state;
     int forms = forms_or_skip();
@@ -273,7 +272,8 @@ static void a_cut_before_connect_hides_the_answer(void **state)
     }
 }
 
-/* The number of instructions of the filter on the socket, 0 without one; -1: loaded, not shown. */
+/* Returns the number of instructions in the socket's filter, 0 without a filter, or -1 for a loaded
+ * program, which cannot be read back. */
 static int filter_length(int fd)
 {
     socklen_t length = 0;
@@ -282,8 +282,8 @@ static int filter_length(int fd)
     return (int)length;
 }
 
-/* What a listener accepts has the filter that the listener had when the client came. */
-static void accepted_sockets_inherit(void **state)
+/* A socket inherits the filter that its listener had during the handshake. */
+static void accepted_sockets_inherit_the_listener_filter(void **state)
 {
     (void)state;
     int forms = forms_or_skip();
@@ -326,8 +326,7 @@ static void attach_sources(int fd, const char *first, const char *second, int fo
     attach_and_free(fd, &program);
 }
 
-/* On a listener, hosts are told apart: one is cut, the other connects. */
-static void a_listener_cuts_some_hosts(void **state)
+static void a_listener_filter_selects_hosts_by_address(void **state)
 {
     (void)state;
     int forms = forms_or_skip();
@@ -348,8 +347,8 @@ static void a_listener_cuts_some_hosts(void **state)
     }
 }
 
-/* The same on a listener for IPv4 and IPv6: IPv4 clients are IPv4 packets. */
-static void a_dual_stack_listener_cuts_some_hosts(void **state)
+/* The filter sees IPv4 packets from IPv4 clients. */
+static void a_dual_stack_listener_filter_selects_hosts_by_address(void **state)
 {
     (void)state;
     int forms = forms_or_skip();
@@ -371,7 +370,8 @@ static void a_dual_stack_listener_cuts_some_hosts(void **state)
         assert_true(await(has_dropped, listener, 2));
         for (int i = 0; i < 2; i++)
             assert_int_equal(info(cut[i]).tcpi_state, TCP_SYN_SENT);
-        attach_sources(listener, "fd00::9", "127.0.0.3", form); /* in place of the other */
+        /* This replaces the first filter. */
+        attach_sources(listener, "fd00::9", "127.0.0.3", form);
         for (int i = 0; i < 2; i++) {
             wait_connected(cut[i]);
             close(accept_one(listener));
@@ -382,7 +382,7 @@ static void a_dual_stack_listener_cuts_some_hosts(void **state)
     }
 }
 
-/* Reads what has come and checks that the k-th byte is k's. */
+/* Reads the available bytes and verifies their pattern. */
 static void read_and_check(int fd, uint64_t *received)
 {
     static uint8_t bytes[65536];
@@ -422,7 +422,7 @@ static void transfer(int client, int server, uint64_t total)
 
 struct loss_case {
     uint32_t loss_ppb;
-    int announced_bytes; /* TCP_MAXSEG of the listener; 0: loopback's 64 KiB */
+    int announced_bytes; /* the listener's TCP_MAXSEG, or 0 for loopback's 64 KiB */
     uint64_t total;
 };
 
@@ -452,14 +452,14 @@ static void lose(const struct loss_case *loss, int form)
     close(listener);
 }
 
-/* Loss makes real retransmissions, and no byte of the stream is lost, repeated or moved, though
- * packets of many segments are shortened. With TCP_MAXSEG at the listener the client's segments are
- * those of Ethernet, on loopback too; those of 64 KiB get through, but after many timeouts. */
-static void loss_makes_retransmits_and_keeps_the_stream(void **state)
+/* No byte is lost, duplicated or reordered, although the filter truncates GSO packets. TCP_MAXSEG
+ * on the listener gives the client Ethernet's segment size, even on loopback. Segments of 64 KiB
+ * also get through, but only after many timeouts. */
+static void loss_causes_retransmits_and_keeps_the_stream_intact(void **state)
 {
     (void)state;
     static const struct loss_case cases[] = {
-        {50000000, FILTER_SEGMENT_DEFAULT, 512 << 10}, /* more would outlast WAIT_MS now and then */
+        {50000000, FILTER_SEGMENT_DEFAULT, 512 << 10}, /* More would sometimes exceed WAIT_MS. */
         {10000000, FILTER_SEGMENT_DEFAULT, 4 << 20},
         {10000000, 0, 3 << 20},
     };
@@ -468,8 +468,8 @@ static void loss_makes_retransmits_and_keeps_the_stream(void **state)
         lose(&cases[i % 3], i / 3);
 }
 
-/* Datagrams of unix sockets are filtered too, at once and one by one: what the kernel makes of the
- * program, counted. */
+/* Builds a histogram of how many segments the filter keeps. It uses Unix datagram sockets, which
+ * run the filter synchronously for each message. */
 static void count_kept(int form, uint32_t loss_ppb, unsigned segments, unsigned rounds,
                        unsigned *counts)
 {
@@ -491,9 +491,9 @@ static void count_kept(int form, uint32_t loss_ppb, unsigned segments, unsigned 
     close(pair[1]);
 }
 
-/* How many segments are kept has the distribution of the first lost one of n, each with p: k of n
- * with probability (1 - p)^k p, all with (1 - p)^n. Within six sigma. */
-static void the_kernel_draws_as_it_should(void **state)
+/* The filter keeps the segments before the first lost one. Of n segments, it must keep k with
+ * probability (1 - p)^k p, and all with probability (1 - p)^n, within six sigma. */
+static void kept_segments_follow_a_geometric_distribution(void **state)
 {
     (void)state;
     enum { ROUNDS = 20000, SEGMENTS_MAX = 45 };
@@ -535,9 +535,9 @@ static void assert_refused(const struct address *bound)
     }
 }
 
-/* shutdown(SHUT_RD) on a listener: clients that were not accepted yet are reset, new ones refused,
- * and epoll says EPOLLHUP without end; the port stays taken if it had been asked for, as
- * socket_listen always does. listen() brings all back, a filter included. */
+/* shutdown(SHUT_RD) on a listener resets the waiting clients, refuses new ones, and makes epoll
+ * report EPOLLHUP continuously. The port stays reserved if it was bound explicitly, as
+ * socket_listen always does. listen() restores the listener with its filter. */
 static void a_shut_listener_refuses_until_it_listens_again(void **state)
 {
     (void)state;
@@ -573,9 +573,9 @@ static void a_shut_listener_refuses_until_it_listens_again(void **state)
     close(listener);
 }
 
-/* A port that the kernel chose (bind to port 0) is given up by shutdown(): another may take it, and
- * listen() takes any that is free. */
-static void a_shut_listener_gives_up_a_port_it_did_not_choose(void **state)
+/* shutdown() releases a port that the kernel chose (bind to port 0). Another socket may then bind
+ * it, and listen() picks a new one. */
+static void a_shut_listener_releases_an_ephemeral_port(void **state)
 {
     (void)state;
     struct address bound, moved = {.length = sizeof(moved.storage)};
@@ -588,7 +588,7 @@ static void a_shut_listener_gives_up_a_port_it_did_not_choose(void **state)
     int rival = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(rival, (struct sockaddr *)&bound.storage, bound.length), 0);
     if (listen(listener, 16)) {
-        assert_int_equal(errno, EADDRINUSE); /* no other is free either */
+        assert_int_equal(errno, EADDRINUSE); /* No other port is free either. */
     } else {
         struct sockaddr *name = (struct sockaddr *)&moved.storage;
         assert_int_equal(getsockname(listener, name, &moved.length), 0);
@@ -598,8 +598,8 @@ static void a_shut_listener_gives_up_a_port_it_did_not_choose(void **state)
     close(listener);
 }
 
-/* Calls it in a child without this process's privileges; returns what it returns, or -ENOSYS where
- * such a child can't be had. */
+/* Calls `try` in an unprivileged child and returns its result, or -ENOSYS if the child cannot be
+ * set up. */
 static int in_child(int (*try)(void), bool in_namespace)
 {
     pid_t child = fork();
@@ -632,9 +632,9 @@ static const char *outcome(int result)
     return result ? strerror(-result) : "allowed";
 }
 
-/* Who may: this process, an ordinary user, an ordinary user in namespaces of its own. A refusal is
- * EPERM, never a success without effect. */
-static void refusals_are_permission_errors(void **state)
+/* This tries filters as this process, as an ordinary user, and as an ordinary user in new
+ * namespaces. A refusal must be a permission error, and never a success without effect. */
+static void refused_filters_give_permission_errors(void **state)
 {
     (void)state;
     int results[][2] = {
@@ -642,18 +642,18 @@ static void refusals_are_permission_errors(void **state)
         {in_child(filter_allowed, false), in_child(try_load, false)},
         {in_child(filter_allowed, true), in_child(try_load, true)},
     };
-    static const char *const who[] = {"this process", "ordinary user", "own user namespace"};
+    static const char *const users[] = {"this process", "ordinary user", "own user namespace"};
     for (int i = 0; i < 3; i++) {
         if (results[i][0] == -ENOSYS) {
-            print_message("%-18s  NOT TRIED: can't become that here\n", who[i]);
+            print_message("%-18s  NOT TRIED: can't become that here\n", users[i]);
             continue;
         }
-        print_message("%-18s  filters %s; loading %s\n", who[i], outcome(results[i][0]),
+        print_message("%-18s  filters %s; loading %s\n", users[i], outcome(results[i][0]),
                       outcome(results[i][1]));
         for (int k = 0; k < 2; k++)
             assert_true(results[i][k] == 0 || results[i][k] == -EPERM || results[i][k] == -EACCES);
     }
-    /* whoever is refused at one socket is refused at the other */
+    /* filter_allowed must agree with an actual attach. */
     struct filter_program program;
     filter_compile(&(struct filter_spec){.cut = true}, &program);
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -670,7 +670,8 @@ static int compare_u64(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* Attaches (NULL: detaches) at all sockets; the total and the median in ns. */
+/* Attaches the program to all sockets, or detaches if it is NULL. Prints the times, and returns the
+ * median in nanoseconds. */
 static uint64_t measure(const char *what, const int *fds, const struct filter_program *program)
 {
     uint64_t taken[SOCKETS], begin_ns = monotonic_now_ns(), last_ns = begin_ns;
@@ -687,8 +688,8 @@ static uint64_t measure(const char *what, const int *fds, const struct filter_pr
     return median_ns;
 }
 
-/* A loaded program is attached many times faster than one that the kernel compiles each time: what
- * makes a cut of hundreds of connections quick. */
+/* A loaded program attaches many times faster than one that the kernel compiles each time. This is
+ * why cutting hundreds of connections is quick. */
 static void loaded_programs_attach_faster(void **state)
 {
     (void)state;
@@ -723,18 +724,18 @@ static void loaded_programs_attach_faster(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refusals_are_permission_errors),
+        cmocka_unit_test(refused_filters_give_permission_errors),
         cmocka_unit_test(a_cut_listener_answers_no_syn),
         cmocka_unit_test(a_cut_connection_makes_the_peer_back_off),
         cmocka_unit_test(a_cut_hides_fin_and_reset),
-        cmocka_unit_test(a_cut_before_connect_hides_the_answer),
-        cmocka_unit_test(accepted_sockets_inherit),
-        cmocka_unit_test(a_listener_cuts_some_hosts),
-        cmocka_unit_test(a_dual_stack_listener_cuts_some_hosts),
-        cmocka_unit_test(loss_makes_retransmits_and_keeps_the_stream),
-        cmocka_unit_test(the_kernel_draws_as_it_should),
+        cmocka_unit_test(a_filter_attached_before_connect_drops_the_syn_ack),
+        cmocka_unit_test(accepted_sockets_inherit_the_listener_filter),
+        cmocka_unit_test(a_listener_filter_selects_hosts_by_address),
+        cmocka_unit_test(a_dual_stack_listener_filter_selects_hosts_by_address),
+        cmocka_unit_test(loss_causes_retransmits_and_keeps_the_stream_intact),
+        cmocka_unit_test(kept_segments_follow_a_geometric_distribution),
         cmocka_unit_test(a_shut_listener_refuses_until_it_listens_again),
-        cmocka_unit_test(a_shut_listener_gives_up_a_port_it_did_not_choose),
+        cmocka_unit_test(a_shut_listener_releases_an_ephemeral_port),
         cmocka_unit_test(loaded_programs_attach_faster),
     };
     return cmocka_run_group_tests_name("platform/filter", tests, NULL, NULL);

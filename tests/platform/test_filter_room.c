@@ -1,6 +1,6 @@
-/* What a socket's filters may take: net.core.optmem_max bytes, 20 KiB before Linux 6.9. A
- * listener's filter has all clients that are cut, or lose, in it, and another takes its place while
- * it is there: so both must fit. */
+/* Tests that listener filters fit into net.core.optmem_max, which is 20 KiB before Linux 6.9. Such
+ * a filter lists every client with a cut or packet loss. The old and the new filter coexist during
+ * a replacement, so two must fit. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -23,13 +23,13 @@ static uint32_t taken_bytes(int fd)
     return values[SK_MEMINFO_OPTMEM];
 }
 
-/* The i-th of a network whose hosts have the words from `own` on for themselves. */
-static struct filter_source make_host(size_t i, size_t own)
+/* Returns host i of a network whose addresses share their first `prefix_words` 32-bit words. */
+static struct filter_source make_host(size_t i, size_t prefix_words)
 {
     struct sockaddr_in6 in6 = {.sin6_family = AF_INET6};
     for (size_t word = 0; word < 4; word++) {
-        uint64_t bits = own == 3 ? 0xc0000001 + i : random_draw(1, i, (uint32_t)word);
-        uint32_t value = htonl(word < own ? 0xfd00 : (uint32_t)bits);
+        uint64_t bits = prefix_words == 3 ? 0xc0000001 + i : random_draw(1, i, (uint32_t)word);
+        uint32_t value = htonl(word < prefix_words ? 0xfd00 : (uint32_t)bits);
         memcpy(in6.sin6_addr.s6_addr + 4 * word, &value, 4);
     }
     struct filter_source source = {.loss_ppb = RANDOM_PPB_ONE};
@@ -38,13 +38,14 @@ static struct filter_source make_host(size_t i, size_t own)
     return source;
 }
 
-/* Attached twice, so that one replaces the other. The bytes that one takes; 0: there is no room. */
-static uint32_t try_hosts(size_t count, size_t own, bool load)
+/* Attaches a filter twice, so that it replaces itself. Returns its size in bytes, or 0 if it does
+ * not fit. */
+static uint32_t try_hosts(size_t count, size_t prefix_words, bool load)
 {
     static struct filter_source sources[HOSTS_MAX];
     struct filter_program program;
     for (size_t i = 0; i < count; i++)
-        sources[i] = make_host(i, own);
+        sources[i] = make_host(i, prefix_words);
     assert_int_equal(filter_compile_sources(sources, count, 0, &program), 0);
     if (load && filter_load(&program) < 0) {
         filter_free(&program);
@@ -62,22 +63,23 @@ static uint32_t try_hosts(size_t count, size_t own, bool load)
     return taken;
 }
 
-static void a_network_of_nodes_fits_twice(void **state)
+static void two_filters_for_128_hosts_fit_into_optmem(void **state)
 {
     (void)state;
     static const size_t counts[] = {1, 128, 256, HOSTS_MAX};
-    static const char *const owns[] = {"nothing", "32 bits", "64 bits", "96 bits"};
+    static const char *const prefixes[] = {"nothing", "32 bits", "64 bits", "96 bits"};
     if (filter_allowed() < 0) {
         print_message("SKIPPED: socket filters are refused here\n");
         skip();
     }
     for (int load = 0; load < 2; load++)
-        for (size_t own = 4; own-- > 0;)
+        for (size_t prefix_words = 4; prefix_words-- > 0;)
             for (size_t i = 0; i < 4; i++) {
-                uint32_t taken = try_hosts(counts[i], own, load);
+                uint32_t taken = try_hosts(counts[i], prefix_words, load);
                 print_message("%s: %3zu hosts that share %s: %u bytes\n",
-                              load ? "loaded" : "classic", counts[i], owns[own], taken);
-                if (taken > 0 && counts[i] <= 128 && own >= 2)
+                              load ? "loaded" : "classic", counts[i], prefixes[prefix_words],
+                              taken);
+                if (taken > 0 && counts[i] <= 128 && prefix_words >= 2)
                     assert_compare(taken, <=, ROOM_LEAST / 2);
             }
 }
@@ -85,7 +87,7 @@ static void a_network_of_nodes_fits_twice(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_network_of_nodes_fits_twice),
+        cmocka_unit_test(two_filters_for_128_hosts_fit_into_optmem),
     };
     return cmocka_run_group_tests_name("platform/filter_room", tests, NULL, NULL);
 }

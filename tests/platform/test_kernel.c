@@ -1,6 +1,6 @@
-/* What Sever takes for granted of the kernel, one test each. On a new kernel or container run this
- * first: a failure names the assumption that does not hold, before anything built on it fails in a
- * way that is harder to read. */
+/* Each test checks one of Sever's assumptions about the kernel. Run them first on a new kernel or
+ * in a new container, because their failures are easier to diagnose than those of the features that
+ * depend on them. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -40,7 +40,7 @@ static void wait_writable(int fd)
     assert_int_equal(socket_take_error(fd), 0);
 }
 
-/* client -> listener -> server, from `source` when it is not NULL. */
+/* Opens a loopback connection, from the address `source` unless that is NULL. */
 static void connect_pair(const char *source, int *client, int *server, struct address *peer)
 {
     struct address any, bound, from;
@@ -65,8 +65,8 @@ static int compare_u64(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-/* Timeouts of epoll_pwait2 are nanoseconds: half of all 200 us waits end within 1.2 ms, which no
- * millisecond epoll_wait does reliably, and none ends early. */
+/* At least half of all 200 us waits must end within 1.2 ms, and none may end early. The millisecond
+ * timeouts of epoll_wait cannot do that reliably. */
 static void epoll_waits_in_nanoseconds(void **state)
 {
     (void)state;
@@ -89,9 +89,9 @@ static void epoll_waits_in_nanoseconds(void **state)
     assert_compare(median, <, 1200000);
 }
 
-/* Every address of 127.0.0.0/8 can be bound without any set-up, and the peer sees it: how a route
- * knows the node that dials. */
-static void loopback_sources_are_seen(void **state)
+/* Every address in 127.0.0.0/8 can be bound without configuration. Routes use the source address to
+ * identify the connecting node. */
+static void a_server_sees_any_loopback_source_address(void **state)
 {
     (void)state;
     int client, server;
@@ -103,8 +103,8 @@ static void loopback_sources_are_seen(void **state)
     close(server);
 }
 
-/* connect() succeeds before anyone accepts: why a stalled cut looks connected to a client. */
-static void connect_precedes_accept(void **state)
+/* This is why a client appears to connect across a cut that only stalls. */
+static void connect_succeeds_before_accept(void **state)
 {
     (void)state;
     struct address any, bound;
@@ -117,9 +117,9 @@ static void connect_precedes_accept(void **state)
     close(listener);
 }
 
-/* An edge-triggered watch tells of each arrival though nobody reads, and SIOCINQ of how much waits:
- * how bytes that a cut holds back are counted. */
-static void arrivals_are_seen_without_reading(void **state)
+/* Together with SIOCINQ, this lets severd count the bytes that a cut holds back without reading
+ * them. */
+static void edge_triggered_epoll_reports_each_unread_arrival(void **state)
 {
     (void)state;
     int client, server;
@@ -147,9 +147,10 @@ static int bind_datagram(const char *host, struct address *bound)
     return fd;
 }
 
-/* A datagram socket that is connected to port 0 of a host hears all ports there, no other host, and
- * is told who refuses: how answers from another port than the one that was asked find back. */
-static void port_zero_is_every_port_of_a_host(void **state)
+/* A UDP socket that is connected to port 0 of a host receives from all ports of that host and from
+ * no other host, and still gets ICMP errors. UDP routes use this to accept replies from another
+ * port. */
+static void udp_connected_to_port_zero_receives_from_all_ports(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "::1"};
@@ -181,8 +182,7 @@ static void port_zero_is_every_port_of_a_host(void **state)
     }
 }
 
-/* SO_LINGER 0 and close() send RST. */
-static void linger_zero_resets(void **state)
+static void close_with_zero_so_linger_sends_rst(void **state)
 {
     (void)state;
     int client, server;
@@ -195,7 +195,7 @@ static void linger_zero_resets(void **state)
     close(client);
 }
 
-/* After shutdown(SHUT_WR) the other direction goes on. */
+/* The other direction still works after shutdown(SHUT_WR). */
 static void half_close_works(void **state)
 {
     (void)state;
@@ -212,8 +212,8 @@ static void half_close_works(void **state)
     close(server);
 }
 
-/* An abstract Unix name is a lock that dies with its holder. */
-static void abstract_names_lock(void **state)
+/* The name is released when its socket is closed. */
+static void an_abstract_unix_socket_name_works_as_a_lock(void **state)
 {
     (void)state;
     struct sockaddr_un name = {.sun_family = AF_UNIX};
@@ -253,12 +253,12 @@ static void children_die_with_their_parent(void **state)
     assert_int_equal(read(channel[0], &byte, 1), 1);
     assert_int_equal(kill(parent, SIGKILL), 0);
     assert_int_equal(waitpid(parent, NULL, 0), parent);
-    wait_readable(channel[0]); /* end of file: the grandchild, the last writer, is gone */
+    wait_readable(channel[0]); /* EOF shows that the grandchild, the last writer, has exited. */
     assert_int_equal(read(channel[0], &byte, 1), 0);
     close(channel[0]);
 }
 
-/* A shared file mapping is seen by another process at once: the clock page. */
+/* Clock pages rely on other processes seeing a write to a shared mapping at once. */
 static void shared_pages_are_coherent(void **state)
 {
     (void)state;
@@ -278,13 +278,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(epoll_waits_in_nanoseconds),
-        cmocka_unit_test(loopback_sources_are_seen),
-        cmocka_unit_test(connect_precedes_accept),
-        cmocka_unit_test(arrivals_are_seen_without_reading),
-        cmocka_unit_test(port_zero_is_every_port_of_a_host),
-        cmocka_unit_test(linger_zero_resets),
+        cmocka_unit_test(a_server_sees_any_loopback_source_address),
+        cmocka_unit_test(connect_succeeds_before_accept),
+        cmocka_unit_test(edge_triggered_epoll_reports_each_unread_arrival),
+        cmocka_unit_test(udp_connected_to_port_zero_receives_from_all_ports),
+        cmocka_unit_test(close_with_zero_so_linger_sends_rst),
         cmocka_unit_test(half_close_works),
-        cmocka_unit_test(abstract_names_lock),
+        cmocka_unit_test(an_abstract_unix_socket_name_works_as_a_lock),
         cmocka_unit_test(children_die_with_their_parent),
         cmocka_unit_test(shared_pages_are_coherent),
     };

@@ -1,6 +1,5 @@
-/* What labs take for granted of the kernel's namespaces, one test each, as whoever runs them: root,
- * or an ordinary user where the system lets him. A failure names the assumption that does not hold.
- */
+/* Each test checks one assumption that labs make about namespaces. They run as root, or as an
+ * ordinary user if the system allows user namespaces. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -25,7 +24,8 @@ static bool write_file(const char *path, const char *text)
     return done;
 }
 
-/* Into namespaces, by way of a user namespace when need be: with one's own ids, no privilege. */
+/* Enters new namespaces. If that needs privileges, it first enters a user namespace that maps the
+ * caller's own IDs. */
 static bool enter(int namespaces)
 {
     char uids[32], gids[32];
@@ -40,7 +40,7 @@ static bool enter(int namespaces)
 
 typedef int (*child_code)(void);
 
-/* The code's result, in a child of its own. */
+/* Runs the function in a child process, and returns its exit status. */
 static int run(child_code code)
 {
     int status;
@@ -72,8 +72,8 @@ static int compare_congestion_control(void)
     return strcmp(outside, inside) == 0 ? 0 : 2;
 }
 
-/* A node's TCP is that of the host: what is measured in a lab is what would be measured outside. */
-static void congestion_control_is_the_hosts(void **state)
+/* TCP therefore behaves in a lab as it does on the host. */
+static void a_network_namespace_inherits_the_congestion_control(void **state)
 {
     (void)state;
     assert_int_equal(run(compare_congestion_control), 0);
@@ -94,9 +94,9 @@ static int mount_over_hosts(void)
     return strcmp(line, "mine\n") == 0 && access("/proc/self", F_OK) == 0 ? 0 : 4;
 }
 
-/* A file stays mounted when the file system that it is on is no longer mounted anywhere; writes to
- * it are seen; and nobody outside sees any of it. */
-static void a_file_in_memory_takes_the_place_of_another(void **state)
+/* A bind-mounted file stays in place after its file system is unmounted. Writes to it are visible
+ * inside the mount namespace, and not outside. */
+static void a_tmpfs_file_can_be_mounted_over_etc_hosts(void **state)
 {
     (void)state;
     char before[512] = "", after[512] = "";
@@ -106,9 +106,9 @@ static void a_file_in_memory_takes_the_place_of_another(void **state)
     assert_string_equal(before, after);
 }
 
-/* The first process of a pid namespace, which ignores SIGCHLD, and an orphan in it that has ended:
- * the parent, outside, sees both gone by reading the end of the pipe, and by the wait. */
-static int be_first_process(void)
+/* Runs as the init process of a PID namespace. It ignores SIGCHLD, creates children and orphans,
+ * and returns 0 once all have been reaped. */
+static int run_init(void)
 {
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigaction(SIGCHLD, &ignore, NULL);
@@ -116,16 +116,16 @@ static int be_first_process(void)
         pid_t child = fork();
         if (child == 0) {
             if (fork() == 0)
-                _exit(0); /* its parent does not wait: an orphan */
+                _exit(0); /* Its parent does not wait, so it becomes an orphan. */
             _exit(0);
         }
     }
     while (waitpid(-1, NULL, 0) >= 0 || errno == EINTR)
-        ; /* ECHILD only when all are dead */
+        ; /* ECHILD is returned only when all children have exited. */
     if (errno != ECHILD)
         return 1;
     while (kill(-1, 0) == 0)
-        sched_yield(); /* the last one is being cleared away */
+        sched_yield(); /* The last one is still being reaped. */
     return errno == ESRCH ? 0 : 1;
 }
 
@@ -136,17 +136,17 @@ static int reap_without_waiting(void)
         return 2;
     pid_t first = fork();
     if (first == 0)
-        _exit(be_first_process());
+        _exit(run_init());
     return waitpid(first, &status, 0) == first && WIFEXITED(status) ? WEXITSTATUS(status) : 3;
 }
 
-static void who_ignores_sigchld_reaps_orphans(void **state)
+static void an_init_that_ignores_sigchld_reaps_orphans(void **state)
 {
     (void)state;
     assert_int_equal(run(reap_without_waiting), 0);
 }
 
-static pid_t clone_first_process(int pipe_end)
+static pid_t fork_init(int pipe_end)
 {
     pid_t pid = fork();
     if (pid == 0) {
@@ -159,8 +159,9 @@ static pid_t clone_first_process(int pipe_end)
     return pid;
 }
 
-/* A first process is immune to all signals of its own namespace; not to this one. */
-static void a_first_process_dies_with_its_parent_outside(void **state)
+/* An init process is immune to signals from its own namespace, but not to its parent-death
+ * signal. */
+static void an_init_dies_with_its_parent_in_the_outer_namespace(void **state)
 {
     (void)state;
     int ends[2];
@@ -168,7 +169,7 @@ static void a_first_process_dies_with_its_parent_outside(void **state)
     assert_int_equal(pipe2(ends, O_CLOEXEC), 0);
     pid_t parent = fork();
     if (parent == 0) {
-        if (enter(CLONE_NEWPID) && clone_first_process(ends[1]) > 0)
+        if (enter(CLONE_NEWPID) && fork_init(ends[1]) > 0)
             for (;;)
                 pause();
         _exit(1);
@@ -177,18 +178,18 @@ static void a_first_process_dies_with_its_parent_outside(void **state)
     assert_int_equal(read(ends[0], &byte, 1), 1);
     kill(parent, SIGKILL);
     assert_int_equal(waitpid(parent, NULL, 0), parent);
-    assert_int_equal(read(ends[0], &byte, 1), 0); /* nobody has the other end */
+    assert_int_equal(read(ends[0], &byte, 1), 0); /* EOF shows that the init has exited. */
     close(ends[0]);
 }
 
-/* By a descriptor of one of their processes, several at once (Linux 5.8). */
+/* Enters several namespaces of a process at once through its pidfd (Linux 5.8). */
 static int enter_by_pidfd(void)
 {
     int ends[2], status;
     char byte;
     if (!enter(CLONE_NEWPID | CLONE_NEWNET) || pipe2(ends, O_CLOEXEC))
         return 1;
-    pid_t first = clone_first_process(ends[1]);
+    pid_t first = fork_init(ends[1]);
     int pidfd = (int)syscall(SYS_pidfd_open, first, 0);
     if (read(ends[0], &byte, 1) != 1 || pidfd < 0 || setns(pidfd, CLONE_NEWPID | CLONE_NEWNET))
         return 2;
@@ -198,17 +199,17 @@ static int enter_by_pidfd(void)
     return waitpid(second, &status, 0) == second && WIFEXITED(status) ? WEXITSTATUS(status) : 4;
 }
 
-static void namespaces_are_entered_by_a_process(void **state)
+static void setns_accepts_a_pidfd(void **state)
 {
     (void)state;
 #ifdef __SANITIZE_THREAD__
-    skip(); /* its children have two threads, and two can't go into a user namespace */
+    skip(); /* Under TSan, children have two threads and cannot enter a user namespace. */
 #endif
     assert_int_equal(run(enter_by_pidfd), 0);
 }
 
-/* A process in between that has entered a pid namespace gives its child to its own parent, though
- * that is outside: who is to reap it. */
+/* An intermediate process creates a PID namespace and starts a child in it with CLONE_PARENT. This
+ * process, which is outside the namespace, must be able to reap both. */
 static int give_child_to_parent(void)
 {
     int status, failed = 0, children = 0;
@@ -228,7 +229,7 @@ static int give_child_to_parent(void)
     return failed || children != 2;
 }
 
-static void a_child_in_another_pid_namespace_can_be_ones_own(void **state)
+static void clone_parent_works_across_pid_namespaces(void **state)
 {
     (void)state;
     assert_int_equal(run(give_child_to_parent), 0);
@@ -237,12 +238,12 @@ static void a_child_in_another_pid_namespace_can_be_ones_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(congestion_control_is_the_hosts),
-        cmocka_unit_test(a_file_in_memory_takes_the_place_of_another),
-        cmocka_unit_test(who_ignores_sigchld_reaps_orphans),
-        cmocka_unit_test(a_first_process_dies_with_its_parent_outside),
-        cmocka_unit_test(namespaces_are_entered_by_a_process),
-        cmocka_unit_test(a_child_in_another_pid_namespace_can_be_ones_own),
+        cmocka_unit_test(a_network_namespace_inherits_the_congestion_control),
+        cmocka_unit_test(a_tmpfs_file_can_be_mounted_over_etc_hosts),
+        cmocka_unit_test(an_init_that_ignores_sigchld_reaps_orphans),
+        cmocka_unit_test(an_init_dies_with_its_parent_in_the_outer_namespace),
+        cmocka_unit_test(setns_accepts_a_pidfd),
+        cmocka_unit_test(clone_parent_works_across_pid_namespaces),
     };
     return cmocka_run_group_tests_name("namespaces", tests, NULL, NULL);
 }

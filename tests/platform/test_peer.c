@@ -1,4 +1,4 @@
-/* That the kernel tells whose is the other end of a connection within this machine (api/peer.h). */
+/* Tests that the kernel reveals which user owns the other end of a local connection. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -25,7 +25,8 @@ struct ends {
     int listener, client, server;
 };
 
-/* user: who connects. mark: as a severd does for a route. */
+/* Opens a connection as `user`. With `mark`, the client's socket is marked as severd marks a
+ * relayed one. */
 static struct ends open_ends(const char *listen, uid_t user, bool mark)
 {
     struct ends ends;
@@ -77,11 +78,11 @@ static int look_for_ipv6(void **state)
     return 0;
 }
 
-static void the_owner_of_a_tcp_socket(void **state)
+static void the_owner_of_a_tcp_peer_is_identified(void **state)
 {
     (void)state;
     if (peer_at(hosts[0], geteuid(), false) == API_PEER_UNKNOWN) {
-        print_message("skipped: this kernel has no tcp_diag; files tell instead\n");
+        print_message("skipped: this kernel has no tcp_diag, so severd uses the /proc fallback\n");
         skip();
     }
     for (size_t i = 0; i < host_count; i++) {
@@ -91,14 +92,14 @@ static void the_owner_of_a_tcp_socket(void **state)
     }
 }
 
-static void what_is_relayed_is_nobodys(void **state)
+static void a_relayed_connection_has_no_known_owner(void **state)
 {
     (void)state;
     for (size_t i = 0; i < host_count; i++)
         assert_int_equal(peer_at(hosts[i], geteuid(), true), API_PEER_UNKNOWN);
 }
 
-static void who_has_closed_is_nobody(void **state)
+static void a_closed_peer_has_no_known_owner(void **state)
 {
     (void)state;
     for (size_t i = 0; i < host_count; i++) {
@@ -110,8 +111,8 @@ static void who_has_closed_is_nobody(void **state)
     }
 }
 
-/* The same by files, which tell only of a socket that another program has, and no severd. */
-static void what_files_tell(void **state)
+/* The fallback accepts only a socket that belongs to a program other than severd. */
+static void the_proc_fallback_identifies_the_owner(void **state)
 {
     (void)state;
     for (size_t i = 0; i < host_count; i++) {
@@ -121,7 +122,8 @@ static void what_files_tell(void **state)
         assert_int_equal(getsockname(ends.server, (struct sockaddr *)&own.storage, &own.length), 0);
         assert_int_equal(getpeername(ends.server, (struct sockaddr *)&peer.storage, &peer.length),
                          0);
-        assert_false(peer_files_owner(&own, &peer, &owner)); /* this program has it */
+        /* This program still holds the socket. */
+        assert_false(peer_files_owner(&own, &peer, &owner));
         pid_t child = fork();
         if (child == 0) {
             prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -141,7 +143,7 @@ static void what_files_tell(void **state)
     }
 }
 
-static void the_owner_of_a_unix_socket(void **state)
+static void the_owner_of_a_unix_peer_is_identified(void **state)
 {
     (void)state;
     char path[64];
@@ -150,8 +152,7 @@ static void the_owner_of_a_unix_socket(void **state)
     assert_int_equal(unlink(path + 5), 0);
 }
 
-/* The client's socket comes from another one. */
-static void the_network_of_a_unix_socket(void **state)
+static void a_unix_peer_in_another_network_namespace_is_detected(void **state)
 {
     (void)state;
     struct address address, bound;
@@ -184,12 +185,12 @@ static void the_network_of_a_unix_socket(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_owner_of_a_tcp_socket),
-        cmocka_unit_test(what_is_relayed_is_nobodys),
-        cmocka_unit_test(who_has_closed_is_nobody),
-        cmocka_unit_test(what_files_tell),
-        cmocka_unit_test(the_owner_of_a_unix_socket),
-        cmocka_unit_test(the_network_of_a_unix_socket),
+        cmocka_unit_test(the_owner_of_a_tcp_peer_is_identified),
+        cmocka_unit_test(a_relayed_connection_has_no_known_owner),
+        cmocka_unit_test(a_closed_peer_has_no_known_owner),
+        cmocka_unit_test(the_proc_fallback_identifies_the_owner),
+        cmocka_unit_test(the_owner_of_a_unix_peer_is_identified),
+        cmocka_unit_test(a_unix_peer_in_another_network_namespace_is_detected),
     };
     return cmocka_run_group_tests_name("platform peer", tests, look_for_ipv6, NULL);
 }
