@@ -39,7 +39,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     if (host)
         memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
     for (size_t i = 0; i < words.count; i++)
-        template_add_word(&words.items, step->action == EXPERIMENT_RUN
+        template_add_word(&words.items, step_type_of(step->action)->family == STEP_COMMAND
                                             ? step_name_leader(step->command.items[i], leader)
                                             : memory_copy_text(step->command.items[i]));
     int code = template_expand_words(&cluster->experiment->cluster, places, host ? 0 : node,

@@ -22,7 +22,7 @@ bool cluster_load_has_routes(const struct real_cluster *cluster)
     const struct experiment *experiment = cluster->experiment;
     bool has_others = experiment->probe_count || experiment->cluster.system == EXPERIMENT_CLIENT;
     for (size_t i = 0; i < experiment->step_count; i++)
-        has_others |= experiment->steps[i].action == EXPERIMENT_RUN;
+        has_others |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
     return has_others && experiment->workload.kind == EXPERIMENT_COMMAND &&
            experiment->cluster.network == EXPERIMENT_ROUTES;
 }

@@ -67,7 +67,7 @@ static const char *clock_library(const struct real_cluster *cluster)
 static bool shifts_clocks(const struct experiment *experiment)
 {
     for (size_t i = 0; i < experiment->step_count; i++)
-        if (experiment->steps[i].action == EXPERIMENT_CLOCK)
+        if (step_type_of(experiment->steps[i].action)->family == STEP_CLOCK)
             return true;
     return experiment->nemesis.kinds >> NEMESIS_CLOCK & 1;
 }

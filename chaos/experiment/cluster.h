@@ -5,6 +5,7 @@
 #include "chaos/disk/fault.h"
 #include "chaos/experiment/client.h"
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
 #include "proxy/fault/ruleset.h"
 
@@ -31,14 +32,12 @@ struct experiment_launch {
  * nodes that it has adopted. */
 enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
-enum { EXPERIMENT_ADMIN_REQUESTS = 4 }; /* the actions from EXPERIMENT_ADD on */
-
 struct experiment_membership {
     bool is_described; /* If this is false, so is everything else. */
     bool can_wipe;
     size_t spares; /* The last nodes are not members at first. Their commands have `join`. */
     /* The request of each action, in the Redis protocol. It has no words if the file lacks it. */
-    struct experiment_words requests[EXPERIMENT_ADMIN_REQUESTS];
+    struct experiment_words requests[EXPERIMENT_ACTIONS];
 };
 
 /* The targets of an adopted cluster are pods, and the run takes place in a pod of its own. */

@@ -299,7 +299,7 @@ void experiment_free(struct experiment *experiment)
         free(cluster->environment[i].value);
     }
     experiment_free_words(&cluster->private_directories);
-    for (size_t i = 0; i < EXPERIMENT_ADMIN_REQUESTS; i++)
+    for (size_t i = 0; i < EXPERIMENT_ACTIONS; i++)
         experiment_free_words(&cluster->membership.requests[i]);
     experiment_free_words(&cluster->once);
     experiment_free_words(&cluster->targets);

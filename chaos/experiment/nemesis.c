@@ -17,27 +17,30 @@ enum { DEFAULT_INTERVALS = 30, LEAST_INTERVALS = 2 }; /* before the quiet time *
 
 static const struct {
     const char *name;
+    enum nemesis_need need;
     enum experiment_action action;
-    enum ruleset_fault_type type; /* of EXPERIMENT_FAULT */
-    bool needs_links;
+    enum ruleset_fault_type type;         /* of EXPERIMENT_FAULT */
     enum disk_fault_kind disk, last_disk; /* the range of its disk faults */
 } kinds[NEMESIS_KINDS] = {
-    [NEMESIS_PARTITION] = {"partition", EXPERIMENT_SPLIT, .needs_links = true},
-    [NEMESIS_KILL] = {"kill", .action = EXPERIMENT_KILL},
-    [NEMESIS_PAUSE] = {"pause", .action = EXPERIMENT_PAUSE},
-    [NEMESIS_DELAY] = {"delay", EXPERIMENT_FAULT, RULESET_LATENCY, .needs_links = true},
-    [NEMESIS_LOSS] = {"loss", EXPERIMENT_FAULT, RULESET_LOSS, .needs_links = true},
-    [NEMESIS_CLOCK] = {"clock", .action = EXPERIMENT_CLOCK},
-    [NEMESIS_POWER_OFF] = {"power-off", EXPERIMENT_POWER_OFF, .disk = DISK_POWER_OFF,
-                           DISK_POWER_OFF},
-    [NEMESIS_SLOW_DISK] = {"slow-disk", EXPERIMENT_DISK, .disk = DISK_SLOW_READ, DISK_SLOW_FSYNC},
-    [NEMESIS_DISK_FULL] = {"disk-full", EXPERIMENT_DISK, .disk = DISK_FULL, DISK_FULL},
-    [NEMESIS_DISK_ERROR] = {"disk-error", EXPERIMENT_DISK, .disk = DISK_WRITE_ERROR,
-                            DISK_FSYNC_ERROR},
-    [NEMESIS_CORRUPTION] = {"corruption", EXPERIMENT_DISK, .disk = DISK_CORRUPT, DISK_TRUNCATE},
-    [NEMESIS_MEMBERSHIP] = {"membership", .action = EXPERIMENT_ADD},
-    [NEMESIS_SNAPSHOT] = {"snapshot", .action = EXPERIMENT_SNAPSHOT},
-    [NEMESIS_TRANSFER] = {"transfer", .action = EXPERIMENT_TRANSFER},
+    [NEMESIS_PARTITION] = {"partition", NEMESIS_NEEDS_LINKS, .action = EXPERIMENT_SPLIT},
+    [NEMESIS_KILL] = {"kill", NEMESIS_NEEDS_PROCESSES, .action = EXPERIMENT_KILL},
+    [NEMESIS_PAUSE] = {"pause", NEMESIS_NEEDS_PROCESSES, .action = EXPERIMENT_PAUSE},
+    [NEMESIS_DELAY] = {"delay", NEMESIS_NEEDS_LINKS, .action = EXPERIMENT_FAULT, RULESET_LATENCY},
+    [NEMESIS_LOSS] = {"loss", NEMESIS_NEEDS_LINKS, .action = EXPERIMENT_FAULT, RULESET_LOSS},
+    [NEMESIS_CLOCK] = {"clock", NEMESIS_NEEDS_CLOCKS, .action = EXPERIMENT_CLOCK},
+    [NEMESIS_POWER_OFF] = {"power-off", NEMESIS_NEEDS_DISKS, EXPERIMENT_POWER_OFF,
+                           .disk = DISK_POWER_OFF, DISK_POWER_OFF},
+    [NEMESIS_SLOW_DISK] = {"slow-disk", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK,
+                           .disk = DISK_SLOW_READ, DISK_SLOW_FSYNC},
+    [NEMESIS_DISK_FULL] = {"disk-full", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK, .disk = DISK_FULL,
+                           DISK_FULL},
+    [NEMESIS_DISK_ERROR] = {"disk-error", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK,
+                            .disk = DISK_WRITE_ERROR, DISK_FSYNC_ERROR},
+    [NEMESIS_CORRUPTION] = {"corruption", NEMESIS_NEEDS_DISKS, EXPERIMENT_DISK,
+                            .disk = DISK_CORRUPT, DISK_TRUNCATE},
+    [NEMESIS_MEMBERSHIP] = {"membership", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_ADD},
+    [NEMESIS_SNAPSHOT] = {"snapshot", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_SNAPSHOT},
+    [NEMESIS_TRANSFER] = {"transfer", NEMESIS_NEEDS_REQUESTS, .action = EXPERIMENT_TRANSFER},
 };
 
 const char *nemesis_kind_name(enum nemesis_kind kind)
@@ -45,15 +48,38 @@ const char *nemesis_kind_name(enum nemesis_kind kind)
     return kinds[kind].name;
 }
 
+unsigned nemesis_kinds_needing(enum nemesis_need need)
+{
+    unsigned found = 0;
+    for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++)
+        found |= (unsigned)(kinds[kind].need == need) << kind;
+    return found;
+}
+
+unsigned nemesis_optional_kinds(void)
+{
+    return nemesis_kinds_needing(NEMESIS_NEEDS_DISKS) |
+           nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS);
+}
+
+const char *nemesis_kind_advice(enum nemesis_kind kind)
+{
+    if (kinds[kind].need == NEMESIS_NEEDS_REQUESTS)
+        return "accept the requests in the cluster's 'membership'";
+    return kinds[kind].need == NEMESIS_NEEDS_DISKS ? "keep their data in {dir}"
+                                                   : "use the links that Sever controls";
+}
+
 enum nemesis_kind nemesis_kind_of(const struct experiment_step *step)
 {
-    enum experiment_action action = step_is_partition(step->action)     ? EXPERIMENT_SPLIT
-                                    : step->action == EXPERIMENT_REMOVE ? EXPERIMENT_ADD
-                                                                        : step->action;
+    bool changes_members = step_type_of(step->action)->change == STEP_CHANGES_MEMBERS;
+    enum experiment_action action = step_is_partition(step->action) ? EXPERIMENT_SPLIT
+                                    : changes_members               ? EXPERIMENT_ADD
+                                                                    : step->action;
     for (unsigned kind = 0; kind < NEMESIS_KINDS && !step_ends_fault(step); kind++)
         if (kinds[kind].action == action && step->disk.kind >= kinds[kind].disk &&
             step->disk.kind <= kinds[kind].last_disk &&
-            (action != EXPERIMENT_FAULT || kinds[kind].type == step->fault.type))
+            (!step_has_link_fault(action) || kinds[kind].type == step->fault.type))
             return (enum nemesis_kind)kind;
     return NEMESIS_KINDS;
 }
@@ -94,12 +120,12 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
 static const char *find_obstacle(const struct reader *reader, unsigned kind)
 {
     const struct experiment_words *requests = reader->experiment->cluster.membership.requests;
-    if (kind == NEMESIS_MEMBERSHIP && !(requests[0].count && requests[1].count))
+    if (kind == NEMESIS_MEMBERSHIP &&
+        !(requests[EXPERIMENT_ADD].count && requests[EXPERIMENT_REMOVE].count))
         return "the cluster's 'membership' needs the keys 'add' and 'remove'";
-    if (step_sends_request(kinds[kind].action) &&
-        !requests[kinds[kind].action - EXPERIMENT_ADD].count)
+    if (step_sends_request(kinds[kind].action) && !requests[kinds[kind].action].count)
         return "the cluster's 'membership' needs a key of that name";
-    if (kinds[kind].needs_links && reader->experiment->cluster.node_count == 1)
+    if (kinds[kind].need == NEMESIS_NEEDS_LINKS && reader->experiment->cluster.node_count == 1)
         return "it needs a cluster of at least two nodes";
     if (kind == NEMESIS_CLOCK && reader_adopts(reader))
         return "the processes of adopted nodes are already running";
@@ -203,7 +229,7 @@ int reader_read_nemesis(const struct reader *reader, const struct document_node 
     if (result)
         return result;
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
-        if (kinds[kind].action != EXPERIMENT_DISK && !find_obstacle(reader, kind))
+        if (step_type_of(kinds[kind].action)->family != STEP_DISK && !find_obstacle(reader, kind))
             nemesis->kinds |= 1U << kind;
     /* The kubelet doubles its delay with each restart, so repeated kills take minutes. */
     if (!nemesis->kinds_are_listed && experiment->cluster.kubernetes.image)

@@ -23,14 +23,23 @@ enum nemesis_kind {
     NEMESIS_LOSS,
     NEMESIS_CLOCK,
     NEMESIS_POWER_OFF,
-    NEMESIS_SLOW_DISK, /* This kind and the next three are drawn only if the file lists them. */
+    NEMESIS_SLOW_DISK,
     NEMESIS_DISK_FULL,
     NEMESIS_DISK_ERROR,
     NEMESIS_CORRUPTION,
-    NEMESIS_MEMBERSHIP, /* This kind and the following ones need the cluster's key `membership`. */
+    NEMESIS_MEMBERSHIP,
     NEMESIS_SNAPSHOT,
     NEMESIS_TRANSFER,
     NEMESIS_KINDS
+};
+
+/* What a cluster must let Sever control for a kind of fault. */
+enum nemesis_need {
+    NEMESIS_NEEDS_LINKS = 1,
+    NEMESIS_NEEDS_PROCESSES,
+    NEMESIS_NEEDS_CLOCKS,
+    NEMESIS_NEEDS_DISKS,
+    NEMESIS_NEEDS_REQUESTS,
 };
 
 struct experiment_nemesis {
@@ -45,6 +54,12 @@ struct experiment_nemesis {
 };
 
 const char *nemesis_kind_name(enum nemesis_kind kind);
+/* Returns the kinds that have this need, with one bit for each. */
+unsigned nemesis_kinds_needing(enum nemesis_need need);
+/* Returns the kinds that need disks or requests, which only some clusters have. */
+unsigned nemesis_optional_kinds(void);
+/* Returns what the nodes must do for the kind to have an effect. It follows "check that they". */
+const char *nemesis_kind_advice(enum nemesis_kind kind);
 /* Returns the kind of the fault that a step begins, or NEMESIS_KINDS if it has none of them. */
 enum nemesis_kind nemesis_kind_of(const struct experiment_step *step);
 

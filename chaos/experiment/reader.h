@@ -106,48 +106,14 @@ int reader_check_template_with(const struct reader *reader, const struct documen
 bool reader_template_uses(const struct reader *reader, const char *template, bool script,
                           const char *const *more, const char *name);
 
-/* These three fill step->groups. The first reads one list of nodes, as a string or a YAML list. */
-int reader_read_nodes(const struct reader *reader, const struct document_node *node,
-                      struct experiment_step *step);
-/* Reads "GROUP / GROUP", "GROUP->GROUP", "GROUP<->GROUP" or a shape. A cut can't use "/". */
-int reader_read_groups(const struct reader *reader, const struct document_node *node,
-                       struct experiment_step *step);
-/* Reads "GROUP->GROUP" or "GROUP<->GROUP". */
-int reader_read_link(const struct reader *reader, const struct document_node *node,
-                     struct experiment_step *step);
 /* Reads a command, given as a list or as one string. `check` checks each argument's variables. */
 typedef int reader_check_fn(const struct reader *reader, const struct document_node *argument);
 int reader_read_command(const struct reader *reader, const struct document_node *node,
                         const char *what, reader_check_fn *check, struct experiment_words *words);
 /* Checks the variables in an argument of a node's command. */
 int reader_check_argument(const struct reader *reader, const struct document_node *argument);
-/* These read the values of `stop`, `restart` and `run`. */
-int reader_read_stop(const struct reader *reader, const struct document_node *value,
-                     struct experiment_step *step);
-int reader_read_restart(const struct reader *reader, const struct document_node *value,
-                        struct experiment_step *step);
-int reader_read_run(const struct reader *reader, const struct document_node *value,
-                    struct experiment_step *step);
-/* Reads the value of `add`, `remove`, `transfer` or `snapshot`, as step->action says. */
-int reader_read_admin(const struct reader *reader, const struct document_node *value,
-                      struct experiment_step *step);
 /* Reads the cluster's key `membership`, after the nodes' commands and the system. */
 int reader_read_membership(const struct reader *reader, const struct document_node *map);
-/* The maps of `delay`, `loss`, `rate` and `fault` -> step->fault and its link. */
-int reader_read_delay(const struct reader *reader, const struct document_node *value,
-                      struct experiment_step *step);
-int reader_read_loss(const struct reader *reader, const struct document_node *value,
-                     struct experiment_step *step);
-int reader_read_rate(const struct reader *reader, const struct document_node *value,
-                     struct experiment_step *step);
-int reader_read_fault(const struct reader *reader, const struct document_node *value,
-                      struct experiment_step *step);
-/* Reads the map of `clock`. */
-int reader_read_clock(const struct reader *reader, const struct document_node *value,
-                      struct experiment_step *step);
-/* Reads the value of `power-off` or of `disk`, as step->action says. */
-int reader_read_disk(const struct reader *reader, const struct document_node *value,
-                     struct experiment_step *step);
 /* Reads the cluster's key `disk`. */
 int reader_read_disk_options(const struct reader *reader, const struct document_node *map);
 /* Notes that the nodes need disks that can fail, or refuses `node` if they can't have any. */

@@ -120,12 +120,9 @@ static bool continues_group(const struct reader *reader, const char *text)
 
 static bool takes_nodes(const char *key)
 {
-    static const char *const keys[] = {"split", "cut",    "isolate", "kill", "power-off",
-                                       "pause", "resume", "restart", "stop"};
-    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        if (strcmp(key, keys[i]) == 0)
-            return true;
-    return false;
+    const struct step_type *type = step_type_find(key);
+    return type && (type->operand == STEP_TAKES_NODES || type->operand == STEP_TAKES_GROUPS ||
+                    type->operand == STEP_TAKES_SIDES);
 }
 
 const struct document_node *typing_join_groups(const struct reader *reader,

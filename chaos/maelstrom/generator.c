@@ -142,7 +142,7 @@ static void toggle(struct maelstrom_nemesis *self)
     memcpy(step.name, self->name, sizeof(step.name));
     if (self->on && self->node)
         add_member(&step, 0, self->node);
-    if (step.action == EXPERIMENT_RESTART)
+    if (step_starts_nodes(step.action))
         text_append(&what, ": %s restarts", self->node);
     if (self->on || begin(self, &step, &what)) {
         step.at_ns = nemesis_timeline_ns(self->test->nemesis);

@@ -150,24 +150,25 @@ static int read_clock(const char *text, struct clock_rule *rule, struct error *e
 }
 
 /* Reads "random" or "random:KIND:KIND". Not every program's clock can be shifted, so that kind is
- * used only on request. The kinds after it need disks, which these nodes do not have. */
+ * used only on request. These nodes have no disks and accept no membership requests. */
 static int read_random(struct maelstrom_fault *fault, const char *text, struct error *error)
 {
     fault->kind = MAELSTROM_RANDOM;
     for (const char *at = strchr(text, ':'); at; at = strchr(at + 1, ':')) {
         size_t length = strcspn(at + 1, ":");
         enum nemesis_kind kind = 0;
-        while (kind <= NEMESIS_CLOCK && (strlen(nemesis_kind_name(kind)) != length ||
-                                         memcmp(nemesis_kind_name(kind), at + 1, length) != 0))
+        while (kind < NEMESIS_KINDS && (strlen(nemesis_kind_name(kind)) != length ||
+                                        memcmp(nemesis_kind_name(kind), at + 1, length) != 0))
             kind++;
-        if (kind > NEMESIS_CLOCK)
+        if (kind == NEMESIS_KINDS || nemesis_optional_kinds() >> kind & 1)
             return error_set(error, -EINVAL,
                              "%s: write kinds of faults after random, as in random:partition:kill",
                              fault->name);
         fault->random_kinds |= 1U << kind;
     }
     if (!fault->random_kinds)
-        fault->random_kinds = (1U << NEMESIS_CLOCK) - 1;
+        fault->random_kinds = nemesis_kinds_needing(NEMESIS_NEEDS_LINKS) |
+                              nemesis_kinds_needing(NEMESIS_NEEDS_PROCESSES);
     return 0;
 }
 

@@ -75,7 +75,7 @@ int cluster_format_request(const struct experiment_cluster *cluster,
                            const struct template_place *places, enum experiment_action action,
                            size_t subject, struct text *out, struct error *error)
 {
-    const struct experiment_words *request = &cluster->membership.requests[action - EXPERIMENT_ADD];
+    const struct experiment_words *request = &cluster->membership.requests[action];
     struct template_place *seen = memory_copy(places, cluster->node_count, sizeof(*places));
     char **words = NULL;
     memcpy(seen[subject].own, seen[subject].seen, sizeof(seen->own));

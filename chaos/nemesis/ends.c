@@ -13,7 +13,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/step/play.h"
 
 /* ---- automatic ends -------------------------------------------------------------------------- */
 
@@ -21,18 +21,7 @@
 static bool find_node_fault(const struct nemesis *nemesis, size_t node, enum experiment_action end,
                             size_t *fault)
 {
-    enum cluster_node_state state = nemesis->cluster->state(nemesis->context, node);
-    if (end == EXPERIMENT_CLOCK) {
-        *fault = nemesis->nodes[node].clock_record;
-        return nemesis->state.shifted[node];
-    }
-    if (end == EXPERIMENT_DISK) {
-        *fault = nemesis->nodes[node].disk_record;
-        return nemesis->nodes[node].disk != DISK_HEALTHY;
-    }
-    *fault = nemesis->nodes[node].process_record;
-    return state != CLUSTER_RUNNING && (end == EXPERIMENT_RESTART || state == CLUSTER_PAUSED) &&
-           nemesis->state.exit[node] == CHECK_EXIT_NONE;
+    return nemesis_player_of(end)->find_fault(nemesis, node, fault);
 }
 
 bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *end)
@@ -63,11 +52,11 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     size_t node_count = 0;
     text_append(&text, "end of %s", record->step->text);
     step->at_ns = at_ns;
-    step->action = step_end_action(record->step->action);
+    step->action = step_type_of(record->step->action)->ended_by->action;
     step->text = text.data;
     step->line = record->step->line;
     step->column = record->step->column;
-    if (step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR) {
+    if (step_ends_by_name(step->action)) {
         memcpy(step->name, record->step->name, sizeof(step->name));
     } else {
         for (size_t i = 0; i < nemesis->state.count; i++)
@@ -96,7 +85,7 @@ static bool is_overdue(struct search *search, size_t index, uint64_t at_ns)
     const struct nemesis_record *fault = &search->nemesis->records[index];
     uint64_t end_ns = fault->origin_ns + at_ns;
     if (!fault->done_ns || search->origin_ns < fault->origin_ns + NEMESIS_LATE_NS ||
-        (fault->step->action == EXPERIMENT_FAULT && fault->proof == NEMESIS_PENDING))
+        (step_has_link_fault(fault->step->action) && fault->proof == NEMESIS_PENDING))
         return false;
     if (end_ns > search->now_ns && end_ns < search->next_ns)
         search->next_ns = end_ns;
@@ -110,13 +99,16 @@ static bool find_overdue_fault(struct search *search, size_t index, size_t *faul
     const struct nemesis *nemesis = search->nemesis;
     const struct experiment_step *end = nemesis->records[index].step;
     bool found = false;
-    for (size_t i = 0, record; i < nemesis->rule_count + 2 * nemesis->state.count; i++) {
-        size_t setting = i - nemesis->rule_count; /* Each node has a clock and a disk. */
+    for (size_t i = 0, record; i < nemesis->rule_count + EXPERIMENT_ACTIONS * nemesis->state.count;
+         i++) {
+        /* After the rules, the loop visits each setting of each node, such as its clock. */
+        size_t setting = i - nemesis->rule_count;
+        enum experiment_action action = (enum experiment_action)(setting % EXPERIMENT_ACTIONS);
         bool active =
             i < nemesis->rule_count
                 ? nemesis_rule(nemesis, i, &record) && nemesis->rules[i].stage != RULE_ENDING
-                : find_node_fault(nemesis, setting / 2,
-                                  setting % 2 ? EXPERIMENT_DISK : EXPERIMENT_CLOCK, &record);
+                : step_is_setting(action) &&
+                      find_node_fault(nemesis, setting / EXPERIMENT_ACTIONS, action, &record);
         if (!active || !step_is_ended_by(nemesis->records[record].step, end))
             continue;
         bool overdue = is_overdue(search, record, end->at_ns);
@@ -142,7 +134,7 @@ static bool depends_on(const struct nemesis *nemesis, const struct experiment_st
              step_uses(earlier->step, (enum experiment_selector_kind)kind)))
             return true;
     }
-    return action == EXPERIMENT_RUN ||
+    return step_type_of(action)->family == STEP_COMMAND ||
            (nemesis_preview(nemesis, earlier, SELECT_NO_LEADER) & nodes) != 0;
 }
 
@@ -177,7 +169,7 @@ static bool overtakes(struct search *search, size_t *index)
     if (record->is_automatic)
         return is_overdue(search, record->fault, step->at_ns) &&
                nemesis_update_end(nemesis, record);
-    if (step->action != EXPERIMENT_HEAL && step->action != EXPERIMENT_CLEAR)
+    if (!step_ends_by_name(step->action))
         return ends_overdue_nodes(search, *index);
     if (!find_overdue_fault(search, *index, &fault, &shared))
         return false;

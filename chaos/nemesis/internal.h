@@ -1,4 +1,4 @@
-/* The state of the nemesis. schedule.c and ends.c decide when a step is played, actions.c says what
+/* The state of the nemesis. schedule.c and ends.c decide when a step is played, step/ says what
  * it does, network.c keeps the partitions and faults, and nemesis.c observes the results. */
 #ifndef SEVER_CHAOS_NEMESIS_INTERNAL_H
 #define SEVER_CHAOS_NEMESIS_INTERNAL_H
@@ -95,7 +95,7 @@ bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *en
  * it lowers that time. */
 bool nemesis_find_overdue_end(struct nemesis *nemesis, size_t *index, uint64_t *next_ns);
 
-/* ---- actions.c ------------------------------------------------------------------------------- */
+/* ---- step/play.c, step/process.c and step/clock.c -------------------------------------------- */
 
 /* Returns the node that claims to lead in the highest term, or SELECT_NO_LEADER. */
 int nemesis_find_leader(const struct nemesis *nemesis);
@@ -110,21 +110,16 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
 /* Notes a node's new clock rule. A clock step that this cuts short loses its proof. */
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule);
 
-/* ---- commands.c ------------------------------------------------------------------------------ */
+/* ---- step/command.c -------------------------------------------------------------------------- */
 
-/* Starts the command of a `run` step on the record's nodes, or on the host. */
-int nemesis_start_commands(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Notes the commands that have ended. At the `last` look, those that have not count as failed. */
 void nemesis_poll_commands(struct nemesis *nemesis, bool last);
 
-/* ---- disks.c --------------------------------------------------------------------------------- */
+/* ---- step/disk.c ----------------------------------------------------------------------------- */
 
 /* Replaces the lasting disk fault of a node for the step of a record. */
 int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t node,
                      const struct disk_fault *fault, struct error *error);
-/* Corrupts or truncates a file of a node for the step of a record. */
-int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t node,
-                        struct disk_fault fault, struct error *error);
 /* Proves the steps whose damaged files have been read. At the `last` look, the others fail. */
 void nemesis_poll_damage(struct nemesis *nemesis, bool last);
 /* Settles the proof of the node's lasting disk fault, if it has one, and forgets the fault. */
@@ -132,11 +127,9 @@ void nemesis_settle_disk(struct nemesis *nemesis, size_t node);
 /* Returns whether an injected error or damaged file gives the node a good reason to exit. */
 bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
 
-/* ---- membership.c ---------------------------------------------------------------------------- */
+/* ---- step/membership.c ----------------------------------------------------------------------- */
 
 void nemesis_begin_membership(struct nemesis *nemesis);
-/* Sends the requests of an add, remove, transfer or snapshot step. */
-int nemesis_start_requests(struct nemesis *nemesis, size_t record, struct error *error);
 /* Observes the membership and pursues the open requests, if it is time to. At the `last` look, it
  * closes all of them. */
 int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *error);

@@ -13,8 +13,8 @@ const char *nemesis_proof_word(const struct nemesis_record *record)
 {
     enum experiment_action action = record->step->action;
     if (record->proof != NEMESIS_UNPROVED)
-        return action == EXPERIMENT_RUN ? "succeeded" : "took effect";
-    return action == EXPERIMENT_RUN || action == EXPERIMENT_STOP ? "FAILED" : "NO EFFECT";
+        return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
+    return step_type_of(action)->on_failure == STEP_BLOCKS_PASS ? "FAILED" : "NO EFFECT";
 }
 
 /* The listed kinds are required. Without a list, partitions, kills and power losses show that
@@ -34,7 +34,8 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
         if (kind == NEMESIS_KINDS || records[i].is_automatic)
             continue;
         tally.injected[kind]++;
-        if (records[i].proof == NEMESIS_PROVED && step->action != EXPERIMENT_SPLIT)
+        if (records[i].proof == NEMESIS_PROVED &&
+            step_type_of(step->action)->clients != STEP_CLIENTS_FOLLOW_SIDE)
             tally.missing &= ~(1U << kind);
     }
     return tally;

@@ -18,9 +18,7 @@ struct replay {
 
 static bool is_signal(enum experiment_action action)
 {
-    return action == EXPERIMENT_KILL || action == EXPERIMENT_STOP || action == EXPERIMENT_PAUSE ||
-           action == EXPERIMENT_RESUME || action == EXPERIMENT_RESTART ||
-           action == EXPERIMENT_POWER_OFF;
+    return step_type_of(action)->family == STEP_PROCESS;
 }
 
 /* The end of a `for` comes first in its instant. That makes no difference to an end that came first
@@ -63,7 +61,7 @@ static bool merge_node_end(struct replay *replay, size_t end)
             shares |= nodes[node] && replay->records[i].nodes[node];
         if (!shares || !is_signal(steps[i].action))
             continue;
-        if (step_ends_fault(&steps[i]) || step_end_action(steps[i].action) != steps[end].action ||
+        if (!step_can_end(steps[end].action, steps[i].action) ||
             memcmp(nodes, replay->records[i].nodes, sizeof(replay->records[i].nodes)) != 0 ||
             steps[end].command.count || steps[end].wipes || !may_come_first(replay, end))
             return false;
@@ -83,7 +81,7 @@ static bool merge(struct replay *replay, size_t index)
         fault->for_ns = step->at_ns > fault->at_ns ? step->at_ns - fault->at_ns : NS_PER_MS;
         return true;
     }
-    if (step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR)
+    if (step_ends_by_name(step->action))
         return merge_network_end(replay, index);
     return step_ends_fault(step) && is_signal(step->action) && merge_node_end(replay, index);
 }

@@ -168,15 +168,15 @@ static int begin(struct nemesis *nemesis, size_t index, int leader, struct error
 static bool awaits_traffic(const struct nemesis *nemesis, const struct experiment_step *clear)
 {
     bool healed = false, pending = false;
-    if (clear->action != EXPERIMENT_CLEAR ||
+    if (!step_ends_by_name(clear->action) ||
         nemesis_timeline_ns(nemesis) >= clear->at_ns + CLEAR_WAIT_NS)
         return false;
     for (size_t i = 0; i < nemesis->played; i++) {
         const struct experiment_step *earlier = nemesis->records[i].step;
-        healed |= earlier->action == EXPERIMENT_HEAL && earlier->at_ns == clear->at_ns;
-        pending |= earlier->action == EXPERIMENT_FAULT &&
-                   nemesis->records[i].proof == NEMESIS_PENDING &&
-                   (!clear->name[0] || strcmp(clear->name, earlier->name) == 0);
+        healed |= step_type_of(earlier->action)->family == STEP_PARTITION &&
+                  step_ends_fault(earlier) && earlier->at_ns == clear->at_ns;
+        pending |= step_has_link_fault(earlier->action) &&
+                   nemesis->records[i].proof == NEMESIS_PENDING && step_is_ended_by(earlier, clear);
     }
     return healed && pending;
 }
@@ -200,7 +200,7 @@ static bool awaits_restart(const struct nemesis *nemesis, const struct experimen
     for (unsigned kind = EXPERIMENT_NODE_LEADER; kind < EXPERIMENT_NODE_OUTSIDE; kind++)
         has_word |= step_uses(step, (enum experiment_selector_kind)kind);
     for (size_t i = nemesis->completed; has_word && i < nemesis->played; i++) {
-        if (!nemesis->records[i].done_ns && nemesis->records[i].step->action == EXPERIMENT_RESTART)
+        if (!nemesis->records[i].done_ns && step_starts_nodes(nemesis->records[i].step->action))
             return true;
     }
     return false;

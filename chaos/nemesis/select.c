@@ -39,11 +39,17 @@ static node_set recall(const struct experiment_step *step, const struct select_m
                : 0;
 }
 
+/* A paused node reports no role, so for such nodes `leader` can only recall an earlier step. */
+static bool can_query_roles(const struct experiment_step *step)
+{
+    return step_selected_states(step) != STEP_PAUSED;
+}
+
 bool select_needs_leader(const struct experiment_step *step, const struct select_memory *memory)
 {
     static const enum experiment_selector_kind roles[] = {
         EXPERIMENT_NODE_LEADER, EXPERIMENT_NODE_FOLLOWER, EXPERIMENT_NODE_FOLLOWERS};
-    for (size_t i = 0; step->action != EXPERIMENT_RESUME && i < 3; i++)
+    for (size_t i = 0; can_query_roles(step) && i < 3; i++)
         if (step_uses(step, roles[i]) && !recall(step, memory, roles[i]))
             return true;
     return step_mentions_leader(step);
@@ -88,7 +94,7 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 {
     node_set followers = resolver->view->running & resolver->members & ~leader_of(resolver->view);
     /* The first end of a link is drawn without regard to the second, and again if they collide. */
-    if (resolver->step->action == EXPERIMENT_FAULT && group == 0)
+    if (step_has_link_fault(resolver->step->action) && group == 0)
         *nodes = draw(resolver, followers, 1) & ~resolver->taken;
     if (!*nodes)
         *nodes = draw(resolver, followers & ~resolver->taken, 1);
@@ -123,7 +129,7 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
 {
     const struct experiment_step *step = resolver->step;
     const struct select_view *view = resolver->view;
-    bool shares = step->group_count == 1 || step->action == EXPERIMENT_FAULT;
+    bool shares = step->group_count == 1 || step_has_link_fault(step->action);
     node_set nodes = resolver->eligible;
     /* A node that a partition left out would connect its sides as soon as it was added. */
     if (step->group_count == 1 || kind == EXPERIMENT_NODE_FOLLOWERS)
@@ -135,7 +141,7 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
     if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
         return nodes & resolver->before->rest;
     /* A new command is meant for every node, and not only for those that are down. */
-    if (kind == EXPERIMENT_NODE_ALL && step->action == EXPERIMENT_RESTART && !step->command.count)
+    if (kind == EXPERIMENT_NODE_ALL && step_starts_nodes(step->action) && !step->command.count)
         return nodes & ~view->running & ~view->paused;
     return nodes;
 }
@@ -143,7 +149,7 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
 static int refuse_empty(struct resolver *resolver, const struct experiment_selector *selector)
 {
     bool restarts_all =
-        resolver->step->action == EXPERIMENT_RESTART && selector->kind == EXPERIMENT_NODE_ALL;
+        step_starts_nodes(resolver->step->action) && selector->kind == EXPERIMENT_NODE_ALL;
     return error_set(resolver->error, -ENOENT, "'%s' selects no nodes%s",
                      step_selector_word(selector),
                      restarts_all ? " that are down" : resolver->state);
@@ -161,7 +167,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
         *nodes = select_size(recalled) == 1 ? recalled : recalled & resolver->eligible;
         return *nodes ? 0 : refuse_empty(resolver, selector);
     }
-    if (role && resolver->step->action == EXPERIMENT_RESUME)
+    if (role && !can_query_roles(resolver->step))
         return error_set(resolver->error, -EINVAL,
                          "no earlier step determines which node this refers to");
     if (role && resolver->view->leader == SELECT_NO_LEADER)
@@ -207,7 +213,7 @@ static int place_kind(struct resolver *resolver, enum experiment_selector_kind k
             if (code < 0)
                 return code;
             node_set shared = nodes & resolver->taken & ~(step->shape ? 0 : selection->groups[g]);
-            if (shared && step->action != EXPERIMENT_FAULT)
+            if (shared && !step_has_link_fault(step->action))
                 return error_set(resolver->error, -EINVAL, "%s would be in two %s",
                                  resolver->view->nodes[first_of(shared)],
                                  step->shape ? "places" : "groups");
@@ -220,7 +226,7 @@ static int place_kind(struct resolver *resolver, enum experiment_selector_kind k
     /* Of the words in a partition or link, only `leader` is remembered for resume and restart. */
     if (meant && ((step->group_count == 1 && !step->shape) || kind == EXPERIMENT_NODE_LEADER))
         resolver->after.meant[kind] = meant;
-    if (kind == EXPERIMENT_NODE_REST && step->group_count && !step->shape)
+    if (kind == EXPERIMENT_NODE_REST && step_defines_rest(step))
         resolver->after.rest = meant ? meant : resolver->all & ~resolver->taken;
     return 0;
 }
@@ -252,28 +258,23 @@ static void fill_shape(struct resolver *resolver)
 
 static void find_eligible(struct resolver *resolver)
 {
+    static const char *const phrases[] = {
+        [STEP_DOWN] = " that are down",
+        [STEP_RUNNING] = " that are running",
+        [STEP_PAUSED] = " that are paused",
+        [STEP_UP] = " that are running or paused",
+        [STEP_ANY_STATE] = "",
+    };
     const struct select_view *view = resolver->view;
-    enum experiment_action action = resolver->step->action;
-    resolver->all = resolver->eligible = ~(node_set)0 >> (RULESET_NODES_MAX - view->count);
-    resolver->members = resolver->all & (action == EXPERIMENT_ADD      ? view->outsiders
-                                         : action == EXPERIMENT_RESUME ? resolver->all
-                                                                       : ~view->outsiders);
-    resolver->state = "";
-    if (action == EXPERIMENT_KILL) {
-        resolver->eligible = view->running | view->paused;
-        resolver->state = " that are running or paused";
-    } else if (disk_fault_damages(resolver->step->disk.kind)) {
-        resolver->eligible &= ~(view->running | view->paused);
-        resolver->state = " that are down";
-    } else if (action == EXPERIMENT_RESUME) {
-        resolver->eligible = view->paused;
-        resolver->state = " that are paused";
-    } else if (action == EXPERIMENT_PAUSE || action == EXPERIMENT_STOP ||
-               action == EXPERIMENT_RUN || action == EXPERIMENT_CLOCK ||
-               action == EXPERIMENT_SNAPSHOT || action == EXPERIMENT_ADD) {
-        resolver->eligible = view->running;
-        resolver->state = " that are running";
-    }
+    enum step_candidates candidates = step_type_of(resolver->step->action)->candidates;
+    enum step_states states = step_selected_states(resolver->step);
+    resolver->all = resolver->members = ~(node_set)0 >> (RULESET_NODES_MAX - view->count);
+    if (candidates != STEP_AMONG_ALL)
+        resolver->members &= candidates == STEP_AMONG_MEMBERS ? ~view->outsiders : view->outsiders;
+    resolver->eligible = (states & STEP_RUNNING ? view->running : 0) |
+                         (states & STEP_PAUSED ? view->paused : 0) |
+                         (states & STEP_DOWN ? resolver->all & ~(view->running | view->paused) : 0);
+    resolver->state = phrases[states];
 }
 
 static int check_groups(const struct resolver *resolver)
@@ -283,8 +284,8 @@ static int check_groups(const struct resolver *resolver)
     for (size_t g = 0; g < step->group_count && !step->shape; g++)
         if (!groups[g] && !select_outside(&step->groups[g], 0))
             return error_set(resolver->error, -EINVAL, "group %zu is empty", g + 1);
-    if (step->action == EXPERIMENT_FAULT && groups[0] == groups[1] && select_size(groups[0]) == 1 &&
-        !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
+    if (step_has_link_fault(step->action) && groups[0] == groups[1] &&
+        select_size(groups[0]) == 1 && !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
         return error_set(resolver->error, -EINVAL, "both ends of the link are %s",
                          resolver->view->nodes[first_of(groups[0])]);
     return 0;
@@ -316,7 +317,7 @@ int select_step(const struct experiment_step *step, const struct select_view *vi
         fill_shape(&resolver);
     if (step_uses(step, EXPERIMENT_NODE_ALL))
         resolver.after.rest = resolver.all & ~resolver.taken;
-    if (step->action != EXPERIMENT_RUN && !step_sends_request(step->action))
+    if (step_type_of(step->action)->memory == STEP_REMEMBERED)
         *memory = resolver.after;
     return 0;
 }

@@ -31,7 +31,7 @@ enum { NO_GROUP = -1 };
 static int find_group(const struct experiment_step *step, const struct selection *selection,
                       size_t node)
 {
-    if (step->action == EXPERIMENT_ISOLATE)
+    if (step_type_of(step->action)->operand == STEP_TAKES_NODES)
         return select_has(selection->groups[0], node) ? (int)node + 1 : 0;
     for (size_t g = 0; g < step->group_count; g++)
         if (select_has(selection->groups[g], node))
@@ -42,7 +42,7 @@ static int find_group(const struct experiment_step *step, const struct selection
 void selection_add_cuts(const struct experiment_step *step, const struct selection *selection,
                         const struct select_view *view, struct ruleset_partition *partition)
 {
-    bool both_ways = step->both_ways || step->action == EXPERIMENT_ISOLATE;
+    bool both_ways = step->both_ways || step_type_of(step->action)->operand == STEP_TAKES_NODES;
     struct names ends = {0};
     int groups[NAMES_MAX];
     if (step->shape) {
@@ -108,9 +108,7 @@ const char *select_fault_name(const char *name, size_t index, char buffer[RULESE
 void selection_describe(const struct experiment_step *step, const struct selection *selection,
                         const char (*nodes)[RULESET_NAME_MAX], struct text *out)
 {
-    const char *between = !step->both_ways                   ? "->"
-                          : step->action == EXPERIMENT_SPLIT ? " / "
-                                                             : "<->";
+    const char *between = step_separator(step);
     if (step->shape) {
         shape_describe(&selection->shape, nodes, out);
         return;
@@ -118,7 +116,7 @@ void selection_describe(const struct experiment_step *step, const struct selecti
     for (size_t g = 0; g < step->group_count; g++) {
         const struct experiment_group *group = &step->groups[g];
         struct names names = {{step_selector_word(group->members)}, 1};
-        bool keeps_word = step->action == EXPERIMENT_FAULT && group->count == 1 &&
+        bool keeps_word = step_has_link_fault(step->action) && group->count == 1 &&
                           group->members->kind >= EXPERIMENT_NODE_REST;
         if (!keeps_word)
             list_names(step, selection, nodes, g, &names);

@@ -27,7 +27,7 @@ static bool ends(const struct experiment_step *end, const struct experiment_step
         return false;
     if (step_changes_network(end->action))
         return step_is_ended_by(fault, end);
-    return step_end_action(fault->action) == end->action &&
+    return step_can_end(end->action, fault->action) &&
            (step_uses(end, EXPERIMENT_NODE_ALL) || step_equal(end, &twin));
 }
 
@@ -35,7 +35,7 @@ static bool ends(const struct experiment_step *end, const struct experiment_step
  * of its own, as a restart of only some of the killed nodes does. */
 static bool join_end(const struct experiment *experiment, const struct experiment_step *end)
 {
-    bool joined = end->action == EXPERIMENT_HEAL || end->action == EXPERIMENT_CLEAR;
+    bool joined = step_ends_by_name(end->action);
     for (size_t i = 0; i < experiment->step_count; i++) {
         struct experiment_step *fault = &experiment->steps[i];
         uint64_t for_ns = end->at_ns - fault->at_ns;
@@ -76,8 +76,9 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
             if (strcmp(step->groups[g].members[m].name, leader) == 0 && !leaders++)
                 leader_group = g;
         }
-    if (step_ends_fault(step) || step->action == EXPERIMENT_ADD || step->shape ||
-        named > node_count || leaders > 1 || (!leaders && named != 1) || node_count == 1)
+    if (step_ends_fault(step) || step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS ||
+        step->shape || named > node_count || leaders > 1 || (!leaders && named != 1) ||
+        node_count == 1)
         return NULL;
     struct experiment_group *groups = memory_allocate_zeroed(step->group_count, sizeof(*groups));
     for (size_t g = 0; g < step->group_count; g++) {

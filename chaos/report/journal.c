@@ -64,6 +64,9 @@ static json_t *encode_steps(const struct report *report)
         const struct nemesis_record *record = &report->records[i];
         json_t *item = json_object();
         json_object_set_new(item, "step", clean_string(record->step->text));
+        json_object_set_new(
+            item, "can_fail",
+            json_boolean(step_type_of(record->step->action)->on_failure == STEP_BLOCKS_PASS));
         json_object_set_new(item, "line", json_integer(record->step->line));
         json_object_set_new(item, "planned_ns", json_integer((json_int_t)record->step->at_ns));
         json_object_set_new(item, "began_ns", since_start(report, record->began_ns));

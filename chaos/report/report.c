@@ -47,7 +47,7 @@ size_t report_count_unproved(const struct report *report)
     size_t count = 0;
     for (size_t i = 0; i < report->record_count; i++)
         count += report->records[i].proof == NEMESIS_UNPROVED &&
-                 report->records[i].step->action != EXPERIMENT_RESTART;
+                 !step_starts_nodes(report->records[i].step->action);
     return count;
 }
 
@@ -56,12 +56,12 @@ size_t report_count_unproved(const struct report *report)
 bool report_step_obstructs(const struct report *report, const struct nemesis_record *record)
 {
     const struct periods *periods = report->periods;
-    enum experiment_action action = record->step->action;
+    enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
     if (record->proof != NEMESIS_UNPROVED)
         return false;
-    if (!report->experiment->random_faults || action == EXPERIMENT_RUN || action == EXPERIMENT_STOP)
+    if (!report->experiment->random_faults || on_failure == STEP_BLOCKS_PASS)
         return true;
-    if (action != EXPERIMENT_RESTART || !periods || periods->count == 0)
+    if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
         return false;
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
         if (record->nodes[i] && periods->items[periods->count - 1].restarting[i])

@@ -162,7 +162,7 @@ static int check_step(const struct account *account, const struct real_cluster *
         error_prefix_place(error, place);
         return -EOPNOTSUPP;
     }
-    if (step->action != EXPERIMENT_FAULT)
+    if (!step_has_link_fault(step->action))
         return 0;
     const char *why =
         lab ? cluster_fault_unavailable(lab, &step->fault)

@@ -81,8 +81,8 @@ void print_proof(const struct event_printer *printer, uint64_t at_ns,
 {
     bool proved = record->proof == NEMESIS_PROVED;
     /* Random faults are many, and the journal has their evidence. */
-    if (printer->experiment->random_faults && record->step->action != EXPERIMENT_RUN &&
-        record->step->action != EXPERIMENT_STOP)
+    if (printer->experiment->random_faults &&
+        step_type_of(record->step->action)->on_failure != STEP_BLOCKS_PASS)
         return;
     event_log_say(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
                   record->became, nemesis_proof_word(record), record->evidence);

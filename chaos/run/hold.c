@@ -54,7 +54,7 @@ static void append_faults(const struct real_cluster *cluster, const struct nemes
         const char *name = cluster_node_name(cluster, node);
         const struct experiment_step *clock = NULL;
         for (size_t i = 0; i < count; i++)
-            if (records[i].step->action == EXPERIMENT_CLOCK && records[i].done_ns &&
+            if (step_type_of(records[i].step->action)->family == STEP_CLOCK && records[i].done_ns &&
                 records[i].nodes[node])
                 clock = records[i].step;
         if (clock && !step_ends_fault(clock))

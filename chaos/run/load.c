@@ -19,8 +19,8 @@
 static bool is_fault(const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
-    return !record->is_automatic && step->action != EXPERIMENT_RUN &&
-           (!step_ends_fault(step) || step->action == EXPERIMENT_RESTART);
+    return !record->is_automatic && step_type_of(step->action)->family != STEP_COMMAND &&
+           (!step_ends_fault(step) || step_starts_nodes(step->action));
 }
 
 /* Reads the command's traffic whenever the faults begin or end, and when the command has ended. */

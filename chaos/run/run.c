@@ -221,7 +221,8 @@ static int check_clocks(const void *context, const struct experiment_step *step,
     const struct run *run = context;
     struct text evidence = {0};
     int code = 0;
-    for (size_t i = 0; step->action == EXPERIMENT_CLOCK && code == 0 && i < step->groups->count;
+    for (size_t i = 0;
+         step_type_of(step->action)->family == STEP_CLOCK && code == 0 && i < step->groups->count;
          i++) {
         const char *name = step->groups->members[i].name;
         text_clear(&evidence);

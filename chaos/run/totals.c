@@ -42,8 +42,8 @@ static const char *kind_name(const struct experiment_step *step)
 {
     if (nemesis_kind_of(step) != NEMESIS_KINDS)
         return nemesis_kind_name(nemesis_kind_of(step));
-    return step->action == EXPERIMENT_FAULT ? ruleset_fault_type_name(step->fault.type)
-                                            : step_action_name(step->action);
+    return step_has_link_fault(step->action) ? ruleset_fault_type_name(step->fault.type)
+                                             : step_action_name(step->action);
 }
 
 json_t *totals_describe_run(const struct report *report)

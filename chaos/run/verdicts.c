@@ -41,10 +41,7 @@ static void check_fault_kinds(struct report *report)
         error_set(&error, -EINVAL,
                   "no fault of the kind '%s' had an effect on the nodes (%zu injected): check that "
                   "they %s, or list other kinds in 'faults'",
-                  nemesis_kind_name(kind), tally.injected[kind],
-                  kind >= NEMESIS_MEMBERSHIP  ? "accept the requests in the cluster's 'membership'"
-                  : kind >= NEMESIS_POWER_OFF ? "keep their data in {dir}"
-                                              : "use the links that Sever controls");
+                  nemesis_kind_name(kind), tally.injected[kind], nemesis_kind_advice(kind));
     else
         error_set(&error, -EINVAL,
                   "no fault of the kind '%s' was injected: make the 'duration' longer, or the "

@@ -71,10 +71,10 @@ static int check_step(const void *context, const struct experiment_step *step, s
     const struct sim_system *system = context;
     const struct ruleset_fault *fault = &step->fault;
     const char *why = NULL;
-    bool is_fault = step->action == EXPERIMENT_FAULT;
-    if (step->action == EXPERIMENT_RUN)
+    bool is_fault = step_has_link_fault(step->action);
+    if (step_type_of(step->action)->family == STEP_COMMAND)
         why = "the simulator starts no programs";
-    else if (step->action == EXPERIMENT_POWER_OFF || step->action == EXPERIMENT_DISK)
+    else if (step->disk.kind || step_type_of(step->action)->family == STEP_DISK)
         why = refuse_disk_fault(system, step->disk.kind);
     else if (step->command.count && !is_program(step->command.items[0], system->program))
         why = "the simulator can change a node's arguments, but not its program";

@@ -42,6 +42,12 @@ static void print_step(const struct recording *recording, const struct nemesis_r
     report_time(recording, "at", record->done_ns, out);
     sim_json_string(out, "name", record->step->name);
     sim_json_string(out, "became", record->became ? record->became : record->step->text);
+    sim_json_raw(out, "stops", step_stops_nodes(record->step->action) ? "true" : "false");
+    sim_json_open(out, "signalled", '[');
+    for (size_t i = 0; i < recording->experiment->cluster.node_count; i++)
+        if (record->nodes[i] && step_type_of(record->step->action)->family == STEP_PROCESS)
+            sim_json_string(out, NULL, recording->experiment->cluster.nodes[i]);
+    sim_json_close(out, ']');
     sim_json_close(out, '}');
 }
 

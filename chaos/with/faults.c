@@ -280,7 +280,7 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
 static bool print_effect(const struct nemesis_record *record, double seconds)
 {
     const char *option = record->step->text;
-    if (record->began_ns && record->step->action == EXPERIMENT_CLOCK &&
+    if (record->began_ns && step_type_of(record->step->action)->family == STEP_CLOCK &&
         record->proof != NEMESIS_PROVED) {
         command_print_line(stderr, "sever: %s was not fully applied: %s", option, record->evidence);
         return false;

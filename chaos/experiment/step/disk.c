@@ -1,8 +1,7 @@
-/* Reads the steps `power-off` and `disk`, and the cluster's key `disk`. */
+/* The steps `power-off` and `disk`, and the cluster's key `disk`. */
 #include <string.h>
 
-#include "chaos/experiment/reader.h"
-#include "chaos/experiment/step/step.h"
+#include "chaos/experiment/step/syntax.h"
 #include "proxy/base/units.h"
 
 int reader_require_disks(const struct reader *reader, const struct document_node *node)
@@ -37,7 +36,7 @@ int reader_read_disk_options(const struct reader *reader, const struct document_
     return result ? result : reader_require_disks(reader, map);
 }
 
-int reader_read_disk(const struct reader *reader, const struct document_node *value,
+static int read_disk(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
     static const char *const power_keys[] = {"node", "torn", "seed", "path"};
@@ -47,7 +46,7 @@ int reader_read_disk(const struct reader *reader, const struct document_node *va
     step->disk.kind = is_power ? DISK_POWER_OFF : DISK_HEALTHY;
     int result = reader_require_disks(reader, value);
     if (!result && is_power && value->kind != DOCUMENT_MAP)
-        return reader_read_nodes(reader, value, step);
+        return selector_read_nodes(reader, value, step);
     if (!result)
         result = is_power ? reader_check_map(reader, value, "power-off", power_keys, 4, 1)
                           : reader_check_map(reader, value, "disk", disk_keys, 6, 2);
@@ -63,5 +62,62 @@ int reader_read_disk(const struct reader *reader, const struct document_node *va
         return reader_refuse(reader, value, "a power loss is a step: write power-off: NODES");
     if (!result && disk_fault_check(&step->disk, &cause))
         return reader_refuse_as(reader, value, &cause);
-    return result ? result : reader_read_nodes(reader, document_get(value, "node"), step);
+    return result ? result : selector_read_nodes(reader, document_get(value, "node"), step);
 }
+
+static void format_disk(const struct experiment_step *step, struct text *out)
+{
+    text_append(out, "{node: ");
+    step_format_groups(step, out);
+    if (step->action == EXPERIMENT_DISK)
+        text_append(out, ", fault: %s", disk_fault_name(step->disk.kind));
+    disk_fault_format(&step->disk, out);
+    text_append(out, "}");
+}
+
+static void format_power_off(const struct experiment_step *step, struct text *out)
+{
+    if (step->disk.torn || step->disk.seed || step->disk.path[0])
+        format_disk(step, out);
+    else
+        step_format_groups(step, out);
+}
+
+static enum step_role role_of(const struct experiment_step *step)
+{
+    if (step->disk.kind == DISK_HEALTHY)
+        return STEP_ENDS_FAULT;
+    return disk_fault_damages(step->disk.kind) ? STEP_ACTS_ONCE : STEP_BEGINS_FAULT;
+}
+
+const struct step_type step_type_power_off = {
+    .key = "power-off",
+    .action = EXPERIMENT_POWER_OFF,
+    .family = STEP_PROCESS,
+    .role = STEP_BEGINS_FAULT,
+    .ended_by = &step_type_restart,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_disk,
+    .format = format_power_off,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_REMEMBERED,
+    .signal = {"powered off", STEP_ANY_STATE, STEP_NODE_HALTS},
+};
+
+const struct step_type step_type_disk = {
+    .key = "disk",
+    .action = EXPERIMENT_DISK,
+    .family = STEP_DISK,
+    .role = STEP_BEGINS_FAULT,
+    .ended_by = &step_type_disk,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_disk,
+    .format = format_disk,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_REMEMBERED,
+    .role_of = role_of,
+};

@@ -3,7 +3,7 @@
  * because an experiment starts its own severd, which has no tables. */
 #include <stdio.h>
 
-#include "chaos/experiment/reader.h"
+#include "chaos/experiment/step/syntax.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_parameter_text.h"
@@ -35,7 +35,7 @@ static int read_link_and_match(const struct reader *reader, const struct documen
 {
     const struct document_node *match = document_get(value, "match");
     const char *text = "";
-    int result = reader_read_link(reader, document_get(value, "link"), step);
+    int result = selector_read_link(reader, document_get(value, "link"), step);
     if (!result && match)
         result = reader_line(reader, match, "match", RULESET_MATCH_MAX - 1, &text);
     if (!result)
@@ -57,7 +57,7 @@ static int check_ranges(const struct reader *reader, const struct document_node 
     return 0;
 }
 
-int reader_read_delay(const struct reader *reader, const struct document_node *value,
+static int read_delay(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {
     static const char *const keys[] = {"link", "by", "distribution", "match"};
@@ -90,7 +90,7 @@ int reader_read_delay(const struct reader *reader, const struct document_node *v
     return result ? result : refuse_table(reader, node, &step->fault);
 }
 
-int reader_read_loss(const struct reader *reader, const struct document_node *value,
+static int read_loss(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
     static const char *const keys[] = {"link", "by", "match"};
@@ -110,7 +110,7 @@ int reader_read_loss(const struct reader *reader, const struct document_node *va
     return result;
 }
 
-int reader_read_rate(const struct reader *reader, const struct document_node *value,
+static int read_rate(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
 {
     static const char *const keys[] = {"link", "to", "match"};
@@ -188,7 +188,7 @@ static int read_row(const struct reader *reader, const struct document_node *val
     return result;
 }
 
-int reader_read_fault(const struct reader *reader, const struct document_node *value,
+static int read_fault(const struct reader *reader, const struct document_node *value,
                       struct experiment_step *step)
 {
     char names[KEYS_MAX][KEY_MAX];
@@ -201,7 +201,7 @@ int reader_read_fault(const struct reader *reader, const struct document_node *v
     size_t count = list_keys(step->fault.type, names, keys);
     result = reader_check_map(reader, value, "the fault", keys, count, 2);
     if (!result)
-        result = reader_read_link(reader, document_get(value, "link"), step);
+        result = selector_read_link(reader, document_get(value, "link"), step);
     if (!result)
         result = refuse_table(reader, value, &step->fault);
     for (size_t i = 0; !result && i < rows; i++)
@@ -219,3 +219,64 @@ int reader_read_fault(const struct reader *reader, const struct document_node *v
         result = reader_refuse(reader, value, "%s", wrong);
     return result;
 }
+
+static void append_parameter(struct text *out, const struct ruleset_parameter *row,
+                             const struct ruleset_fault *fault)
+{
+    const char *name;
+    bool is_text = ruleset_parameter_is_text(row);
+    const char *text = is_text ? ruleset_parameter_text(row, fault) : "";
+    uint64_t value = is_text ? 0 : ruleset_parameter_get(row, fault);
+    if (!ruleset_parameter_is_there(row, fault) || (!value && !*text && !row->required))
+        return;
+    int length = (int)ruleset_parameter_name(row, &name);
+    text_append(out, ", %.*s: ", length, name);
+    if (is_text)
+        step_append_quoted(out, text);
+    else if (row->offset == offsetof(struct ruleset_fault, spared_ppb))
+        step_format_number(out, row->kind, RULESET_PROBABILITY_MAX - value); /* the toxicity */
+    else
+        step_format_number(out, row->kind, value);
+}
+
+static void format_fault(const struct experiment_step *step, struct text *out)
+{
+    size_t count;
+    const struct ruleset_parameter *rows = ruleset_parameters(step->fault.type, &count);
+    text_append(out, "{type: %s, link: ", ruleset_fault_type_name(step->fault.type));
+    step_format_groups(step, out);
+    for (size_t i = 0; i < count; i++)
+        append_parameter(out, &rows[i], &step->fault);
+    for (size_t i = 0; i < ruleset_reach_count; i++)
+        append_parameter(out, &ruleset_reach[i], &step->fault);
+    text_append(out, "}");
+}
+
+const struct step_type step_type_fault = {
+    .key = "fault",
+    .action = EXPERIMENT_FAULT,
+    .family = STEP_LINK,
+    .role = STEP_BEGINS_FAULT,
+    .ended_by = &step_type_clear,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_LINK,
+    .read = read_fault,
+    .format = format_fault,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_REMEMBERED,
+    .short_forms = {{"delay", read_delay}, {"loss", read_loss}, {"rate", read_rate}},
+};
+
+const struct step_type step_type_clear = {
+    .key = "clear",
+    .action = EXPERIMENT_CLEAR,
+    .family = STEP_LINK,
+    .role = STEP_ENDS_FAULT,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NAME,
+    .format = step_format_name,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+};

@@ -1,7 +1,9 @@
-/* Reads the cluster's key `membership`, which names the spare nodes and says how to ask the cluster
- * for a change, a transfer of leadership or a snapshot. */
-#include "chaos/experiment/reader.h"
-#include "chaos/experiment/step/step.h"
+/* The steps add, remove, transfer and snapshot, and the cluster's key `membership`, which names the
+ * spare nodes and gives the request for each of these steps. */
+#include "chaos/experiment/step/syntax.h"
+#include "proxy/base/monotonic.h"
+
+#define REQUEST_WITHIN_NS (10 * NS_PER_S)
 
 static void append_words(struct experiment_words *to, const struct experiment_words *from)
 {
@@ -31,7 +33,8 @@ static int read_join(const struct reader *reader, const struct document_node *no
 
 int reader_read_membership(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"spares", "join", "add", "remove", "transfer", "snapshot"};
+    const char *keys[2 + EXPERIMENT_ACTIONS] = {"spares", "join"};
+    size_t key_count = 2;
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *node;
     int64_t spares = 0;
@@ -39,7 +42,10 @@ int reader_read_membership(const struct reader *reader, const struct document_no
         return reader_refuse(reader, map,
                              "'membership' needs nodes that Sever starts, the system raftkv, and "
                              "the key 'leader' in the cluster");
-    int result = reader_check_map(reader, map, "membership", keys, 6, 0);
+    for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++)
+        if (step_sends_request(action))
+            keys[key_count++] = step_action_name(action);
+    int result = reader_check_map(reader, map, "membership", keys, key_count, 0);
     if (!result && (node = document_get(map, "spares")))
         result = reader_integer(reader, node, "number of spares", 0,
                                 (int64_t)cluster->node_count - 1, &spares);
@@ -50,11 +56,88 @@ int reader_read_membership(const struct reader *reader, const struct document_no
         return reader_refuse(reader, map,
                              "spares need the key 'join': the arguments that make a node wait "
                              "until it is added, such as [--join]");
-    for (unsigned i = 0; !result && i < EXPERIMENT_ADMIN_REQUESTS; i++) {
-        const char *key = step_action_name((enum experiment_action)(EXPERIMENT_ADD + i));
+    for (size_t i = 2; !result && i < key_count; i++) {
+        const char *key = keys[i];
         if ((node = document_get(map, key)))
-            result = reader_read_command(reader, node, key, reader_check_argument,
-                                         &cluster->membership.requests[i]);
+            result =
+                reader_read_command(reader, node, key, reader_check_argument,
+                                    &cluster->membership.requests[step_type_find(key)->action]);
     }
     return result;
 }
+
+static int read_request_step(const struct reader *reader, const struct document_node *value,
+                             struct experiment_step *step)
+{
+    static const char *const keys[] = {"node", "within"};
+    if (!reader->experiment->cluster.membership.requests[step->action].count)
+        return reader_refuse(reader, value,
+                             "this step needs the key '%s' in the cluster's 'membership': the "
+                             "request that Sever sends for it",
+                             step_action_name(step->action));
+    int result = selector_read_map(reader, value, keys, 2, step);
+    if (!result && step->action == EXPERIMENT_TRANSFER &&
+        (step->groups->count > 1 || step->groups->members->kind > EXPERIMENT_NODE_FOLLOWER))
+        return reader_refuse(reader, value, "only one node can lead: write its name, or follower");
+    return result ? result : timeline_read_within(reader, value, REQUEST_WITHIN_NS, step);
+}
+
+const struct step_type step_type_add = {
+    .key = "add",
+    .action = EXPERIMENT_ADD,
+    .family = STEP_MEMBERSHIP,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_request_step,
+    .format = step_format_options,
+    .selects = STEP_RUNNING,
+    .candidates = STEP_AMONG_NON_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+    .change = STEP_CHANGES_MEMBERS,
+};
+
+const struct step_type step_type_remove = {
+    .key = "remove",
+    .action = EXPERIMENT_REMOVE,
+    .family = STEP_MEMBERSHIP,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_request_step,
+    .format = step_format_options,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+    .change = STEP_CHANGES_MEMBERS,
+};
+
+const struct step_type step_type_transfer = {
+    .key = "transfer",
+    .action = EXPERIMENT_TRANSFER,
+    .family = STEP_MEMBERSHIP,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_request_step,
+    .format = step_format_options,
+    .selects = STEP_ANY_STATE,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+    .change = STEP_CHANGES_LEADER,
+};
+
+const struct step_type step_type_snapshot = {
+    .key = "snapshot",
+    .action = EXPERIMENT_SNAPSHOT,
+    .family = STEP_MEMBERSHIP,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_TOLERATED,
+    .operand = STEP_TAKES_NODES,
+    .read = read_request_step,
+    .format = step_format_options,
+    .selects = STEP_RUNNING,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+    .change = STEP_CHANGES_NO_ROLE,
+};

@@ -6,8 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/experiment/reader.h"
-#include "chaos/experiment/step/step.h"
+#include "chaos/experiment/step/syntax.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
@@ -74,7 +73,7 @@ static int read_member(const struct reader *reader, const struct document_node *
         return read_more(reader, node, word, selector);
     bool any = strcmp(word, "*") == 0;
     /* A node may be called "followers", and then the word means that node. */
-    if (reader_is_outside(reader, word) || (any && step->action == EXPERIMENT_FAULT))
+    if (reader_is_outside(reader, word) || (any && step_has_link_fault(step->action)))
         selector->kind = EXPERIMENT_NODE_OUTSIDE;
     else if (any || !reader_is_node(reader, word))
         selector->kind = step_selector_kind(any ? "all" : word);
@@ -113,8 +112,8 @@ static int check_overlap(const struct reader *reader, const struct document_node
                          const struct experiment_step *step,
                          const struct experiment_selector *member)
 {
-    bool parts = step->group_count > 1 || step->action == EXPERIMENT_SPLIT;
-    size_t first = step->action == EXPERIMENT_FAULT ? step->group_count - 1 : 0;
+    bool parts = step->group_count > 1 || step_type_of(step->action)->operand == STEP_TAKES_GROUPS;
+    size_t first = step_has_link_fault(step->action) ? step->group_count - 1 : 0;
     for (size_t i = first; i < step->group_count; i++)
         for (size_t j = 0; j < step->groups[i].count; j++)
             if (overlap(&step->groups[i].members[j], member))
@@ -177,7 +176,7 @@ static int check_size(const struct reader *reader, const struct document_node *n
     bool any = false;
     for (size_t i = 0; i < step->group_count; i++) {
         size_t size = least_size(&step->groups[i], have);
-        wanted = step->action != EXPERIMENT_FAULT ? wanted + size : size > wanted ? size : wanted;
+        wanted = !step_has_link_fault(step->action) ? wanted + size : size > wanted ? size : wanted;
         for (size_t j = 0; j < step->groups[i].count; j++)
             any |= step->groups[i].members[j].name[0] == '*';
     }
@@ -204,15 +203,15 @@ static int check_rest(const struct reader *reader, const struct document_node *n
     if (step->groups[0].count > 1 || !step_uses(step, EXPERIMENT_NODE_REST))
         return 0;
     for (const struct experiment_step *other = reader->experiment->steps; other < step; other++)
-        if (other->group_count && !other->shape && other->action != EXPERIMENT_RUN)
+        if (step_defines_rest(other))
             return 0;
     return reader_refuse(reader, node,
                          "'rest' alone means the nodes that the previous step left out, but no "
-                         "earlier step selects nodes: write all");
+                         "earlier step selects nodes for a fault: write all");
 }
 
-int reader_read_nodes(const struct reader *reader, const struct document_node *node,
-                      struct experiment_step *step)
+int selector_read_nodes(const struct reader *reader, const struct document_node *node,
+                        struct experiment_step *step)
 {
     bool list = node->kind == DOCUMENT_LIST;
     int result =
@@ -302,8 +301,8 @@ static const char *find_arrow(const char *text)
     return strstr(text, "<->") ? "<->" : strstr(text, "->") ? "->" : NULL;
 }
 
-int reader_read_groups(const struct reader *reader, const struct document_node *node,
-                       struct experiment_step *step)
+int selector_read_groups(const struct reader *reader, const struct document_node *node,
+                         struct experiment_step *step)
 {
     const char *text;
     int result = reader_line(reader, node, step_action_name(step->action), LINE_MAX_BYTES, &text);
@@ -313,12 +312,12 @@ int reader_read_groups(const struct reader *reader, const struct document_node *
     if (arrow && slash)
         return reader_refuse(reader, node,
                              "groups must be separated either by '/' or by one arrow, not by both");
-    if (arrow || (slash && step->action == EXPERIMENT_SPLIT))
+    if (arrow || (slash && step_type_of(step->action)->operand == STEP_TAKES_GROUPS))
         return read_separated(reader, node, text, arrow ? arrow : "/", step);
     step->shape = slash ? EXPERIMENT_SHAPE_NONE : take_shape(&text, step);
     if (step->shape)
         return read_shape(reader, node, text, step);
-    if (step->action == EXPERIMENT_CUT)
+    if (step_type_of(step->action)->operand == STEP_TAKES_SIDES)
         return reader_refuse(reader, node,
                              "'%.60s' is not a link: write n1->n2 (one way) or n1<->n2 (both "
                              "ways), or groups such as leader->rest",
@@ -328,8 +327,8 @@ int reader_read_groups(const struct reader *reader, const struct document_node *
                          "shapes halves, bridge and ring");
 }
 
-int reader_read_link(const struct reader *reader, const struct document_node *node,
-                     struct experiment_step *step)
+int selector_read_link(const struct reader *reader, const struct document_node *node,
+                       struct experiment_step *step)
 {
     const char *text;
     int result = reader_line(reader, node, "link", LINE_MAX_BYTES, &text);
@@ -355,4 +354,13 @@ int reader_read_link(const struct reader *reader, const struct document_node *no
             if (step->groups[g].members[m].name[0] == '*')
                 return reader_refuse(reader, node, "'*' includes every node: write it alone");
     return 0;
+}
+
+int selector_read_map(const struct reader *reader, const struct document_node *value,
+                      const char *const *keys, size_t count, struct experiment_step *step)
+{
+    if (value->kind != DOCUMENT_MAP)
+        return selector_read_nodes(reader, value, step);
+    int result = reader_check_map(reader, value, step_action_name(step->action), keys, count, 1);
+    return result ? result : selector_read_nodes(reader, document_get(value, "node"), step);
 }

@@ -17,79 +17,103 @@ static const char *const selector_words[EXPERIMENT_NODE_KINDS] = {
 
 const char *step_action_name(enum experiment_action action)
 {
-    static const char *const names[] = {
-        [EXPERIMENT_SPLIT] = "split",       [EXPERIMENT_ISOLATE] = "isolate",
-        [EXPERIMENT_CUT] = "cut",           [EXPERIMENT_HEAL] = "heal",
-        [EXPERIMENT_CLEAR] = "clear",       [EXPERIMENT_FAULT] = "fault",
-        [EXPERIMENT_CLOCK] = "clock",       [EXPERIMENT_KILL] = "kill",
-        [EXPERIMENT_PAUSE] = "pause",       [EXPERIMENT_RESUME] = "resume",
-        [EXPERIMENT_RESTART] = "restart",   [EXPERIMENT_STOP] = "stop",
-        [EXPERIMENT_RUN] = "run",           [EXPERIMENT_POWER_OFF] = "power-off",
-        [EXPERIMENT_DISK] = "disk",         [EXPERIMENT_ADD] = "add",
-        [EXPERIMENT_REMOVE] = "remove",     [EXPERIMENT_TRANSFER] = "transfer",
-        [EXPERIMENT_SNAPSHOT] = "snapshot",
-    };
-    return names[action];
+    return step_type_of(action)->key;
 }
 
 bool step_is_partition(enum experiment_action action)
 {
-    return action == EXPERIMENT_SPLIT || action == EXPERIMENT_ISOLATE || action == EXPERIMENT_CUT;
+    return step_type_of(action)->family == STEP_PARTITION &&
+           step_type_of(action)->role == STEP_BEGINS_FAULT;
+}
+
+bool step_has_link_fault(enum experiment_action action)
+{
+    return step_type_of(action)->operand == STEP_TAKES_LINK;
+}
+
+bool step_ends_by_name(enum experiment_action action)
+{
+    return step_type_of(action)->operand == STEP_TAKES_NAME;
 }
 
 bool step_sends_request(enum experiment_action action)
 {
-    return action >= EXPERIMENT_ADD;
+    return step_type_of(action)->family == STEP_MEMBERSHIP;
+}
+
+bool step_starts_nodes(enum experiment_action action)
+{
+    return step_type_of(action)->signal.result == STEP_NODE_STARTS;
+}
+
+bool step_stops_nodes(enum experiment_action action)
+{
+    enum step_result result = step_type_of(action)->signal.result;
+    return result == STEP_NODE_HALTS || result == STEP_NODE_SHUTS_DOWN;
+}
+
+static enum step_role role_of(const struct experiment_step *step)
+{
+    const struct step_type *type = step_type_of(step->action);
+    return type->role_of ? type->role_of(step) : type->role;
 }
 
 bool step_ends_fault(const struct experiment_step *step)
 {
-    return step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR ||
-           step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART ||
-           (step->action == EXPERIMENT_CLOCK && clock_rule_is_true(&step->clock)) ||
-           (step->action == EXPERIMENT_DISK && step->disk.kind == DISK_HEALTHY);
+    return role_of(step) == STEP_ENDS_FAULT;
 }
 
 bool step_lasts(const struct experiment_step *step)
 {
-    return !step_ends_fault(step) && step->action != EXPERIMENT_RUN &&
-           !step_sends_request(step->action) && !disk_fault_damages(step->disk.kind);
+    return role_of(step) == STEP_BEGINS_FAULT;
 }
 
 bool step_recalls_nodes(const struct experiment_step *step)
 {
-    return step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART ||
-           (step->action == EXPERIMENT_DISK && !step_lasts(step));
+    enum step_family family = step_type_of(step->action)->family;
+    return (family == STEP_PROCESS || family == STEP_DISK) && !step_lasts(step);
+}
+
+bool step_defines_rest(const struct experiment_step *step)
+{
+    return step->group_count && !step->shape &&
+           step_type_of(step->action)->memory == STEP_REMEMBERED;
+}
+
+enum step_states step_selected_states(const struct experiment_step *step)
+{
+    return disk_fault_damages(step->disk.kind) ? STEP_DOWN : step_type_of(step->action)->selects;
+}
+
+const char *step_separator(const struct experiment_step *step)
+{
+    if (!step->both_ways)
+        return "->";
+    return step_type_of(step->action)->operand == STEP_TAKES_GROUPS ? " / " : "<->";
 }
 
 bool step_is_setting(enum experiment_action action)
 {
-    return action == EXPERIMENT_CLOCK || action == EXPERIMENT_DISK;
+    return step_can_end(action, action);
 }
 
 bool step_changes_network(enum experiment_action action)
 {
-    return step_is_partition(action) || action == EXPERIMENT_FAULT || action == EXPERIMENT_HEAL ||
-           action == EXPERIMENT_CLEAR;
+    return step_type_of(action)->family == STEP_PARTITION ||
+           step_type_of(action)->family == STEP_LINK;
 }
 
-enum experiment_action step_end_action(enum experiment_action action)
+bool step_can_end(enum experiment_action end, enum experiment_action fault)
 {
-    if (step_is_partition(action))
-        return EXPERIMENT_HEAL;
-    if (action == EXPERIMENT_FAULT)
-        return EXPERIMENT_CLEAR;
-    if (step_is_setting(action))
-        return action;
-    return action == EXPERIMENT_PAUSE ? EXPERIMENT_RESUME : EXPERIMENT_RESTART;
+    return step_type_of(fault)->ended_by == step_type_of(end);
 }
 
 bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end)
 {
     if (step_is_setting(step->action))
-        return end->action == EXPERIMENT_CLEAR && !end->name[0] &&
-               !disk_fault_damages(step->disk.kind);
-    return step_end_action(step->action) == end->action &&
+        return step_ends_by_name(end->action) && step_type_of(end->action)->family == STEP_LINK &&
+               !end->name[0] && role_of(step) != STEP_ACTS_ONCE;
+    return step_can_end(end->action, step->action) &&
            (!end->name[0] || strcmp(end->name, step->name) == 0);
 }
 
@@ -140,7 +164,8 @@ bool step_mentions(const char *template, const char *variable)
 
 bool step_mentions_leader(const struct experiment_step *step)
 {
-    for (size_t i = 0; step->action == EXPERIMENT_RUN && i < step->command.count; i++)
+    for (size_t i = 0;
+         step_type_of(step->action)->family == STEP_COMMAND && i < step->command.count; i++)
         if (step_mentions(step->command.items[i], "{leader}") ||
             step_mentions(step->command.items[i], "{address.leader}"))
             return true;

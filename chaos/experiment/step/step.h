@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_EXPERIMENT_STEP_STEP_H
 
 #include "chaos/disk/fault.h"
+#include "chaos/experiment/step/type.h"
 #include "chaos/experiment/template.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
@@ -32,28 +33,6 @@ struct experiment_selector {
 struct experiment_group {
     struct experiment_selector *members;
     size_t count;
-};
-
-enum experiment_action {
-    EXPERIMENT_SPLIT,
-    EXPERIMENT_ISOLATE,
-    EXPERIMENT_CUT,
-    EXPERIMENT_HEAL,
-    EXPERIMENT_CLEAR,
-    EXPERIMENT_FAULT, /* delay, loss, rate, fault: parameters in `fault` */
-    EXPERIMENT_CLOCK,
-    EXPERIMENT_KILL,
-    EXPERIMENT_PAUSE,
-    EXPERIMENT_RESUME,
-    EXPERIMENT_RESTART,
-    EXPERIMENT_STOP,
-    EXPERIMENT_RUN,
-    EXPERIMENT_POWER_OFF, /* Its parameters are in `disk`, as are those of the next action. */
-    EXPERIMENT_DISK,
-    EXPERIMENT_ADD, /* This action and the following ones send a request to the cluster. */
-    EXPERIMENT_REMOVE,
-    EXPERIMENT_TRANSFER,
-    EXPERIMENT_SNAPSHOT,
 };
 
 enum experiment_shape {
@@ -113,8 +92,22 @@ bool step_recalls_nodes(const struct experiment_step *step);
 bool step_is_setting(enum experiment_action action);
 /* Returns true for partitions, link faults, heal and clear. */
 bool step_changes_network(enum experiment_action action);
-/* Returns the action that ends a fault with this action. */
-enum experiment_action step_end_action(enum experiment_action action);
+/* Returns true if the step sets a fault on links, which step->fault then describes. */
+bool step_has_link_fault(enum experiment_action action);
+/* Returns true if the step ends partitions or faults by their name, as heal and clear do. */
+bool step_ends_by_name(enum experiment_action action);
+/* Returns true if the step starts the processes of its nodes. */
+bool step_starts_nodes(enum experiment_action action);
+/* Returns true if the step leaves the processes of its nodes paused or down. */
+bool step_stops_nodes(enum experiment_action action);
+/* Returns true if `end` is the action that ends faults with the action `fault`. */
+bool step_can_end(enum experiment_action end, enum experiment_action fault);
+/* Returns true if a later `rest` can refer to the nodes that this step leaves out. */
+bool step_defines_rest(const struct experiment_step *step);
+/* Returns the states of the nodes that words such as `all` select in this step. */
+enum step_states step_selected_states(const struct experiment_step *step);
+/* Returns the text between the step's groups: "->", "<->" or " / ". */
+const char *step_separator(const struct experiment_step *step);
 /* Returns true if `end`, which is a heal or a clear, ends the fault that `step` begins. */
 bool step_is_ended_by(const struct experiment_step *step, const struct experiment_step *end);
 /* Returns the kind that a word such as "leader" stands for, or else EXPERIMENT_NODE_NAMED. */

@@ -1,17 +1,18 @@
 /* Reads the timeline.
  *
  * Each step is a map with `at` and one action. Partitions and link faults may also have a `name`,
- * which is "ACTION-N" by default, where N counts the steps from 1. A table gives each action its
- * reader. Two lists hold the names of the partitions and faults that are active, so that ending an
- * inactive name, or using an active one again, is refused at the right line. A last pass refuses
+ * which is "ACTION-N" by default, where N counts the steps from 1. The action's descriptor reads
+ * its value. Two lists hold the names of the partitions and faults that are active, so that ending
+ * an inactive name, or using an active one again, is refused at the right line. A last pass refuses
  * faults that could not have an effect in any run. */
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/reader.h"
-#include "chaos/experiment/step/step.h"
+#include "chaos/experiment/step/syntax.h"
 #include "chaos/experiment/typing.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/type.h"
@@ -21,23 +22,25 @@ struct names {
     size_t count;
 };
 
-struct timeline {
-    const struct reader *reader;
-    struct names partitions, faults;
-};
-
+/* One key that a step can have. */
 struct action {
     const char *word;
     enum experiment_action action;
-    /* This is NULL for heal and clear, which need the active names. */
-    int (*read)(const struct reader *reader, const struct document_node *value,
-                struct experiment_step *step);
+    step_read_fn *read;
+};
+enum { ACTIONS_MAX = EXPERIMENT_ACTIONS * (1 + STEP_SHORT_FORMS_MAX) };
+
+struct timeline {
+    const struct reader *reader;
+    struct action actions[ACTIONS_MAX];
+    size_t action_count;
+    struct names partitions, faults;
 };
 
 /* Returns the list for the name of such a step, or NULL if it has no name. */
 static struct names *names_of(struct timeline *timeline, enum experiment_action action)
 {
-    if (action == EXPERIMENT_FAULT)
+    if (step_has_link_fault(action))
         return &timeline->faults;
     return step_is_partition(action) ? &timeline->partitions : NULL;
 }
@@ -59,20 +62,11 @@ static void expire_names(struct names *names, uint64_t at_ns)
     }
 }
 
-static int read_isolate(const struct reader *reader, const struct document_node *value,
-                        struct experiment_step *step)
-{
-    if (reader->experiment->cluster.node_count == 1 &&
-        reader->experiment->workload.side != EXPERIMENT_WITH_MAJORITY)
-        return reader_refuse(reader, value, "isolate needs a cluster of at least two nodes");
-    return reader_read_nodes(reader, value, step);
-}
-
 /* Reads the value of heal or clear, which is `all` or an active name, and ends that name. */
 static int read_end(struct timeline *timeline, const struct document_node *value,
                     struct experiment_step *step)
 {
-    bool heals = step->action == EXPERIMENT_HEAL;
+    bool heals = step_type_of(step->action)->family == STEP_PARTITION;
     struct names *names = heals ? &timeline->partitions : &timeline->faults;
     const char *what = heals ? "partition" : "fault";
     const char *text;
@@ -99,47 +93,46 @@ static int read_end(struct timeline *timeline, const struct document_node *value
     return 0;
 }
 
-static const struct action actions[] = {
-    {"split", EXPERIMENT_SPLIT, reader_read_groups},
-    {"isolate", EXPERIMENT_ISOLATE, read_isolate},
-    {"cut", EXPERIMENT_CUT, reader_read_groups},
-    {"heal", EXPERIMENT_HEAL, NULL},
-    {"clear", EXPERIMENT_CLEAR, NULL},
-    {"delay", EXPERIMENT_FAULT, reader_read_delay},
-    {"loss", EXPERIMENT_FAULT, reader_read_loss},
-    {"rate", EXPERIMENT_FAULT, reader_read_rate},
-    {"fault", EXPERIMENT_FAULT, reader_read_fault},
-    {"clock", EXPERIMENT_CLOCK, reader_read_clock},
-    {"kill", EXPERIMENT_KILL, reader_read_nodes},
-    {"pause", EXPERIMENT_PAUSE, reader_read_nodes},
-    {"resume", EXPERIMENT_RESUME, reader_read_nodes},
-    {"restart", EXPERIMENT_RESTART, reader_read_restart},
-    {"stop", EXPERIMENT_STOP, reader_read_stop},
-    {"run", EXPERIMENT_RUN, reader_read_run},
-    {"power-off", EXPERIMENT_POWER_OFF, reader_read_disk},
-    {"disk", EXPERIMENT_DISK, reader_read_disk},
-    {"add", EXPERIMENT_ADD, reader_read_admin},
-    {"remove", EXPERIMENT_REMOVE, reader_read_admin},
-    {"transfer", EXPERIMENT_TRANSFER, reader_read_admin},
-    {"snapshot", EXPERIMENT_SNAPSHOT, reader_read_admin},
-};
-enum { ACTIONS = sizeof(actions) / sizeof(actions[0]) };
+static void list_actions(struct timeline *timeline)
+{
+    for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++) {
+        const struct step_type *type = step_type_of(action);
+        for (size_t i = 0; i < STEP_SHORT_FORMS_MAX && type->short_forms[i].key; i++)
+            timeline->actions[timeline->action_count++] =
+                (struct action){type->short_forms[i].key, action, type->short_forms[i].read};
+        timeline->actions[timeline->action_count++] =
+            (struct action){type->key, action, type->read};
+    }
+}
 
-/* The step's one action: *key and *value its place in the map. */
-static int find_action(const struct reader *reader, const struct document_node *node,
+static int refuse_no_action(const struct timeline *timeline, const struct document_node *node)
+{
+    struct text list = {0};
+    for (size_t i = 0; i < timeline->action_count; i++)
+        text_append(&list, "%s%s", i ? ", " : "", timeline->actions[i].word);
+    reader_refuse(timeline->reader, node, "the step has no action: add one of %s", text_get(&list));
+    text_free(&list);
+    return -EINVAL;
+}
+
+/* Finds the step's only action and its value. */
+static int find_action(const struct timeline *timeline, const struct document_node *node,
                        const struct action **action, const struct document_node **value)
 {
-    const char *keys[ACTIONS + 3] = {"at"};
-    for (size_t i = 0; i < ACTIONS; i++)
+    const struct reader *reader = timeline->reader;
+    const struct action *actions = timeline->actions;
+    size_t count = timeline->action_count;
+    const char *keys[ACTIONS_MAX + 3] = {"at"};
+    for (size_t i = 0; i < count; i++)
         keys[i + 1] = actions[i].word;
-    keys[ACTIONS + 1] = "name";
-    keys[ACTIONS + 2] = "for";
-    int result = reader_check_map(reader, node, "a step", keys, ACTIONS + 3, 1);
+    keys[count + 1] = "name";
+    keys[count + 2] = "for";
+    int result = reader_check_map(reader, node, "a step", keys, count + 3, 1);
     if (result)
         return result;
     *action = NULL;
     for (size_t i = 0; i < node->count; i += 2)
-        for (size_t a = 0; a < ACTIONS; a++) {
+        for (size_t a = 0; a < count; a++) {
             if (strcmp(node->items[i]->text, actions[a].word) != 0)
                 continue;
             if (*action)
@@ -150,12 +143,7 @@ static int find_action(const struct reader *reader, const struct document_node *
             *action = &actions[a];
             *value = node->items[i + 1];
         }
-    if (!*action)
-        return reader_refuse(reader, node,
-                             "the step has no action: add one of split, isolate, cut, heal, clear, "
-                             "delay, loss, rate, fault, clock, kill, pause, resume, restart, "
-                             "stop, run, power-off, disk, add, remove, transfer, snapshot");
-    return 0;
+    return *action ? 0 : refuse_no_action(timeline, node);
 }
 
 /* Appends a value on one line, without quotes. The document limits the depth of the recursion. */
@@ -211,9 +199,19 @@ static int read_name(struct timeline *timeline, const struct document_node *node
                              "'%s' is already active: choose another name, or end it first",
                              step->name);
     names->steps[names->count++] = step;
-    if (action->action == EXPERIMENT_FAULT)
+    if (step_has_link_fault(action->action))
         snprintf(step->fault.name, sizeof(step->fault.name), "%s", step->name);
     return 0;
+}
+
+int timeline_read_within(const struct reader *reader, const struct document_node *value,
+                         uint64_t default_ns, struct experiment_step *step)
+{
+    const struct document_node *within = document_get(value, "within");
+    step->within_ns = default_ns;
+    return within ? reader_duration(reader, within, "within", NS_PER_MS, 3600 * NS_PER_S,
+                                    &step->within_ns)
+                  : 0;
 }
 
 static int read_length(const struct reader *reader, const struct document_node *node,
@@ -241,7 +239,7 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     struct experiment_step *step = &experiment->steps[experiment->step_count++];
     const struct action *action;
     const struct document_node *value = NULL, *at;
-    int result = find_action(reader, node, &action, &value);
+    int result = find_action(timeline, node, &action, &value);
     if (result)
         return result;
     step->action = action->action;
@@ -259,8 +257,7 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     if (step->at_ns > experiment->duration_ns)
         return reader_refuse(reader, at, "'%s' is after the end of the run: the duration is %s",
                              at->text, units_format_duration(experiment->duration_ns, before));
-    bool ends = step->action == EXPERIMENT_HEAL || step->action == EXPERIMENT_CLEAR ||
-                step->action == EXPERIMENT_RESUME || step->action == EXPERIMENT_RESTART;
+    bool ends = step_type_of(step->action)->role == STEP_ENDS_FAULT;
     if (step->at_ns == experiment->duration_ns && !ends)
         return reader_refuse(
             reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
@@ -284,21 +281,19 @@ static uint64_t fault_end_ns(const struct experiment *experiment, size_t index)
     uint64_t end_ns = fault->for_ns ? fault->at_ns + fault->for_ns : experiment->duration_ns;
     for (size_t i = index + 1; i < experiment->step_count; i++) {
         const struct experiment_step *step = &experiment->steps[i];
-        if (step->action == EXPERIMENT_CLEAR && step->at_ns < end_ns &&
-            (!step->name[0] || strcmp(step->name, fault->name) == 0))
+        if (step->at_ns < end_ns && step_is_ended_by(fault, step))
             return step->at_ns;
     }
     return end_ns;
 }
 
-/* A flap begins with the link up, for one: a fault that ends before it first does anything is none.
- */
+/* Refuses a fault that ends before it first acts. A flap, for example, begins with the link up. */
 static int check_quiet(const struct reader *reader, const struct document_node *node, size_t index)
 {
     const struct experiment *experiment = reader->experiment;
     const struct experiment_step *step = &experiment->steps[index];
     char quiet[UNITS_TEXT_MAX], there[UNITS_TEXT_MAX];
-    if (step->action != EXPERIMENT_FAULT || !fault_type_of(step->fault.type)->quiet_ns)
+    if (!step_has_link_fault(step->action) || !fault_type_of(step->fault.type)->quiet_ns)
         return 0;
     uint64_t quiet_ns = fault_type_of(step->fault.type)->quiet_ns(&step->fault);
     uint64_t there_ns = fault_end_ns(experiment, index) - step->at_ns;
@@ -323,6 +318,7 @@ int reader_read_timeline(const struct reader *reader, const struct document_node
     experiment->steps = memory_allocate_zeroed(node->count, sizeof(experiment->steps[0]));
     struct timeline *timeline = memory_allocate_zeroed(1, sizeof(*timeline));
     timeline->reader = reader;
+    list_actions(timeline);
     uint64_t previous_ns = 0;
     for (size_t i = 0; i < node->count && !result; i++) {
         struct document scratch = {0};

@@ -129,7 +129,7 @@ const struct experiment_step *generator_add(struct generator *generator,
                                             node_set first, node_set second)
 {
     struct nemesis *nemesis = generator->nemesis;
-    bool is_network = step_is_partition(step.action) || step.action == EXPERIMENT_FAULT;
+    bool is_network = step_is_partition(step.action) || step_has_link_fault(step.action);
     bool has_two_groups = is_network && !step.shape;
     uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
     uint64_t end_ns = generator->now_ns + *length_ns;
@@ -154,10 +154,12 @@ const struct experiment_step *generator_add(struct generator *generator,
         name_step(nemesis, &step);
     else if (!step_is_setting(step.action) && !step_sends_request(step.action))
         generator->healthy &= ~victims;
-    for (size_t i = 0; i < generator->node_count && step.action < EXPERIMENT_TRANSFER; i++)
+    bool changes_members = step_type_of(step.action)->change == STEP_CHANGES_MEMBERS;
+    bool impairs_victims = changes_members || !step_sends_request(step.action);
+    for (size_t i = 0; impairs_victims && i < generator->node_count; i++)
         if (select_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
             generator->nodes[i].faulty_until_ns = end_ns;
-    if (step.action == EXPERIMENT_ADD || step.action == EXPERIMENT_REMOVE) {
+    if (changes_members) {
         generator->voters &= ~victims;
         generator->outsiders &= ~victims;
     }
@@ -197,7 +199,7 @@ unsigned generator_find_owed_kinds(const struct generator *generator)
  * all faults, unless they have not succeeded in the first half of the time. */
 static unsigned find_urgent_requests(const struct generator *generator)
 {
-    unsigned requests = 1U << NEMESIS_MEMBERSHIP | 1U << NEMESIS_SNAPSHOT | 1U << NEMESIS_TRANSFER;
+    unsigned requests = nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS);
     return generator->now_ns < generator->end_ns / 2
                ? generator_find_owed_kinds(generator) & requests
                : 0;
@@ -395,8 +397,8 @@ struct generator *generator_create(struct nemesis *nemesis)
     generator->nemesis = nemesis;
     generator->options = options;
     generator->pattern_count = pattern_count;
-    while (1U << patterns[generator->pattern_count - 1].kind >
-           (options->kinds | 1U << NEMESIS_CLOCK))
+    unsigned unused = nemesis_optional_kinds() & ~options->kinds;
+    while (unused >> patterns[generator->pattern_count - 1].kind & 1)
         generator->pattern_count--;
     generator->random.key = random_key_fold_text(nemesis->setup.seed, "random nemesis");
     generator->node_count = experiment->cluster.node_count;

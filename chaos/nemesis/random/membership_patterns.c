@@ -32,13 +32,14 @@ static bool request(struct generator *generator, enum experiment_action action, 
     uint64_t interval_ns = generator->options->interval_ns;
     struct experiment_step step = {.action = action,
                                    .within_ns = is_brief ? interval_ns / 5 : 3 * interval_ns};
-    if (action == EXPERIMENT_REMOVE)
+    bool changes_members = step_type_of(action)->change == STEP_CHANGES_MEMBERS;
+    if (changes_members && step_type_of(action)->candidates == STEP_AMONG_MEMBERS)
         subjects &= ~(node_set)generator->options->spared;
     if (generator->needs_proof &&
         (!find_leader(generator) || generator->nemesis->membership->is_changing))
         return false; /* The attempts of a required kind are limited. */
     /* A change moves the majority, which the faults that are active were chosen to spare. */
-    if (generator->options->spares_majority && action < EXPERIMENT_TRANSFER &&
+    if (generator->options->spares_majority && changes_members &&
         (generator_find_faulty(generator) || select_size(subjects) > 1))
         return false;
     return generator_add(generator, step, subjects, subjects, 0) != NULL;

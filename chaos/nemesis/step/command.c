@@ -3,11 +3,13 @@
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/step/play.h"
 
-int nemesis_start_commands(struct nemesis *nemesis, size_t index, int leader, struct error *error)
+static int start_commands(struct play *play, struct error *error)
 {
-    struct nemesis_record *record = &nemesis->records[index];
+    struct nemesis *nemesis = play->nemesis;
+    struct nemesis_record *record = play->record;
+    int leader = play->view.leader;
     const char *name =
         leader == SELECT_NO_LEADER ? "" : nemesis->setup.experiment->cluster.nodes[leader];
     record->proof = NEMESIS_PENDING;
@@ -53,3 +55,16 @@ void nemesis_poll_commands(struct nemesis *nemesis, bool last)
                               "the command did not finish before the run ended");
     }
 }
+
+static bool is_supported(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->start_command != NULL;
+}
+
+static void introduce(const struct experiment_step *step, struct text *out)
+{
+    text_append(out, "run %s on %s", step->command.items[0], step->group_count ? "" : "the host");
+}
+
+const struct step_player step_player_run = {
+    .is_supported = is_supported, .introduce = introduce, .play = start_commands};

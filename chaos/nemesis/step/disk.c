@@ -1,10 +1,10 @@
 /* Sets and ends the disk faults of nodes, and settles their proofs. A step is proved if it has had
- * an effect on any of its nodes. A power loss is a signal, and is played in actions.c. */
+ * an effect on any of its nodes. A power loss is a signal, and is played in process.c. */
 #include <errno.h>
 #include <inttypes.h>
 
 #include "chaos/experiment/experiment.h"
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/step/play.h"
 
 /* Adds one node's evidence. The step stays pending while another node may still prove it. */
 static void add_evidence(struct nemesis *nemesis, size_t record, bool has_effect, bool is_last,
@@ -83,8 +83,8 @@ void nemesis_poll_damage(struct nemesis *nemesis, bool last)
     }
 }
 
-int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t index,
-                        struct disk_fault fault, struct error *error)
+static int damage_disk(struct nemesis *nemesis, size_t record, size_t index,
+                       struct disk_fault fault, struct error *error)
 {
     const char *name = nemesis->setup.experiment->cluster.nodes[index];
     struct text evidence = {0};
@@ -104,3 +104,39 @@ int nemesis_damage_disk(struct nemesis *nemesis, size_t record, size_t index,
     text_free(&evidence);
     return code < 0 ? code : 0;
 }
+
+static int change_disks(struct play *play, struct error *error)
+{
+    const struct disk_fault *fault = &play->record->named->disk;
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < play->view.count; i++)
+        if (play->record->nodes[i])
+            code = disk_fault_lasts(fault->kind)
+                       ? nemesis_set_disk(play->nemesis, play->index, i, fault, error)
+                       : damage_disk(play->nemesis, play->index, i, *fault, error);
+    return code;
+}
+
+static bool is_supported(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->set_disk != NULL;
+}
+
+static void introduce(const struct experiment_step *step, struct text *out)
+{
+    text_append(out, "disk %s on ",
+                step->disk.kind ? disk_fault_name(step->disk.kind) : "healthy again");
+}
+
+static bool find_fault(const struct nemesis *nemesis, size_t node, size_t *record)
+{
+    *record = nemesis->nodes[node].disk_record;
+    return nemesis->nodes[node].disk != DISK_HEALTHY;
+}
+
+const struct step_player step_player_disk = {.is_supported = is_supported,
+                                             .introduce = introduce,
+                                             .play = change_disks,
+                                             .find_fault = find_fault};
+const struct step_player step_player_power_off = {.is_supported = is_supported,
+                                                  .play = nemesis_send_signal};

@@ -16,7 +16,7 @@
 #include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
-#include "chaos/nemesis/internal.h"
+#include "chaos/nemesis/step/play.h"
 #include "proxy/base/units.h"
 
 #define RETRY_NS (5 * NEMESIS_TICK_NS)
@@ -67,10 +67,11 @@ static void update_state(struct nemesis *nemesis)
             uncertain |= (known->reports[i].voters ^ voters) | known->reports[i].learners;
     for (size_t slot = 0; slot < known->slot_count; slot++) {
         const struct nemesis_request *request = &known->requests[slot];
-        if (!request->deadline_ns || step_of(nemesis, request)->action == EXPERIMENT_SNAPSHOT)
+        enum step_change change = step_type_of(step_of(nemesis, request)->action)->change;
+        if (!request->deadline_ns || change == STEP_CHANGES_NO_ROLE)
             continue;
         known->calm_ns = now_ns + OWED_MARGIN_NS;
-        if (step_of(nemesis, request)->action != EXPERIMENT_TRANSFER)
+        if (change == STEP_CHANGES_MEMBERS)
             uncertain |= UINT64_C(1) << request->subject;
     }
     bool differs = known->is_changing != (now_ns < known->calm_ns);
@@ -191,7 +192,7 @@ static int follow(struct nemesis *nemesis, size_t slot, bool last, struct error 
     enum experiment_action action = step_of(nemesis, request)->action;
     if (request->asked != SELECT_NO_LEADER)
         poll_reply(nemesis, slot);
-    if ((request->was_accepted || action == EXPERIMENT_ADD || action == EXPERIMENT_REMOVE) &&
+    if ((request->was_accepted || step_type_of(action)->change == STEP_CHANGES_MEMBERS) &&
         is_reached(nemesis, request))
         succeed(nemesis, request);
     else if (last || nemesis_now(nemesis) >= request->deadline_ns)
@@ -219,8 +220,11 @@ int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *
 
 static int open_request(struct nemesis *nemesis, size_t record, size_t subject, struct error *error)
 {
-    static const char *const needless[] = {"was already a member", "was not a member",
-                                           "was already the leader", ""};
+    static const char *const needless[EXPERIMENT_ACTIONS] = {
+        [EXPERIMENT_ADD] = "was already a member",
+        [EXPERIMENT_REMOVE] = "was not a member",
+        [EXPERIMENT_TRANSFER] = "was already the leader",
+    };
     struct nemesis_membership *known = nemesis->membership;
     const struct experiment_step *step = nemesis->records[record].step;
     size_t slot = 0;
@@ -241,20 +245,34 @@ static int open_request(struct nemesis *nemesis, size_t record, size_t subject, 
         return attempt(nemesis, slot, error);
     struct text evidence = {0};
     text_append(&evidence, "%s %s", nemesis->setup.experiment->cluster.nodes[subject],
-                needless[step->action - EXPERIMENT_ADD]);
+                needless[step->action]);
     conclude(nemesis, &known->requests[slot], false, &evidence);
     return 0;
 }
 
-int nemesis_start_requests(struct nemesis *nemesis, size_t index, struct error *error)
+static int start_requests(struct play *play, struct error *error)
 {
-    struct nemesis_record *record = &nemesis->records[index];
+    struct nemesis *nemesis = play->nemesis;
+    struct nemesis_record *record = play->record;
     int code = 0;
     record->proof = NEMESIS_PENDING;
     for (size_t i = 0; i < nemesis->state.count; i++)
         record->subjects |= (uint64_t)record->nodes[i] << i;
     for (size_t i = 0; code == 0 && i < nemesis->state.count; i++)
-        code = record->nodes[i] ? open_request(nemesis, index, i, error) : 0;
+        code = record->nodes[i] ? open_request(nemesis, play->index, i, error) : 0;
     update_state(nemesis);
     return code;
 }
+
+static bool is_supported(const struct nemesis *nemesis)
+{
+    return nemesis->membership != NULL;
+}
+
+const struct step_player step_player_add = {.is_supported = is_supported, .play = start_requests};
+const struct step_player step_player_remove = {.is_supported = is_supported,
+                                               .play = start_requests};
+const struct step_player step_player_transfer = {.is_supported = is_supported,
+                                                 .play = start_requests};
+const struct step_player step_player_snapshot = {.is_supported = is_supported,
+                                                 .play = start_requests};

@@ -26,6 +26,10 @@ static struct event *add_event(struct event **events, size_t *count, double at)
 
 bool html_step_can_fail(const json_t *step)
 {
+    const json_t *can_fail = json_object_get(step, "can_fail");
+    if (can_fail)
+        return json_is_true(can_fail);
+    /* Older journals lack that field. */
     const char *became = json_text_at(step, "became");
     return strncmp(became, "run ", 4) == 0 || strncmp(became, "stop ", 5) == 0;
 }

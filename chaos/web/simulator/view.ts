@@ -37,12 +37,12 @@ export function cutsOf(run: Run, state: State): Link[] {
   return faultsOf(run, state).flatMap(({type, links}) => type === 'cut' ? links : []);
 }
 
-/** A server that is down has exited by itself, unless the last step that hit it was a kill. */
+/** A server that is down has exited by itself, unless the last signal to it stopped it. */
 export function hasExited({summary: {nodes, steps}}: Run, state: State, node: number, at: number):
     boolean {
-  const hits = [`kill ${nodes[node]}`, `restart ${nodes[node]}`];
-  const last = steps.filter((step) => (step.at ?? Infinity) <= at && hits.includes(step.became));
-  return state.nodes[node].state === 'down' && last.at(-1)?.became !== hits[0];
+  const signals =
+      steps.filter((step) => (step.at ?? Infinity) <= at && step.signalled.includes(nodes[node]));
+  return state.nodes[node].state === 'down' && !signals.at(-1)?.stops;
 }
 
 export function logLength({log}: NodeState): number {

@@ -31,7 +31,11 @@ export interface Summary {
   /** Why the run ended early ("n1 is down: it can't be paused"); else "". */
   obstacle: string;
   /** One for each step of the timeline. `at` is null for one that was not reached. */
-  steps: {due: number; at: number | null; name: string; became: string}[];
+  steps: {
+    due: number; at: number | null; name: string; became: string;
+    /** The step signalled these nodes. If `stops` is true, it left them paused or down. */
+    signalled: string[]; stops: boolean;
+  }[];
 }
 
 export interface NodeState {

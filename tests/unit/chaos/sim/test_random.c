@@ -129,7 +129,7 @@ static void changes_of_the_membership_replay_and_leave_a_cluster_that_serves(voi
         free(assert_replays(text, &played, seed));
         forget(&played);
     }
-    assert_int_equal(proved >> EXPERIMENT_ADD, (1U << EXPERIMENT_ADMIN_REQUESTS) - 1);
+    assert_int_equal(proved >> EXPERIMENT_ADD, (1U << EXPERIMENT_ACTIONS) - 1);
     assert_compare(wipes, >, 0u);
 }
 

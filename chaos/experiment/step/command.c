@@ -1,0 +1,68 @@
+/* The step `run`, which runs a command on nodes or on the host. */
+#include <stdlib.h>
+
+#include "chaos/experiment/step/syntax.h"
+#include "proxy/base/monotonic.h"
+
+#define RUN_WITHIN_NS (30 * NS_PER_S)
+
+/* An argument of `run` may also use {leader} and {address.leader}. */
+static int check_node_argument(const struct reader *reader, const struct document_node *argument)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    if (!cluster->leader_line && (step_mentions(argument->text, "{leader}") ||
+                                  step_mentions(argument->text, "{address.leader}")))
+        return reader_refuse(reader, argument,
+                             "{leader} and {address.leader} need the key 'leader' in the cluster: "
+                             "the status line that identifies a leader, such as \"role:leader\"");
+    char *named = step_name_leader(argument->text, cluster->node_count ? cluster->nodes[0] : "");
+    int result = reader_check_template(reader, argument, named, cluster->peer_template != NULL);
+    free(named);
+    return result;
+}
+
+static int check_host_argument(const struct reader *reader, const struct document_node *argument)
+{
+    static const char *const of_node[] = {"{name}", "{id}", "{address}"};
+    for (size_t i = 0; i < sizeof(of_node) / sizeof(of_node[0]); i++)
+        if (step_mentions(argument->text, of_node[i]))
+            return reader_refuse(reader, argument,
+                                 "%s belongs to a node, but this command runs on the host: write "
+                                 "run: {node: NODE, command: ...}, or use {address.NODE}",
+                                 of_node[i]);
+    return check_node_argument(reader, argument);
+}
+
+static int read_run(const struct reader *reader, const struct document_node *value,
+                    struct experiment_step *step)
+{
+    static const char *const keys[] = {"command", "node", "within"};
+    const struct document_node *node = document_get(value, "node");
+    bool map = value->kind == DOCUMENT_MAP;
+    int result = map ? reader_check_map(reader, value, "run", keys, 3, 1) : 0;
+    if (!result && node && reader_adopts(reader))
+        return reader_refuse(reader, node,
+                             "sever can't run a command on an adopted node: remove 'node', and let "
+                             "the command enter the container, as in docker exec NAME ...");
+    if (!result && node)
+        result = selector_read_nodes(reader, node, step);
+    if (!result)
+        result =
+            reader_read_command(reader, map ? document_get(value, "command") : value, "command",
+                                node ? check_node_argument : check_host_argument, &step->command);
+    return result ? result : timeline_read_within(reader, value, RUN_WITHIN_NS, step);
+}
+
+const struct step_type step_type_run = {
+    .key = "run",
+    .action = EXPERIMENT_RUN,
+    .family = STEP_COMMAND,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_BLOCKS_PASS,
+    .operand = STEP_TAKES_COMMAND,
+    .read = read_run,
+    .format = step_format_options,
+    .selects = STEP_RUNNING,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+};

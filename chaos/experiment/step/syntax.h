@@ -1,0 +1,29 @@
+/* The families of steps share these functions for reading and writing their values. */
+#ifndef SEVER_CHAOS_EXPERIMENT_STEP_SYNTAX_H
+#define SEVER_CHAOS_EXPERIMENT_STEP_SYNTAX_H
+
+#include "chaos/experiment/reader.h"
+#include "proxy/fault/ruleset_parameters.h"
+
+/* Reads one list of nodes, as a string or a YAML list. */
+step_read_fn selector_read_nodes;
+/* Reads "GROUP / GROUP", "GROUP->GROUP", "GROUP<->GROUP" or a shape, as the operand allows. */
+step_read_fn selector_read_groups;
+/* Reads "GROUP->GROUP" or "GROUP<->GROUP". */
+step_read_fn selector_read_link;
+/* Reads the nodes from a map with the given keys, or from the value itself if it is not a map. */
+int selector_read_map(const struct reader *reader, const struct document_node *value,
+                      const char *const *keys, size_t count, struct experiment_step *step);
+/* Reads the optional key `within`. */
+int timeline_read_within(const struct reader *reader, const struct document_node *value,
+                         uint64_t default_ns, struct experiment_step *step);
+
+/* Appends the step's groups or shape as one string. */
+step_format_fn step_format_groups;
+/* Appends the name of what the step ends, or "all". */
+step_format_fn step_format_name;
+/* Appends a map of the nodes, `command`, `within` and `wipe`, or the nodes alone if that is all. */
+step_format_fn step_format_options;
+void step_format_number(struct text *out, enum ruleset_parameter_kind kind, uint64_t value);
+
+#endif

@@ -1,0 +1,104 @@
+/* Plays the step `clock`. */
+#include "chaos/nemesis/step/play.h"
+#include "proxy/base/clock_words.h"
+#include "proxy/base/units.h"
+
+void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule)
+{
+    struct clock_shift *clock = &nemesis->nodes[node].clock;
+    int64_t now_ns = (int64_t)nemesis_now(nemesis);
+    bool waits = clock->rule.step_ns && now_ns - clock->since_ns < clock->rule.after_ns;
+    if (waits && !clock_rule_same(&clock->rule, rule))
+        nemesis_set_proof(nemesis, nemesis->nodes[node].clock_record, NEMESIS_UNPROVED,
+                          "the fault ended before the clock had stepped: make 'after' shorter");
+    clock_shift_set(clock, rule, now_ns);
+}
+
+int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule,
+                      struct error *error)
+{
+    uint64_t asked_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->set_clock(nemesis->context, node, rule, error);
+    if (code < 0)
+        return code;
+    nemesis_note_clock(nemesis, node, rule);
+    nemesis->state.shifted[node] = !clock_rule_is_true(rule);
+    nemesis_state_changed(nemesis, nemesis->state.shifted[node] ? nemesis_now(nemesis) : asked_ns);
+    return 0;
+}
+
+/* A rule that has only an offset and a drift names both, even if they are zero. */
+static void describe_clock(const struct clock_rule *rule, struct text *became)
+{
+    char offset[UNITS_TEXT_MAX], drift[UNITS_TEXT_MAX];
+    text_append(became, " ");
+    if (rule->strobe_ns || rule->step_ns || rule->slew_ppb || rule->has_date)
+        clock_rule_format(rule, became);
+    else
+        text_append(became, "%s drift %s", units_format_offset(rule->offset_ns, offset),
+                    units_format_drift(rule->drift_ppb, drift));
+}
+
+/* The step is proved if it changes every clock. The evidence is that of the first node on which it
+ * fails, or else of the last node. A slew alone does not move a clock that shows the true time. */
+static int shift_clocks(struct play *play, struct error *error)
+{
+    struct nemesis *nemesis = play->nemesis;
+    const struct clock_rule *rule = &play->step->clock;
+    bool moves = !clock_rule_same(rule, &(struct clock_rule){.slew_ppb = rule->slew_ppb});
+    bool proved = true;
+    struct text evidence = {0};
+    int code = 0;
+    describe_clock(rule, &play->became);
+    for (size_t i = 0; code == 0 && i < play->view.count; i++) {
+        bool changes = moves || nemesis->state.shifted[i];
+        if (!play->record->nodes[i])
+            continue;
+        code = nemesis_set_clock(nemesis, i, rule, error);
+        nemesis->nodes[i].clock_record = play->index;
+        if (code < 0 || !proved)
+            continue;
+        text_clear(&evidence);
+        if (!changes)
+            text_append(&evidence,
+                        "the step did not change the clock, which already showed the true time");
+        proved = changes &&
+                 nemesis->cluster->uses_clock(nemesis->context, i, play->step, true, &evidence);
+    }
+    if (code == 0)
+        nemesis_set_proof(nemesis, play->index, proved ? NEMESIS_PROVED : NEMESIS_UNPROVED,
+                          text_get(&evidence));
+    text_free(&evidence);
+    return code;
+}
+
+/* An automatic end needs no proof, because the node may be down. */
+static int reset_clocks(struct play *play, struct error *error)
+{
+    int code = 0;
+    text_append(&play->became, " back to the true time");
+    for (size_t i = 0; code == 0 && i < play->view.count; i++)
+        code = play->record->nodes[i]
+                   ? nemesis_set_clock(play->nemesis, i, &play->step->clock, error)
+                   : 0;
+    return code;
+}
+
+static int change_clocks(struct play *play, struct error *error)
+{
+    return play->record->is_automatic ? reset_clocks(play, error) : shift_clocks(play, error);
+}
+
+static bool is_supported(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->set_clock != NULL;
+}
+
+static bool find_fault(const struct nemesis *nemesis, size_t node, size_t *record)
+{
+    *record = nemesis->nodes[node].clock_record;
+    return nemesis->state.shifted[node];
+}
+
+const struct step_player step_player_clock = {
+    .is_supported = is_supported, .play = change_clocks, .find_fault = find_fault};

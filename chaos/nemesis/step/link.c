@@ -1,0 +1,47 @@
+/* Plays the faults on links, and the step `clear`. */
+#include <stdlib.h>
+
+#include "chaos/nemesis/step/play.h"
+
+static void introduce(const struct experiment_step *step, struct text *out)
+{
+    text_append(out, "%s on ", ruleset_fault_type_name(step->fault.type));
+}
+
+static int add_fault(struct play *play, struct error *error)
+{
+    const struct experiment_step *step = play->step;
+    struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
+    struct ruleset_link *links =
+        selection_links(step, &play->selection, play->view.nodes, &rule->fault_count);
+    (void)error;
+    rule->faults = memory_allocate_zeroed(rule->fault_count, sizeof(*rule->faults));
+    for (size_t i = 0; i < rule->fault_count; i++) {
+        rule->faults[i] = step->fault;
+        rule->faults[i].link = links[i];
+        rule->faults[i].both_ways = step->both_ways;
+        select_fault_name(step->name, i, rule->faults[i].name);
+    }
+    free(links);
+    return 0;
+}
+
+/* Clock and disk faults have no names, so `clear: all` ends them, too. */
+static int clear(struct play *play, struct error *error)
+{
+    static const struct clock_rule true_time;
+    struct nemesis *nemesis = play->nemesis;
+    const char *name = play->step->name;
+    int code = nemesis_stage_end(nemesis, false, name, error);
+    for (size_t i = 0; code == 0 && !*name && i < play->view.count; i++) {
+        if (!clock_rule_same(&nemesis->nodes[i].clock.rule, &true_time))
+            code = nemesis_set_clock(nemesis, i, &true_time, error);
+        if (code == 0 && nemesis->nodes[i].disk)
+            code = nemesis_set_disk(nemesis, play->index, i, &play->step->disk, error);
+    }
+    return code;
+}
+
+const struct step_player step_player_fault = {
+    .is_supported = nemesis_has_network, .introduce = introduce, .play = add_fault};
+const struct step_player step_player_clear = {.play = clear};

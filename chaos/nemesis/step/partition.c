@@ -1,0 +1,57 @@
+/* Plays the steps split, isolate, cut and heal. */
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/step/play.h"
+
+bool nemesis_has_network(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->change_network != NULL;
+}
+
+/* Returns the nodes that clients on the majority side lose. In a split, they are beside the node
+ * that keeps the most links, and beside the last one if several keep as many. */
+static uint64_t find_unreachable(const struct play *play, const struct ruleset_partition *partition)
+{
+    const struct experiment_cluster *cluster = &play->nemesis->setup.experiment->cluster;
+    uint64_t lost[EXPERIMENT_NODES_MAX] = {0};
+    size_t best = 0;
+    if (play->step->action == EXPERIMENT_ISOLATE)
+        return (uint64_t)play->selection.groups[0];
+    for (size_t i = 0; i < partition->link_count; i++) {
+        size_t from = cluster_find_node(cluster, partition->ends[partition->links[i].from]);
+        size_t to = cluster_find_node(cluster, partition->ends[partition->links[i].to]);
+        lost[from] |= UINT64_C(1) << to;
+        lost[to] |= UINT64_C(1) << from;
+    }
+    for (size_t node = 0; node < cluster->node_count; node++)
+        best = select_size(lost[node]) <= select_size(lost[best]) ? node : best;
+    return lost[best];
+}
+
+/* A split or an isolation affects the clients as the workload's `side` says, and a cut does not. */
+static int add_partition(struct play *play, struct error *error)
+{
+    struct cluster_rule *rule = nemesis_stage_rule(play->nemesis, play->index);
+    (void)error;
+    enum experiment_client_side side =
+        step_type_of(play->step->action)->clients == STEP_CLIENTS_UNAFFECTED
+            ? EXPERIMENT_WITH_ALL
+            : play->nemesis->setup.experiment->workload.side;
+    rule->cuts_clients = side == EXPERIMENT_WITH_NODE;
+    selection_add_cuts(play->step, &play->selection, &play->view, &rule->partition);
+    if (side == EXPERIMENT_WITH_MAJORITY)
+        rule->unreachable = find_unreachable(play, &rule->partition);
+    return 0;
+}
+
+static int heal(struct play *play, struct error *error)
+{
+    return nemesis_stage_end(play->nemesis, true, play->step->name, error);
+}
+
+const struct step_player step_player_split = {.is_supported = nemesis_has_network,
+                                              .play = add_partition};
+const struct step_player step_player_isolate = {.is_supported = nemesis_has_network,
+                                                .play = add_partition};
+const struct step_player step_player_cut = {.is_supported = nemesis_has_network,
+                                            .play = add_partition};
+const struct step_player step_player_heal = {.play = heal};

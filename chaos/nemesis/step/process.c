@@ -1,0 +1,176 @@
+/* Plays the steps that signal the processes of nodes, and waits for their confirmation. */
+#include <errno.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/step/play.h"
+
+_Static_assert(STEP_DOWN == 1 << CLUSTER_DOWN && STEP_RUNNING == 1 << CLUSTER_RUNNING &&
+                   STEP_PAUSED == 1 << CLUSTER_PAUSED,
+               "enum step_states has one bit for each state of a node");
+
+/* Signalling or starting a process takes long only if the machine is overloaded. */
+static void note_slow_signal(struct nemesis *nemesis, uint64_t asked_ns)
+{
+    if (!nemesis->setup.cluster.signals_are_slow)
+        nemesis_note_stall(nemesis, asked_ns);
+}
+
+/* Until a slow signal is confirmed, its node counts for its side but may have stopped. */
+static bool is_stopping_slowly(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        if (!nemesis->nodes[i].unconfirmed)
+            continue;
+        enum experiment_action action =
+            nemesis->records[nemesis->nodes[i].process_record].step->action;
+        if (step_type_of(action)->signal.result == STEP_NODE_SHUTS_DOWN ||
+            (step_stops_nodes(action) && nemesis->setup.cluster.signals_are_slow))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the step as the cluster has to see it. Only the named copy of a step has its seed. */
+static const struct experiment_step *signalled_step(const struct nemesis_record *record)
+{
+    return record->step->disk.kind ? record->named : record->step;
+}
+
+int nemesis_send_signal(struct play *play, struct error *error)
+{
+    static const char *const states[] = {"down", "running", "paused"};
+    struct nemesis *nemesis = play->nemesis;
+    enum experiment_action action = play->step->action;
+    for (size_t i = 0; i < play->view.count; i++) {
+        enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
+        struct nemesis_node *node = &nemesis->nodes[i];
+        if (!play->record->nodes[i])
+            continue;
+        if (!(step_type_of(action)->signal.accepts & 1U << state))
+            return error_set(error, -EINVAL, "%s is %s, so it can't be %s", play->view.nodes[i],
+                             states[state], step_type_of(action)->signal.participle);
+        if (nemesis->state.restarting[i])
+            nemesis_set_proof(nemesis, node->process_record, NEMESIS_UNPROVED,
+                              "the node was stopped again before it responded");
+        nemesis->state.restarting[i] = false;
+        node->process_record = play->index;
+        node->unconfirmed = true;
+        node->had_disk_error &= !step_starts_nodes(action);
+        node->signalled_ns = nemesis_now(nemesis);
+    }
+    nemesis->state.changing = is_stopping_slowly(nemesis);
+    if (nemesis->state.changing)
+        periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
+    uint64_t asked_ns = nemesis_now(nemesis);
+    int code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
+                                        play->record->nodes, error);
+    note_slow_signal(nemesis, asked_ns);
+    return code;
+}
+
+/* The evidence of a step lists that of each of its nodes. */
+static void note_outcome(struct nemesis *nemesis, size_t node,
+                         const struct cluster_outcome *outcome)
+{
+    size_t index = nemesis->nodes[node].process_record;
+    struct nemesis_record *record = &nemesis->records[index];
+    enum experiment_action action = record->step->action;
+    uint64_t effect_ns = outcome->effect_ns ? outcome->effect_ns : nemesis_now(nemesis);
+    record->effect_ns = effect_ns > record->effect_ns ? effect_ns : record->effect_ns;
+    nemesis->nodes[node].unconfirmed = false;
+    nemesis->state.alive[node] = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
+    nemesis->state.restarting[node] = step_starts_nodes(action);
+    nemesis->state.exit[node] = CHECK_EXIT_NONE;
+    nemesis->state.changing = is_stopping_slowly(nemesis);
+    if (outcome->earliest_ns > nemesis->nodes[node].signalled_ns)
+        nemesis->nodes[node].signalled_ns = outcome->earliest_ns;
+    /* The containers of one step share one period of change, which ends with the last of them. */
+    if (!nemesis->state.changing || !nemesis->setup.cluster.signals_are_slow)
+        nemesis_state_changed(
+            nemesis, step_stops_nodes(action) ? effect_ns : nemesis->nodes[node].signalled_ns);
+    if (step_starts_nodes(action)) {
+        record->proof = record->proof == NEMESIS_UNPROVED ? NEMESIS_UNPROVED : NEMESIS_PENDING;
+        return;
+    }
+    bool failed = outcome->failed || record->proof == NEMESIS_UNPROVED;
+    nemesis_add_evidence(nemesis, index, failed ? NEMESIS_UNPROVED : NEMESIS_PROVED,
+                         text_get(&outcome->evidence));
+}
+
+int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
+{
+    int result = 0;
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        struct cluster_outcome outcome = {0};
+        if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
+            continue;
+        uint64_t asked_ns = nemesis_now(nemesis);
+        int code = nemesis->cluster->confirm(
+            nemesis->context, signalled_step(&nemesis->records[record]), i, &outcome, error);
+        if (step_starts_nodes(nemesis->records[record].step->action))
+            note_slow_signal(nemesis, asked_ns);
+        if (code == 0)
+            note_outcome(nemesis, i, &outcome);
+        text_free(&outcome.evidence);
+        if (code < 0 && code != -EAGAIN)
+            return code;
+        result = code < 0 ? code : result;
+    }
+    return result;
+}
+
+/* A member that forgot its votes and its log would break any protocol. Shrinking may have dropped
+ * the node's removal, so in a replay such a step only has no effect. */
+static int wipe(struct play *play, struct error *error)
+{
+    for (size_t i = 0; i < play->view.count; i++) {
+        if (!play->record->nodes[i] || play->nemesis->state.membership[i] == CHECK_NO_MEMBER)
+            continue;
+        if (!play->nemesis->setup.experiment->random_faults)
+            return error_set(error, -EINVAL,
+                             "%s may still be a member, so it can't be wiped: remove it first",
+                             play->view.nodes[i]);
+        nemesis_set_proof(play->nemesis, play->index, NEMESIS_UNPROVED, "a member is never wiped");
+        return 0;
+    }
+    return nemesis_send_signal(play, error);
+}
+
+static int restart(struct play *play, struct error *error)
+{
+    if (play->step->command.count)
+        text_append(&play->became, " with a new command");
+    if (!play->step->wipes)
+        return nemesis_send_signal(play, error);
+    text_append(&play->became, " with an empty directory");
+    return wipe(play, error);
+}
+
+static bool is_supported(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->signal != NULL;
+}
+
+static bool find_fault(const struct nemesis *nemesis, size_t node, size_t *record)
+{
+    *record = nemesis->nodes[node].process_record;
+    return nemesis->cluster->state(nemesis->context, node) != CLUSTER_RUNNING &&
+           nemesis->state.exit[node] == CHECK_EXIT_NONE;
+}
+
+static bool find_pause(const struct nemesis *nemesis, size_t node, size_t *record)
+{
+    return find_fault(nemesis, node, record) &&
+           nemesis->cluster->state(nemesis->context, node) == CLUSTER_PAUSED;
+}
+
+const struct step_player step_player_kill = {.is_supported = is_supported,
+                                             .play = nemesis_send_signal};
+const struct step_player step_player_stop = {.is_supported = is_supported,
+                                             .play = nemesis_send_signal};
+const struct step_player step_player_pause = {.is_supported = is_supported,
+                                              .play = nemesis_send_signal};
+const struct step_player step_player_resume = {
+    .is_supported = is_supported, .play = nemesis_send_signal, .find_fault = find_pause};
+const struct step_player step_player_restart = {
+    .is_supported = is_supported, .play = restart, .find_fault = find_fault};
