@@ -103,7 +103,7 @@ const struct step_type step_type_power_off = {
     .selects = STEP_ANY_STATE,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
-    .signal = {"powered off", STEP_ANY_STATE, STEP_NODE_HALTS},
+    .signal = {"powered off", STEP_ANY_STATE, STEP_NODE_HALTS, STEP_CAN_LOSE_DATA},
 };
 
 const struct step_type step_type_disk = {

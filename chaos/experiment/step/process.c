@@ -61,7 +61,7 @@ const struct step_type step_type_kill = {
     .selects = STEP_UP,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
-    .signal = {"killed", STEP_UP, STEP_NODE_HALTS},
+    .signal = {"killed", STEP_UP, STEP_NODE_HALTS, STEP_CAN_LOSE_DATA},
 };
 
 const struct step_type step_type_pause = {
@@ -77,7 +77,7 @@ const struct step_type step_type_pause = {
     .selects = STEP_RUNNING,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
-    .signal = {"paused", STEP_RUNNING, STEP_NODE_HALTS},
+    .signal = {"paused", STEP_RUNNING, STEP_NODE_HALTS, STEP_KEEPS_DATA},
 };
 
 const struct step_type step_type_resume = {
@@ -92,7 +92,7 @@ const struct step_type step_type_resume = {
     .selects = STEP_PAUSED,
     .candidates = STEP_AMONG_ALL,
     .memory = STEP_REMEMBERED,
-    .signal = {"resumed", STEP_PAUSED, STEP_NODE_CONTINUES},
+    .signal = {"resumed", STEP_PAUSED, STEP_NODE_CONTINUES, STEP_KEEPS_DATA},
 };
 
 const struct step_type step_type_restart = {
@@ -107,7 +107,7 @@ const struct step_type step_type_restart = {
     .selects = STEP_ANY_STATE,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
-    .signal = {"restarted", STEP_ANY_STATE, STEP_NODE_STARTS},
+    .signal = {"restarted", STEP_ANY_STATE, STEP_NODE_STARTS, STEP_CAN_LOSE_DATA},
 };
 
 const struct step_type step_type_stop = {
@@ -123,5 +123,5 @@ const struct step_type step_type_stop = {
     .selects = STEP_RUNNING,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
-    .signal = {"stopped", STEP_RUNNING, STEP_NODE_SHUTS_DOWN},
+    .signal = {"stopped", STEP_RUNNING, STEP_NODE_SHUTS_DOWN, STEP_CAN_LOSE_DATA},
 };

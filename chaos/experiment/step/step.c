@@ -74,6 +74,12 @@ bool step_recalls_nodes(const struct experiment_step *step)
     return (family == STEP_PROCESS || family == STEP_DISK) && !step_lasts(step);
 }
 
+bool step_can_lose_data(const struct experiment_step *step)
+{
+    return step_type_of(step->action)->signal.data == STEP_CAN_LOSE_DATA ||
+           disk_fault_damages(step->disk.kind);
+}
+
 bool step_defines_rest(const struct experiment_step *step)
 {
     return step->group_count && !step->shape &&

@@ -100,6 +100,8 @@ bool step_ends_by_name(enum experiment_action action);
 bool step_starts_nodes(enum experiment_action action);
 /* Returns true if the step leaves the processes of its nodes paused or down. */
 bool step_stops_nodes(enum experiment_action action);
+/* Returns true if the step ends the processes of its nodes or damages their files. */
+bool step_can_lose_data(const struct experiment_step *step);
 /* Returns true if `end` is the action that ends faults with the action `fault`. */
 bool step_can_end(enum experiment_action end, enum experiment_action fault);
 /* Returns true if a later `rest` can refer to the nodes that this step leaves out. */

@@ -67,6 +67,8 @@ enum step_result {
     STEP_NODE_CONTINUES,
     STEP_NODE_STARTS
 };
+/* Whether the node loses what it has not stored durably. */
+enum step_data { STEP_KEEPS_DATA = 1, STEP_CAN_LOSE_DATA };
 enum step_change { STEP_CHANGES_MEMBERS = 1, STEP_CHANGES_LEADER, STEP_CHANGES_NO_ROLE };
 
 /* Reads the value of the step's key. step->action is already set. */
@@ -108,6 +110,7 @@ struct step_type {
         const char *participle;   /* It completes "n1 is down, so it can't be ...". */
         enum step_states accepts; /* A node in any other state is an error. */
         enum step_result result;
+        enum step_data data;
     } signal;
 };
 

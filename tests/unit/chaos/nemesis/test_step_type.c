@@ -76,6 +76,7 @@ static void every_step_states_all_of_its_properties(void **state)
         require(type, (type->change != 0) == step_sends_request(action));
         require(type, (type->signal.participle != NULL) == signals);
         require(type, (type->signal.result != 0) == signals);
+        require(type, (type->signal.data != 0) == signals);
         require(type, (type->signal.accepts & type->selects) == (signals ? type->selects : 0));
         for (size_t i = 0; i < STEP_SHORT_FORMS_MAX && type->short_forms[i].key; i++)
             require(type, type->short_forms[i].read && !step_type_find(type->short_forms[i].key));
