@@ -85,7 +85,7 @@ static void begin(struct survey *survey, const char *page, const struct experime
 static bool conclude(struct survey *survey, const char *exemption, struct text *evidence)
 {
     bool all = survey->missed.length == 0;
-    bool may_insist = survey->lacks_vdso && !clock_tracer_is_asked_for();
+    bool may_insist = survey->lacks_vdso && !clock_tracer_is_forced();
     if (!all)
         text_append(
             evidence, "%s: %ssee severctl doctor and CLOCKS.md, or exempt the program with %s%s",

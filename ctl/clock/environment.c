@@ -127,7 +127,7 @@ int clock_environment_set(struct session *session, const char *node, const char 
     int code = clock_environment_find(session, node, &clock);
     if (code)
         return code;
-    code = clock_environment_prepare(session, clock, program, anyway, clock_tracer_is_asked_for(),
+    code = clock_environment_prepare(session, clock, program, anyway, clock_tracer_is_forced(),
                                      launch);
     json_decref(clock);
     return code;

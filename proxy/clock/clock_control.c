@@ -20,12 +20,12 @@
 
 struct clock_page_file {
     int fd;
-    struct clock_page page;   /* between two changes: even, and both copies are the same */
+    struct clock_page page;   /* Between changes, its sequence is even and its copies are equal. */
     struct clock_shift shift; /* This is what the page holds, together with the rule's date. */
 };
 
-/* part: of file->page. What can't be written is written with the next change: clock_page_set looks
- * for it. */
+/* Writes one part of file->page to the file. A failure is ignored here, and the next clock_page_set
+ * restores a truncated file. */
 static void put(struct clock_page_file *file, const void *part, size_t size)
 {
     off_t place = (const char *)part - (const char *)&file->page;
@@ -47,8 +47,8 @@ static void put_copy(struct clock_page_file *file, int number, const struct cloc
     put(file, copy, sizeof(*copy));
 }
 
-/* From here on readers take the other copy. */
-static void turn(struct clock_page_file *file)
+/* Advances the sequence, which directs readers to the other copy. */
+static void switch_copy(struct clock_page_file *file)
 {
     file->page.sequence++;
     put(file, &file->page.sequence, sizeof(file->page.sequence));
@@ -56,25 +56,25 @@ static void turn(struct clock_page_file *file)
 
 static void write_shift(struct clock_page_file *file, const struct clock_shift *shift)
 {
-    turn(file);
+    switch_copy(file);
     put_copy(file, 0, shift);
-    turn(file);
+    switch_copy(file);
     put_copy(file, 1, shift);
 }
 
-/* A writer may have died anywhere in write_shift. An odd sequence says that copy 0 may be half
- * stored and copy 1 is whole; an even one, the other way round. The half one is made whole, before
- * anyone is sent to it. */
+/* Repairs the page of a writer that may have died in write_shift. With an odd sequence, copy 0 may
+ * be torn and copy 1 is consistent; with an even one, it is the reverse. The torn copy is rewritten
+ * before any reader is directed to it. */
 static void finish_change(struct clock_page_file *file)
 {
     struct clock_shift whole = clock_page_read(&file->page);
     bool odd = file->page.sequence & 1;
     put_copy(file, odd ? 0 : 1, &whole);
     if (odd)
-        turn(file);
+        switch_copy(file);
 }
 
-/* Whoever has it mapped would die of SIGBUS. */
+/* Restores a truncated file, because processes that have it mapped would die of SIGBUS. */
 static void restore(struct clock_page_file *file)
 {
     struct stat status;
@@ -91,7 +91,7 @@ void clock_page_set(struct clock_page_file *file, const struct clock_rule *rule,
         write_shift(file, &file->shift);
 }
 
-/* Why a file that is there can't be taken over; NULL when it can. */
+/* Returns the reason why an existing file cannot be reused, or NULL if it can. */
 static const char *refusal(int fd)
 {
     struct stat status;
@@ -105,7 +105,7 @@ static const char *refusal(int fd)
                : "the file belongs to another user: remove it, or give severd another --run-dir";
 }
 
-/* New file, or a page of ours that is there already. */
+/* Creates the file, or opens an existing page that belongs to this user. */
 static int open_page(int directory, const char *name, struct error *error)
 {
     int fd = openat(directory, name, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0644);
@@ -120,8 +120,8 @@ static int open_page(int directory, const char *name, struct error *error)
         close(fd);
         return error_set_at(error, -EEXIST, name, "%s", reason);
     }
-    /* The umask must not keep the node's processes out. A page without its place on the disk would
-     * be a SIGBUS at the first read, when the disk is full. */
+    /* The node's processes must be able to read the page, regardless of the umask. Its disk space
+     * is allocated now, because a full disk would otherwise cause SIGBUS at the first read. */
     int code = fchmod(fd, 0644) ? -errno : -posix_fallocate(fd, 0, CLOCK_PAGE_SIZE);
     if (code) {
         close(fd);
@@ -132,7 +132,8 @@ static int open_page(int directory, const char *name, struct error *error)
     return fd;
 }
 
-/* A page of the release before is replaced: its readers would misread what is written today. */
+/* Works like open_page, but replaces a page in the previous format, whose readers would
+ * misinterpret the current one. */
 static int open_current_page(int directory, const char *name, struct error *error)
 {
     const uint64_t earlier = UINT64_C(0x31304b4c43565321); /* "!SVCLK01" */

@@ -26,10 +26,13 @@
 #define NATIVE_ARCHITECTURE MACHINE_ARCHITECTURE
 #endif
 
-enum { WAIT_KILLABLE_RECV = 1 << 5 }; /* Linux 5.19: once it is read, no signal ends the call */
+/* With this flag (Linux 5.19), only a fatal signal interrupts a call once its notification has been
+ * read. */
+enum { WAIT_KILLABLE_RECV = 1 << 5 };
 enum { CALL_FUTEX_WAITV = 449, CALL_FUTEX_WAIT = 455 };
 
-/* Reported when (argument & mask) == value, and the deadline is not NULL. */
+/* A call is reported if (argument & mask) == value and its deadline is not NULL. `argument` and
+ * `deadline` are indexes of arguments. */
 static const struct wait {
     uint32_t number, argument, mask, value, deadline;
 } waits[] = {
@@ -50,7 +53,8 @@ enum {
     WAIT_LENGTH = 14
 };
 
-/* Half of a field of 64 bits, in little-endian order; and how much to skip if it is so, if not. */
+/* LOAD reads 32 bits at a byte offset within a little-endian field. EQUALS skips `yes` instructions
+ * if the value matches, and `no` instructions otherwise. */
 #define LOAD(field, bytes)                                                                         \
     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)offsetof(struct seccomp_data, field) + (bytes))
 #define EQUALS(value, yes, no) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, yes, no)
@@ -106,7 +110,8 @@ int clock_filter_install(unsigned parts)
     };
     struct sock_fprog program = {.len = sizeof(code) / sizeof(code[0]), .filter = code};
     const unsigned long flags = SECCOMP_FILTER_FLAG_NEW_LISTENER | SECCOMP_FILTER_FLAG_SPEC_ALLOW;
-    if (!is_supported_from("5.9")) /* before, the listener never learns that nobody is left */
+    /* Older kernels do not notify the listener when the last filtered process exits. */
+    if (!is_supported_from("5.9"))
         return -ENOSYS;
     if (!(parts & CLOCK_FILTER_CLOCK))
         code[SYNC_LENGTH] = (struct sock_filter)RETURN(SECCOMP_RET_ALLOW);

@@ -5,17 +5,18 @@
 
 #include <stdbool.h>
 
-enum { CLOCK_FILTER_CLOCK = 1, CLOCK_FILTER_SYNC = 2 }; /* what the filter reports */
+/* These flags select what the filter reports. */
+enum { CLOCK_FILTER_CLOCK = 1, CLOCK_FILTER_SYNC = 2 };
 
-/* Puts it on the calling thread and all that descends from it, for good. Returns the descriptor
- * that the notifications are read from, or -errno: -EACCES without CAP_SYS_ADMIN or no_new_privs,
- * -EBUSY below another filter that has a listener, -ENOSYS on this processor or kernel. */
+/* Installs the filter permanently on the calling thread and its descendants. Returns the descriptor
+ * for notifications, or -errno: -EACCES without CAP_SYS_ADMIN or no_new_privs, -EBUSY if another
+ * filter already has a listener, or -ENOSYS on an unsupported processor or kernel. */
 int clock_filter_install(unsigned parts);
 
 /* Returns whether a call ignores signals between the read of its notification and the response. */
 bool clock_filter_holds_calls(void);
 
-/* Whether it is a system call that the filter reports when it has a deadline of the wall clock. */
+/* Returns whether the filter reports this system call when it has a wall-clock deadline. */
 bool clock_filter_is_wait(long number);
 
 #endif

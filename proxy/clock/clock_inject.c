@@ -23,20 +23,21 @@
 
 #if MACHINE_ARCHITECTURE
 
-/* vdso/embed.S */
+/* These are defined in vdso/embed.S. */
 extern const Elf64_Ehdr clock_image;
 extern const uint32_t clock_image_bytes;
 
-/* Gets or sets them. False also for a program of 32 bits, which has fewer. */
-static bool move_registers(pid_t pid, enum __ptrace_request request,
-                           struct user_regs_struct *registers)
+/* Gets or sets the tracee's registers. This also fails for a 32-bit program, whose register set is
+ * smaller. */
+static bool transfer_registers(pid_t pid, enum __ptrace_request request,
+                               struct user_regs_struct *registers)
 {
     struct iovec part = {registers, sizeof(*registers)};
     return ptrace(request, pid, (long)NT_PRSTATUS, &part) == 0 &&
            part.iov_len == sizeof(*registers);
 }
 
-/* Lets it run through so many beginnings and ends of system calls. */
+/* Resumes the tracee until it has made this many syscall-entry and syscall-exit stops. */
 static bool advance(pid_t pid, int stops)
 {
     for (long pending = 0; stops > 0;) {
@@ -51,42 +52,43 @@ static bool advance(pid_t pid, int stops)
     return true;
 }
 
-/* Its address, or 0. The thread's registers are the caller's to set afterwards. */
+/* Maps memory in the tracee. Returns its address, or 0. The caller must restore the registers. */
 static uintptr_t map_memory(pid_t pid, struct user_regs_struct registers)
 {
     const unsigned long arguments[6] = {
         0, IMAGE_BYTES, PROT_READ | PROT_WRITE | PROT_EXEC, MAP_PRIVATE | MAP_ANONYMOUS, ~0UL, 0};
-    uintptr_t place = machine_place(&registers);
+    uintptr_t address = machine_instruction_pointer(&registers);
     errno = 0;
-    long saved = ptrace(PTRACE_PEEKTEXT, pid, place, 0L);
-    if (errno || ptrace(PTRACE_POKETEXT, pid, place, MACHINE_CALL_INSTRUCTION))
+    long saved = ptrace(PTRACE_PEEKTEXT, pid, address, 0L);
+    if (errno || ptrace(PTRACE_POKETEXT, pid, address, MACHINE_CALL_INSTRUCTION))
         return 0;
     machine_prepare_call(&registers, SYS_mmap, arguments);
-    bool called = move_registers(pid, PTRACE_SETREGSET, &registers) && advance(pid, 2) &&
-                  move_registers(pid, PTRACE_GETREGSET, &registers);
-    ptrace(PTRACE_POKETEXT, pid, place, saved);
+    bool called = transfer_registers(pid, PTRACE_SETREGSET, &registers) && advance(pid, 2) &&
+                  transfer_registers(pid, PTRACE_GETREGSET, &registers);
+    ptrace(PTRACE_POKETEXT, pid, address, saved);
     return called && machine_result(&registers) > 0 ? (uintptr_t)machine_result(&registers) : 0;
 }
 
-static bool copy_to(pid_t pid, uintptr_t place, const void *bytes, size_t size)
+static bool copy_to(pid_t pid, uintptr_t address, const void *bytes, size_t size)
 {
-    struct iovec here = {(void *)(uintptr_t)bytes, size}, there = {(void *)place, size};
+    struct iovec here = {(void *)(uintptr_t)bytes, size}, there = {(void *)address, size};
     return process_vm_writev(pid, &here, 1, &there, 1, 0) == (ssize_t)size;
 }
 
-void clock_inject_image(pid_t pid, const struct image_orders *orders)
+void clock_inject_image(pid_t pid, const struct image_config *config)
 {
     struct user_regs_struct registers = {0};
-    if (!advance(pid, 1) || !move_registers(pid, PTRACE_GETREGSET, &registers))
+    if (!advance(pid, 1) || !transfer_registers(pid, PTRACE_GETREGSET, &registers))
         return;
     uintptr_t image = map_memory(pid, registers);
     if (image && copy_to(pid, image, &clock_image, clock_image_bytes) &&
-        copy_to(pid, image + IMAGE_ORDERS_AT, orders, sizeof(*orders)))
+        copy_to(pid, image + IMAGE_CONFIG_AT, config, sizeof(*config)))
         machine_enter(&registers, image + clock_image.e_entry);
-    move_registers(pid, PTRACE_SETREGSET, &registers);
+    transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
-/* Whether ERESTARTSYS of this call is the filter's: a futex with a deadline has other codes. */
+/* Returns whether ERESTARTSYS from this call means that it was waiting in the seccomp filter. A
+ * futex wait with a deadline uses other restart codes of its own. */
 static bool was_held(const struct user_regs_struct *registers)
 {
     long number = machine_call_number(registers);
@@ -95,19 +97,21 @@ static bool was_held(const struct user_regs_struct *registers)
            (number == SYS_futex && machine_fourth_argument(registers));
 }
 
-/* Those end a call such as epoll_wait without a handler, traced or not. */
+/* These signals interrupt calls such as epoll_wait even without a handler or a tracer. */
 static bool is_job_control(int number)
 {
     return number == SIGSTOP || number == SIGTSTP || number == SIGTTIN || number == SIGTTOU ||
            number == SIGCONT;
 }
 
-/* A traced thread is woken also by signals that it ignores: hence the second case. */
+/* The EINTR case is needed because even ignored signals wake a traced thread. */
 void clock_inject_restart(pid_t pid, int signal_number)
 {
-    enum { RESTART_ALWAYS = 513, RESTART_UNLESS_HANDLED = 514 }; /* ERESTARTNOINTR, -NOHAND */
+    /* These are the kernel's ERESTARTNOINTR and ERESTARTNOHAND. */
+    enum { RESTART_ALWAYS = 513, RESTART_UNLESS_HANDLED = 514 };
     struct user_regs_struct registers = {0};
-    if (!move_registers(pid, PTRACE_GETREGSET, &registers) || machine_call_number(&registers) < 0)
+    if (!transfer_registers(pid, PTRACE_GETREGSET, &registers) ||
+        machine_call_number(&registers) < 0)
         return;
     if (machine_result(&registers) == -CLOCK_INJECT_RESTART && was_held(&registers))
         machine_set_result(&registers, -RESTART_ALWAYS);
@@ -115,10 +119,11 @@ void clock_inject_restart(pid_t pid, int signal_number)
         machine_set_result(&registers, -RESTART_UNLESS_HANDLED);
     else
         return;
-    move_registers(pid, PTRACE_SETREGSET, &registers);
+    transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
-/* Its image, if its clock is shifted and no library has converted its deadlines; else 0. */
+/* Returns the address of the process's image if its clock is shifted and it lacks the preload
+ * library, which would convert its deadlines. Returns 0 otherwise. */
 static uintptr_t find_converting_image(pid_t pid)
 {
     struct clock_maps maps;
@@ -141,23 +146,23 @@ bool clock_inject_converts(pid_t pid)
 void clock_inject_wait(pid_t pid)
 {
     struct user_regs_struct registers = {0};
-    if (!move_registers(pid, PTRACE_GETREGSET, &registers) ||
+    if (!transfer_registers(pid, PTRACE_GETREGSET, &registers) ||
         !clock_filter_is_wait(machine_call_number(&registers)) ||
         machine_result(&registers) != -CLOCK_INJECT_RESTART ||
-        machine_place(&registers) > UINT32_MAX)
+        machine_instruction_pointer(&registers) > UINT32_MAX)
         return;
     uintptr_t image = find_converting_image(pid);
     machine_enter(&registers, image + clock_image.e_entry + IMAGE_WAIT_ENTRY);
     if (image)
-        move_registers(pid, PTRACE_SETREGSET, &registers);
+        transfer_registers(pid, PTRACE_SETREGSET, &registers);
 }
 
-#else /* no filter is installed, so nobody comes here */
+#else /* The clock filter is never installed on other processors, so these are not called. */
 
-void clock_inject_image(pid_t pid, const struct image_orders *orders)
+void clock_inject_image(pid_t pid, const struct image_config *config)
 {
     (void)pid;
-    (void)orders;
+    (void)config;
 }
 
 void clock_inject_restart(pid_t pid, int signal_number)

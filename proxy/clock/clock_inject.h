@@ -8,18 +8,21 @@
 
 #include "proxy/clock/vdso/image.h"
 
-enum { CLOCK_INJECT_RESTART = 512 }; /* the kernel's ERESTARTSYS: the call is to be made again */
+/* This is the kernel's ERESTARTSYS, which restarts the call. */
+enum { CLOCK_INJECT_RESTART = 512 };
 
 /* Gives a thread at its exec stop the replacement vDSO, and makes it start there. */
-void clock_inject_image(pid_t pid, const struct image_orders *orders);
+void clock_inject_image(pid_t pid, const struct image_config *config);
 
-/* It is about to get that signal: a call which that would not have ended without filter and tracer
- * is made again. */
+/* Call this before the signal is delivered. It restarts a system call that the signal interrupted
+ * only because of the filter or the tracer. */
 void clock_inject_restart(pid_t pid, int signal_number);
 
-/* Whether its deadlines are the image's to convert just now. It need not be stopped. */
+/* Returns whether the image currently has to convert the thread's deadlines. The thread need not be
+ * stopped. */
 bool clock_inject_converts(pid_t pid);
-/* If it is about to restart such a wait, has the image make that call in its place. */
+/* If the thread is about to restart a wait that needs conversion, redirects the call to the
+ * image. */
 void clock_inject_wait(pid_t pid);
 
 #endif

@@ -12,7 +12,7 @@
 #define MACHINE_ARCHITECTURE AUDIT_ARCH_X86_64
 #define MACHINE_CALL_INSTRUCTION 0x050fL /* syscall */
 
-static inline uintptr_t machine_place(const struct user_regs_struct *registers)
+static inline uintptr_t machine_instruction_pointer(const struct user_regs_struct *registers)
 {
     return registers->rip;
 }
@@ -44,8 +44,8 @@ static inline void machine_prepare_call(struct user_regs_struct *registers, unsi
     registers->r9 = arguments[5];
 }
 
-/* From the end of a system call to an entry of the image, which learns that call's number and where
- * to go on. The kernel does not restart the call. */
+/* Redirects a thread at the end of a system call to an entry point of the image, and passes it the
+ * call's number and the return address. The kernel does not restart the call. */
 static inline void machine_enter(struct user_regs_struct *registers, uintptr_t entry)
 {
     registers->rcx = registers->rip;

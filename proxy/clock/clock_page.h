@@ -26,8 +26,9 @@
 #define CLOCK_PAGE_SIZE 4096
 #define CLOCK_PAGE_MAGIC UINT64_C(0x32304b4c43565321) /* "!SVCLK02" in memory order */
 #define CLOCK_PAGE_ENVIRONMENT "SEVER_CLOCK_PAGE"     /* path of the page */
-#define CLOCK_DEBUG_ENVIRONMENT "SEVER_CLOCK_DEBUG"   /* set: the library says why it is idle */
-/* For ASAN_OPTIONS: gcc's sanitizer works behind a preloaded library, but refuses to by default. */
+/* If this is set, the library prints why it uses true time. */
+#define CLOCK_DEBUG_ENVIRONMENT "SEVER_CLOCK_DEBUG"
+/* gcc's AddressSanitizer works after a preloaded library only if ASAN_OPTIONS includes this. */
 #define CLOCK_SANITIZER_OPTION "verify_asan_link_order=0"
 
 /* This holds a struct clock_shift. A date is stored as the offset that it results in. */
@@ -37,14 +38,14 @@ struct clock_page_copy {
 };
 
 struct clock_page {
-    _Atomic uint64_t magic; /* stored last when the page is made */
+    _Atomic uint64_t magic; /* This is written last when the page is created. */
     _Atomic uint32_t sequence;
     _Atomic uint32_t reserved;
     struct clock_page_copy copies[2];
 };
 
 _Static_assert(sizeof(struct clock_page) <= CLOCK_PAGE_SIZE, "the page holds it all");
-_Static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "shared between processes: no lock may be hidden");
+_Static_assert(ATOMIC_LLONG_LOCK_FREE == 2, "atomics in shared memory must be lock-free");
 
 /* Returns the active values. This is safe in any thread, process or signal handler. */
 static inline struct clock_shift clock_page_read(const struct clock_page *page)

@@ -22,7 +22,8 @@ static int open_file(pid_t pid, const char *name)
     return fd >= 0 ? fd : errno == ENOENT ? -ESRCH : -errno;
 }
 
-/* Calls fn with each line, cut if it is far longer than a path. An empty file is -ESRCH. */
+/* Calls fn for each line of /proc/PID/NAME. Lines that are much longer than a path are truncated.
+ * Returns -ESRCH for an empty file. */
 static int each_line(pid_t pid, const char *name, char end,
                      void (*fn)(void *context, const char *line), void *context)
 {
@@ -48,10 +49,10 @@ static int each_line(pid_t pid, const char *name, char end,
 
 struct maps_reader {
     struct clock_maps *maps;
-    uintptr_t code_end; /* of the mapping before, if that could be the image */
+    uintptr_t code_end; /* the end of the previous mapping if that could be the image, or 0 */
 };
 
-/* "7f00-7f10 r-xp 00000000 00:00 0   PATH" */
+/* Parses a line of the form "7f00-7f10 r-xp 00000000 00:00 0 PATH". */
 static void take_mapping(void *context, const char *line)
 {
     struct maps_reader *reader = context;

@@ -12,30 +12,35 @@
 struct clock_maps {
     uintptr_t image; /* This is the replacement vDSO's address, or 0 if there is none. */
     bool has_library;
-    bool is_low;         /* it has code in the lowest 4 GiB (clock_filter.c) */
-    char page[PATH_MAX]; /* the clock page that it maps; "": none */
+    bool is_low;         /* The process has code in the lowest 4 GiB (clock_filter.c). */
+    char page[PATH_MAX]; /* the path of the mapped clock page, or "" */
 };
 
-/* Allocates nothing. -ESRCH: it has ended; -EACCES: it may not be looked at. */
+/* Reads the process's memory map without allocating. Returns 0, -ESRCH if it has exited, or
+ * -EACCES. */
 int clock_process_read_maps(pid_t pid, struct clock_maps *maps);
 
-/* What it has executed, and whether with the library in LD_PRELOAD. Neither allocates. */
+/* These inspect the process's executable, and check whether its LD_PRELOAD names the library.
+ * Neither allocates. */
 struct clock_program clock_process_program(pid_t pid);
 bool clock_process_names_library(pid_t pid);
 
-/* Whether `matches` is true of any thread of this thread's process. Allocates nothing. */
+/* Returns whether `matches` is true for any thread in the same process as `pid`. Allocates
+ * nothing. */
 bool clock_process_has_thread(pid_t pid, bool (*matches)(const void *context, pid_t thread),
                               const void *context);
 
 struct clock_process {
     char name[16];
-    char page[PATH_MAX];  /* that it maps, or else that its environment names; "": none */
-    const char *readings; /* what shifts them: "vDSO", "library"; NULL: it reads true time */
-    const char *waits;    /* what keeps them right: "library", "tracer", Go's "runtime"; or NULL */
-    const char *why;      /* one of the two is NULL; else NULL itself */
+    char page[PATH_MAX];  /* the mapped page, or else the one in the environment, or "" */
+    const char *readings; /* "vDSO" or "library" shifts clock reads. NULL means true time. */
+    /* "library", "tracer" or Go's "runtime" handles deadlines, unless this is NULL. */
+    const char *waits;
+    const char *why; /* the reason why `readings` or `waits` is NULL, or NULL */
 };
 
-/* False when it has ended. In the middle of an exec a process has nothing yet. */
+/* Returns false if the process has exited. A process in the middle of an exec appears to have no
+ * shifted clock. */
 bool clock_process_inspect(pid_t pid, struct clock_process *process);
 
 #endif

@@ -56,31 +56,33 @@ int clock_program_check_page(const char *path, struct error *error)
                                 "it is not a clock file of this version of severd");
 }
 
-static bool has_bytes(int fd, uint64_t place, uint64_t size, const char *wanted, size_t length)
+static bool has_bytes(int fd, uint64_t offset, uint64_t size, const char *wanted, size_t length)
 {
     char bytes[SEARCHED_MAX];
     ssize_t got =
-        pread(fd, bytes, size < sizeof(bytes) ? (size_t)size : sizeof(bytes), (off_t)place);
+        pread(fd, bytes, size < sizeof(bytes) ? (size_t)size : sizeof(bytes), (off_t)offset);
     return got > 0 && memmem(bytes, (size_t)got, wanted, length);
 }
 
 static bool has_go_note(int fd, const ElfW(Phdr) * segment)
 {
-    static const char note[] = "\4\0\0\0Go\0"; /* type 4, the build id, of "Go" */
+    static const char note[] = "\4\0\0\0Go\0"; /* note type 4 (build ID) with the name "Go" */
     return has_bytes(fd, segment->p_offset, segment->p_filesz, note, sizeof(note));
 }
 
-/* Reproducible builds leave the note out (-buildid=); strip leaves the names of sections. */
+/* Recognizes Go by a section name, which survives strip. Reproducible builds omit the note
+ * (-buildid=). */
 static bool has_go_section(int fd, const ElfW(Ehdr) * header)
 {
     static const char name[] = ".go.buildinfo";
     ElfW(Shdr) names;
-    off_t place = (off_t)(header->e_shoff + header->e_shstrndx * sizeof(names));
-    return header->e_shoff && pread(fd, &names, sizeof(names), place) == sizeof(names) &&
+    off_t offset = (off_t)(header->e_shoff + header->e_shstrndx * sizeof(names));
+    return header->e_shoff && pread(fd, &names, sizeof(names), offset) == sizeof(names) &&
            has_bytes(fd, names.sh_offset, names.sh_size, name, sizeof(name));
 }
 
-/* Otherwise it is a library; and the library that runs without an interpreter is ld.so. */
+/* Distinguishes a position-independent executable from a shared library. Without this, ld.so would
+ * be taken for a static program, because it has no interpreter. */
 static bool is_marked_as_program(int fd, const ElfW(Phdr) * segment)
 {
     ElfW(Dyn) entries[DYNAMIC_MAX] = {0};
@@ -104,8 +106,8 @@ struct clock_program clock_program_inspect(int fd)
     struct clock_program program = {
         .is_static = true, .is_go = has_go_section(fd, &header), .entry = header.e_entry};
     for (size_t i = 0; i < header.e_phnum; i++) {
-        off_t place = (off_t)(header.e_phoff + i * sizeof(segment));
-        if (pread(fd, &segment, sizeof(segment), place) != (ssize_t)sizeof(segment))
+        off_t offset = (off_t)(header.e_phoff + i * sizeof(segment));
+        if (pread(fd, &segment, sizeof(segment), offset) != (ssize_t)sizeof(segment))
             break;
         program.is_static &= segment.p_type != PT_INTERP;
         program.is_go |= segment.p_type == PT_NOTE && has_go_note(fd, &segment);
@@ -130,20 +132,21 @@ struct clock_program clock_program_inspect_path(const char *path)
     return program;
 }
 
-static int64_t ask_kernel(void)
+static int64_t read_kernel_clock(void)
 {
     struct timespec now = {0};
     kernel_call(SYS_clock_gettime, CLOCK_REALTIME, (long)&now, 0, 0, 0, 0);
     return now.tv_sec * CLOCK_NS_PER_S + now.tv_nsec;
 }
 
-/* A reading between two of the kernel's; the quickest of many counts. */
+/* Reads the process's clock between two direct system calls, and uses the fastest of many
+ * samples. */
 int64_t clock_program_measure(void)
 {
     int64_t ahead_ns = 0, quickest_ns = INT64_MAX;
     for (int i = 0; i < MEASUREMENTS; i++) {
-        int64_t before_ns = ask_kernel(), seen_ns = wall_now_ns(),
-                took_ns = ask_kernel() - before_ns;
+        int64_t before_ns = read_kernel_clock(), seen_ns = wall_now_ns(),
+                took_ns = read_kernel_clock() - before_ns;
         if (took_ns < quickest_ns) {
             quickest_ns = took_ns;
             ahead_ns = seen_ns - before_ns - took_ns / 2;

@@ -8,25 +8,26 @@
 
 #include "proxy/base/error.h"
 
-/* The library beside the running program, as built (../lib) or installed (../lib/sever): an
- * absolute path, "" when there is none. Allocates nothing. */
+/* Finds the preload library relative to the running program, in ../lib (build tree) or ../lib/sever
+ * (installed). Writes its absolute path, or "" if it is missing. Allocates nothing. */
 void clock_program_find_library(char *path, size_t size);
 
-/* Whether the file at `path`, which a severd has named, is a clock page, and one that only this
- * user or root can write to: 0, -EPERM, or another -errno, with the reason. */
+/* Checks that a path received from severd is a clock page to which only this user or root can
+ * write. Returns 0, -EPERM or another -errno. */
 int clock_program_check_page(const char *path, struct error *error);
 
 struct clock_program {
-    bool is_static, is_go; /* the library does not reach it */
+    bool is_static, is_go; /* The preload library has no effect on such programs. */
     bool is_movable;       /* position-independent */
     bool is_set_id;
-    uintptr_t entry; /* as it is linked */
+    uintptr_t entry; /* the link-time entry point */
 };
 /* Returns all zero, except for is_set_id, if the file is unreadable or not ELF of this class. */
 struct clock_program clock_program_inspect(int fd);
 struct clock_program clock_program_inspect_path(const char *path);
 
-/* How far the wall clock of this process is ahead of the kernel's, to about a microsecond. */
+/* Returns how many nanoseconds this process's wall clock is ahead of the kernel's. It is accurate
+ * to about a microsecond. */
 int64_t clock_program_measure(void);
 
 #endif

@@ -38,12 +38,12 @@ static bool is_chosen(const char *means)
     return chosen && strcmp(chosen, means) == 0;
 }
 
-bool clock_tracer_is_asked_for(void)
+bool clock_tracer_is_forced(void)
 {
     return is_chosen("vdso");
 }
 
-/* A fork that takes no lock. Without an exit signal, wait() does not know of the child. */
+/* Forks without taking libc's locks. If exit_signal is 0, wait() ignores the child. */
 static pid_t fork_with(long exit_signal)
 {
     return (pid_t)syscall(SYS_clone, exit_signal, NULL, NULL, NULL, NULL);
@@ -52,9 +52,9 @@ static pid_t fork_with(long exit_signal)
 /* ---- messages -------------------------------------------------------------------------------- */
 
 struct message {
-    int code;     /* -EPIPE: the other side is gone */
-    pid_t sender; /* 0: outside of this pid namespace */
-    int fd;       /* or -1 */
+    int code;     /* -EPIPE if the peer has closed the socket */
+    pid_t sender; /* 0 if the sender is outside this PID namespace */
+    int fd;       /* the received descriptor, or -1 */
 };
 
 static int send_message(int channel, int code, int fd)
@@ -65,11 +65,11 @@ static int send_message(int channel, int code, int fd)
                             .msg_iovlen = 1,
                             .msg_control = control,
                             .msg_controllen = fd < 0 ? 0 : sizeof(control)};
-    struct cmsghdr *permissions = CMSG_FIRSTHDR(&header);
-    if (permissions) {
-        *permissions = (struct cmsghdr){
+    struct cmsghdr *rights_header = CMSG_FIRSTHDR(&header);
+    if (rights_header) {
+        *rights_header = (struct cmsghdr){
             .cmsg_len = CMSG_LEN(sizeof(fd)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
-        memcpy(CMSG_DATA(permissions), &fd, sizeof(fd));
+        memcpy(CMSG_DATA(rights_header), &fd, sizeof(fd));
     }
     return sendmsg(channel, &header, MSG_NOSIGNAL) < 0 ? -errno : 0;
 }
@@ -88,13 +88,14 @@ static struct message receive_message(int channel)
         return message;
     for (struct cmsghdr *at = CMSG_FIRSTHDR(&header); at; at = CMSG_NXTHDR(&header, at))
         memcpy(at->cmsg_type == SCM_RIGHTS ? &message.fd : &message.sender, CMSG_DATA(at),
-               sizeof(int)); /* a ucred begins with the pid */
+               sizeof(int)); /* The PID is the first member of struct ucred. */
     return message;
 }
 
 /* ---- the worker's parent --------------------------------------------------------------------- */
 
-/* A search for the program by its command line must not find its tracer. */
+/* Renames this process, so that a search for the program's command line does not find its
+ * tracer. */
 static void take_name(void)
 {
     char part[512];
@@ -109,7 +110,7 @@ static void take_name(void)
     syscall(SYS_prctl, PR_SET_NAME, TRACER_NAME); /* A sanitizer's prctl can block after a fork. */
 }
 
-/* The filter's descriptor, or -1. */
+/* Performs the tracer's side of the handshake. Returns the filter's descriptor, or -1. */
 static int await_joiner(int channel, bool has_clock, bool has_disk)
 {
     send_message(channel, 0, -1);
@@ -119,21 +120,22 @@ static int await_joiner(int channel, bool has_clock, bool has_disk)
                                                                   : receive_message(channel).fd;
 }
 
-/* With the channel as its only descriptor, 0. */
+/* Runs the tracer. The channel must be descriptor 0, and no other may be open. */
 static _Noreturn void trace(const char *page, const char *disk)
 {
-    struct clock_worker worker = {.anyway = clock_tracer_is_asked_for(), .disk = disk};
-    struct image_orders *orders = &worker.orders;
-    if (page) /* it may lie in the command line */
-        snprintf(orders->page, sizeof(orders->page), "%s", page);
-    clock_program_find_library(orders->library, sizeof(orders->library));
+    struct clock_worker worker = {.forced = clock_tracer_is_forced(), .disk = disk};
+    struct image_config *config = &worker.config;
+    /* Copy the path first, because it may be in the command line that take_name erases. */
+    if (page)
+        snprintf(config->page, sizeof(config->page), "%s", page);
+    clock_program_find_library(config->library, sizeof(config->library));
     take_name();
     worker.listener =
         clock_worker_prepare(&worker) ? await_joiner(STDIN_FILENO, page != NULL, disk != NULL) : -1;
     while (worker.listener >= 0) {
         int status;
         pid_t child = fork_with(SIGCHLD);
-        if (child <= 0) /* without a child it does the work itself */
+        if (child <= 0) /* If the fork fails, the parent does the work itself. */
             clock_worker_run(&worker);
         if (waitpid(child, &status, 0) != child || status == 0)
             break;
@@ -172,7 +174,7 @@ int clock_tracer_start_with_disk(const char *page, const char *disk)
     if (child == 0)
         detach_tracer(ends[1], page, disk, stays_child);
     close(ends[1]);
-    if (child > 0 && !stays_child) /* without a child the join finds nobody */
+    if (child > 0 && !stays_child) /* If the fork has failed, the join will report an error. */
         (void)TEMP_FAILURE_RETRY(waitpid(child, NULL, 0));
     return ends[0];
 }
@@ -182,7 +184,8 @@ int clock_tracer_start(const char *page)
     return clock_tracer_start_with_disk(page, NULL);
 }
 
-/* If so, a tracer already exists, and the image finds its page in the environment. */
+/* Returns whether this process has the replacement vDSO. If so, a tracer already exists, and the
+ * image finds its page in the environment. */
 static bool has_image(void)
 {
     struct clock_maps maps;
@@ -221,7 +224,7 @@ int clock_tracer_join(int tracer, bool insist)
     if (tracer < 0 || has_image())
         return tracer < 0 ? tracer : 0;
     int code = greet(tracer);
-    return code ? code : hand_over(tracer, install_filter(insist || clock_tracer_is_asked_for()));
+    return code ? code : hand_over(tracer, install_filter(insist || clock_tracer_is_forced()));
 }
 
 int clock_tracer_join_with_disk(int tracer)
@@ -233,7 +236,8 @@ int clock_tracer_join_with_disk(int tracer)
     return hand_over(tracer, listener < 0 ? clock_filter_install(CLOCK_FILTER_SYNC) : listener);
 }
 
-/* In a child, whose exit code says what has failed: a profile may kill who tries. */
+/* The test runs in a child, because a seccomp profile may kill the caller. The exit code identifies
+ * the failure. */
 int clock_tracer_try(struct error *error)
 {
     enum { NO_PTRACE = 255 };

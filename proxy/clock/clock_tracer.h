@@ -13,17 +13,19 @@
 
 #include "proxy/base/error.h"
 
-/* "library": no tracer is started. "vdso": every join insists, and programs that can't load the
- * library are shifted too. */
+/* If this variable is "library", no tracer is started. If it is "vdso", every join behaves as with
+ * `insist`, and even programs that cannot load the library are shifted. */
 #define CLOCK_MEANS_ENVIRONMENT "SEVER_CLOCK"
 
-/* Whether that is "vdso". */
-bool clock_tracer_is_asked_for(void);
+/* Returns whether SEVER_CLOCK is "vdso". */
+bool clock_tracer_is_forced(void);
 
-/* Starts a tracer for the clock page at this absolute path. It is no child of the caller (unless
- * that is a subreaper; of process 1 it is a child that wait() does not see), and ends by itself
- * when nobody is left who has joined it or could. Returns a descriptor for one join, which the
- * caller closes, or -errno. */
+/* Starts a tracer for the clock page at this absolute path. Returns a descriptor for one join,
+ * which the caller closes, or -errno. The tracer exits when no process uses it or can still join
+ * it.
+ *
+ * It is not a child of the caller, unless the caller is a subreaper or PID 1. For PID 1, it is a
+ * child that wait() ignores. */
 int clock_tracer_start(const char *page);
 
 /* Puts the calling thread under the tracer from its next exec on. Without CAP_SYS_ADMIN that needs
@@ -37,7 +39,7 @@ int clock_tracer_join(int tracer, bool insist);
 int clock_tracer_start_with_disk(const char *page, const char *disk);
 int clock_tracer_join_with_disk(int tracer);
 
-/* Whether a join that insists can work here: 0, or -errno with the reason. */
+/* Tests whether a join with `insist` can work on this machine. Returns 0 or -errno. */
 int clock_tracer_try(struct error *error);
 
 #endif

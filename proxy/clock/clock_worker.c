@@ -32,11 +32,12 @@
 
 enum { THREAD_IDS = 1 << 22 }; /* the kernel's PID_MAX_LIMIT */
 
-/* Until its next stop. A thread that stops without having been visited is a kept one. */
+/* A thread has these marks until its next stop. A visited thread is attached only for one call, and
+ * a thread that stops without such a mark is a kept one. */
 enum mark {
     MARK_VISITED = 1,
-    MARK_WAITS = 2,    /* interrupted to have its deadline converted */
-    MARK_STRANGER = 4, /* attached to when its call was gone: the id may be another's by now */
+    MARK_WAITS = 2, /* It was interrupted so that its deadline can be converted. */
+    MARK_STALE = 4, /* Its call had ended at the attach, so the ID may have been reused. */
 };
 
 enum {
@@ -62,18 +63,18 @@ static bool interrupt(pid_t pid)
 
 /* ---- stops ----------------------------------------------------------------------------------- */
 
-/* The one that it is about to get; 0 at any other stop. */
+/* Returns the signal of a signal-delivery stop, or 0 for any other stop. */
 static int signal_of(int status)
 {
     return status >> 16 ? 0 : WSTOPSIG(status);
 }
 
-static void let_go(pid_t pid, int status)
+static void detach(pid_t pid, int status)
 {
     ptrace(PTRACE_DETACH, pid, 0L, (long)signal_of(status));
 }
 
-/* One that a signal has stopped stays so until SIGCONT. */
+/* Resumes a thread and stays attached. A thread in a group-stop remains stopped until SIGCONT. */
 static void keep(pid_t pid, int status)
 {
     bool paused = status >> 16 == PTRACE_EVENT_STOP && WSTOPSIG(status) != SIGTRAP;
@@ -84,19 +85,19 @@ static void keep(pid_t pid, int status)
  * reports a SIGSTOP that arrived meanwhile. */
 static bool start_program(struct clock_worker *self, pid_t pid)
 {
-    unsigned long former_id = 0; /* who execs takes the id of the first thread */
+    unsigned long former_id = 0; /* A thread that calls exec takes over the main thread's ID. */
     ptrace(PTRACE_GETEVENTMSG, pid, 0L, &former_id);
     self->marks[former_id % THREAD_IDS] = 0;
 
     struct clock_program program = clock_process_program(pid);
-    struct image_orders *orders = &self->orders;
-    orders->linked_entry = program.entry;
-    orders->moves = program.is_static && program.is_movable && !program.is_go;
-    orders->is_dynamic = !program.is_static;
-    orders->names_library = clock_process_names_library(pid);
-    orders->shifts_without = self->anyway || program.is_go;
+    struct image_config *config = &self->config;
+    config->linked_entry = program.entry;
+    config->moves = program.is_static && program.is_movable && !program.is_go;
+    config->is_dynamic = !program.is_static;
+    config->names_library = clock_process_names_library(pid);
+    config->shifts_without = self->forced || program.is_go;
     if (program.entry && !program.is_set_id)
-        clock_inject_image(pid, orders);
+        clock_inject_image(pid, config);
     return (program.is_static || program.is_set_id) && !program.is_go &&
            ptrace(PTRACE_SETOPTIONS, pid, 0L, (long)KEEP_OPTIONS) == 0 && interrupt(pid);
 }
@@ -108,8 +109,8 @@ static bool is_crash(int number)
     return number == SIGSEGV || number == SIGBUS || number == SIGILL || number == SIGFPE;
 }
 
-/* Whether it is kept. */
-static bool attend(struct clock_worker *self, pid_t pid, int status, unsigned marks)
+/* Handles a stop, and returns whether the thread stays attached. */
+static bool handle_stop(struct clock_worker *self, pid_t pid, int status, unsigned marks)
 {
     if (status >> 16 == PTRACE_EVENT_EXEC)
         return start_program(self, pid);
@@ -130,17 +131,17 @@ static void take_stops(struct clock_worker *self)
         self->marks[pid] = 0;
         if (!WIFSTOPPED(status))
             continue;
-        if (!(marks & MARK_STRANGER) && attend(self, pid, status, marks))
+        if (!(marks & MARK_STALE) && handle_stop(self, pid, status, marks))
             keep(pid, status);
         else
-            let_go(pid, status);
+            detach(pid, status);
     }
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
-/* The call goes on, or fails with `code`. */
-static void answer(const struct clock_worker *self, int code)
+/* Lets the reported call continue, or makes it fail if `code` is not 0. */
+static void respond(const struct clock_worker *self, int code)
 {
     struct seccomp_notif_resp response = {
         .id = self->call->id,
@@ -152,11 +153,12 @@ static void answer(const struct clock_worker *self, int code)
 static bool is_visited(const void *context, pid_t thread)
 {
     const struct clock_worker *self = context;
-    return self->marks[thread] & (MARK_VISITED | MARK_STRANGER) && is_attached(thread);
+    return self->marks[thread] & (MARK_VISITED | MARK_STALE) && is_attached(thread);
 }
 
-/* Attaching waits for an exec of the thread's process, and that for us to reap its other threads:
- * so only one of them is visited at a time. */
+/* Attaches to a thread for one call. Only one thread of a process is visited at a time, to avoid a
+ * deadlock: attaching waits for an exec in that process, and the exec waits for this worker to reap
+ * the other threads. */
 static bool visit(struct clock_worker *self, pid_t pid)
 {
     if (is_attached(pid))
@@ -168,7 +170,7 @@ static bool visit(struct clock_worker *self, pid_t pid)
     if (!attach(pid))
         return false;
     bool gone = ioctl(self->listener, SECCOMP_IOCTL_NOTIF_ID_VALID, &self->call->id) != 0;
-    self->marks[pid] = gone ? MARK_STRANGER : MARK_VISITED;
+    self->marks[pid] = gone ? MARK_STALE : MARK_VISITED;
     return true;
 }
 
@@ -178,7 +180,7 @@ static void take_wait(struct clock_worker *self, pid_t pid)
         clock_inject_converts(pid) && (is_attached(pid) || visit(self, pid)) && interrupt(pid);
     if (stops)
         self->marks[pid] |= MARK_WAITS;
-    answer(self, stops ? -CLOCK_INJECT_RESTART : 0);
+    respond(self, stops ? -CLOCK_INJECT_RESTART : 0);
 }
 
 /* An interrupt after the response can hit the call that follows a failed exec. One before the
@@ -188,7 +190,7 @@ static void take_exec(struct clock_worker *self, pid_t pid)
     bool visited = visit(self, pid), held = clock_filter_holds_calls();
     if (visited && held)
         interrupt(pid);
-    answer(self, 0);
+    respond(self, 0);
     if (visited && !held)
         interrupt(pid);
 }
@@ -199,14 +201,14 @@ static void take_call(struct clock_worker *self)
     if (ioctl(self->listener, SECCOMP_IOCTL_NOTIF_RECV, self->call))
         return;
     if (self->call->data.nr == SYS_sync || self->call->data.nr == SYS_syncfs)
-        sync_trap_answer(self->listener, self->call, self->disk);
+        sync_trap_respond(self->listener, self->call, self->disk);
     else if (clock_filter_is_wait(self->call->data.nr))
         take_wait(self, (pid_t)self->call->pid);
     else
         take_exec(self, (pid_t)self->call->pid);
 }
 
-/* ---- its life -------------------------------------------------------------------------------- */
+/* ---- setup and main loop ---- */
 
 bool clock_worker_prepare(struct clock_worker *self)
 {
@@ -226,7 +228,7 @@ int clock_worker_try(pid_t pid)
     int status;
     if (!attach(pid) || !interrupt(pid) || waitpid(pid, &status, __WALL) != pid)
         return -errno;
-    let_go(pid, status);
+    detach(pid, status);
     return 0;
 }
 
@@ -234,9 +236,10 @@ _Noreturn void clock_worker_run(struct clock_worker *self)
 {
     struct pollfd events[] = {{.fd = self->listener, .events = POLLIN},
                               {.fd = self->signals, .events = POLLIN}};
-    /* Whenever it has work, a thread of the node stands still: so be first, where allowed. */
+    /* A thread of the node is blocked whenever there is work, so use real-time priority if
+     * allowed. */
     sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){.sched_priority = 1});
-    answer(self, 0); /* what the worker before had read when it was killed */
+    respond(self, 0); /* Complete the call that the previous worker had read when it was killed. */
     while (!(events[0].revents & POLLHUP)) {
         if (poll(events, 2, -1) <= 0)
             continue;

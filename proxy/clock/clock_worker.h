@@ -9,24 +9,25 @@
 #include "proxy/clock/vdso/image.h"
 
 struct clock_worker {
-    int listener; /* of the filter */
-    struct image_orders orders;
-    bool anyway;      /* a program that needs the library and can't have it is shifted, too */
+    int listener; /* the seccomp filter's notification descriptor */
+    struct image_config config;
+    bool forced;      /* Programs are shifted even if they cannot load the library. */
     const char *disk; /* where the node's disk is mounted, or NULL */
 
-    /* Its own. */
+    /* The remaining members are private to the worker. */
     int signals;
-    struct seccomp_notif *call; /* the last one read; shared with the worker's successors */
-    uint8_t *marks;             /* by thread id */
+    struct seccomp_notif *call; /* the last notification, shared with replacement workers */
+    uint8_t *marks;             /* indexed by thread ID */
 };
 
-/* Takes all that running needs, with SIGCHLD blocked. False if there is not enough. */
+/* Acquires all resources that the worker needs. SIGCHLD must be blocked. Returns false on
+ * failure. */
 bool clock_worker_prepare(struct clock_worker *self);
 
-/* Attaches to the process and lets it go: 0 or -errno. */
+/* Attaches to the process as a test, and detaches again. Returns 0 or -errno. */
 int clock_worker_try(pid_t pid);
 
-/* Until nobody is under the filter. If this is killed, another fork can go on. */
+/* Runs until no process uses the filter. If the worker is killed, another fork can take over. */
 _Noreturn void clock_worker_run(struct clock_worker *self);
 
 #endif

@@ -22,7 +22,7 @@ static int flush(const char *disk)
 /* Every syncfs flushes the disk, because the directories around it would be on the same file system
  * without Sever. It then goes on to the kernel. A sync does not, because it would wait for the
  * unrelated files of the whole machine. */
-void sync_trap_answer(int listener, const struct seccomp_notif *call, const char *disk)
+void sync_trap_respond(int listener, const struct seccomp_notif *call, const char *disk)
 {
     struct seccomp_notif_resp response = {.id = call->id};
     bool is_syncfs = call->data.nr == SYS_syncfs;

@@ -14,6 +14,6 @@
 
 /* Syncs the disk at this path and completes the reported call. A child does this, because the disk
  * may be slow, and the caller must reap it. This function allocates nothing. */
-void sync_trap_answer(int listener, const struct seccomp_notif *call, const char *disk);
+void sync_trap_respond(int listener, const struct seccomp_notif *call, const char *disk);
 
 #endif

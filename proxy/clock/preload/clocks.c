@@ -31,7 +31,7 @@ int clock_gettime(clockid_t clock, struct timespec *time)
 int gettimeofday(struct timeval *time, struct timezone *zone)
 {
     if (zone)
-        memset(zone, 0, 2 * sizeof(int)); /* as glibc: the kernel's time zone is obsolete */
+        memset(zone, 0, 2 * sizeof(int)); /* The time zone is obsolete, and glibc zeroes it too. */
     if (!time)
         return 0;
     struct timespec now;
@@ -45,7 +45,7 @@ int gettimeofday(struct timeval *time, struct timezone *zone)
     return 0;
 }
 
-/* libc's time() is of the coarse clock too: both turn the second at the kernel's tick. */
+/* This uses the coarse clock, as libc's time() does, so both advance at the kernel's tick. */
 time_t time(time_t *result)
 {
     struct timespec now;

@@ -34,7 +34,7 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
         return deadline;
     int64_t remaining_ns;
     int64_t ahead_ns = clock_shift_at(&shift, saturated_ns(&wall));
-    /* A time before 1970 is malformed, unless the clock itself is there. */
+    /* A deadline before 1970 is invalid, unless the shifted clock is also before 1970. */
     if (deadline->tv_sec < 0 && clock_add(saturated_ns(&wall), ahead_ns) >= 0)
         return deadline;
     if (__builtin_sub_overflow(saturated_ns(deadline), saturated_ns(&now), &remaining_ns) ||
@@ -66,21 +66,23 @@ const struct itimerspec *deadline_convert_timer(int flags, const struct itimersp
                                                 struct itimerspec *converted)
 {
     if (!(flags & TIMER_ABSTIME) || !time || (!time->it_value.tv_sec && !time->it_value.tv_nsec))
-        return time; /* an interval, or the timer is stopped */
+        return time; /* The time is relative, or the timer is being disarmed. */
     const struct timespec *until = deadline_convert(deadline_guess_clock(&time->it_value),
                                                     &time->it_value, &converted->it_value);
     if (until == &time->it_value)
         return time;
     converted->it_interval = time->it_interval;
     if (!until->tv_sec && !until->tv_nsec)
-        converted->it_value.tv_nsec = 1; /* long past: none at all would stop the timer */
+        converted->it_value.tv_nsec = 1; /* Zero would disarm the timer instead of firing it. */
     return converted;
 }
 
-/* Linux 5.14, 5.16, 6.7. The numbers of all machines are the same since 424. */
+/* These were added in Linux 5.14, 5.16 and 6.7. System call numbers from 424 on are the same on all
+ * architectures. */
 enum { LOCK_PI2 = 13, CALL_FUTEX_WAITV = 449, CALL_FUTEX_WAIT = 455 };
 
-/* The clock of a futex call's deadline; CLOCK_MONOTONIC where there is nothing to convert. */
+/* Returns the clock of a futex call's deadline, or CLOCK_MONOTONIC if there is nothing to
+ * convert. */
 static clockid_t futex_clock(int operation)
 {
     switch (operation & FUTEX_CMD_MASK) {
@@ -90,7 +92,7 @@ static clockid_t futex_clock(int operation)
         return operation & FUTEX_CLOCK_REALTIME ? CLOCK_REALTIME : CLOCK_MONOTONIC;
     case FUTEX_LOCK_PI:
         return CLOCK_REALTIME;
-    default: /* FUTEX_WAIT takes an interval, the others no time */
+    default: /* FUTEX_WAIT takes a relative timeout, and the others take none. */
         return CLOCK_MONOTONIC;
     }
 }

@@ -4,9 +4,9 @@
 
 #include "proxy/clock/preload/preload.h"
 
-/* The moment of the real clock at which the shifted one reads *deadline: in *converted, or deadline
- * itself when there is nothing to convert: NULL, another clock, true time, or a malformed time,
- * which is left to be refused. */
+/* Computes the real time at which the shifted clock reaches *deadline, and returns `converted`.
+ * Returns `deadline` itself if it is NULL, or if the clock is not a shifted wall clock. An invalid
+ * deadline is also returned unchanged, so that the real function rejects it. */
 const struct timespec *deadline_convert(clockid_t clock, const struct timespec *deadline,
                                         struct timespec *converted);
 
@@ -14,7 +14,7 @@ const struct timespec *deadline_convert(clockid_t clock, const struct timespec *
 const struct itimerspec *deadline_convert_timer(int flags, const struct itimerspec *time,
                                                 struct itimerspec *converted);
 
-/* The clock of a condition variable or a timer, by the look of its deadline. */
+/* Guesses the clock of a condition variable or timer from the value of its deadline. */
 clockid_t deadline_guess_clock(const struct timespec *deadline);
 
 /* Makes a system call, with its deadline converted if it has one. Returns as kernel_call. */

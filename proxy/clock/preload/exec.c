@@ -30,7 +30,7 @@ PRELOAD_EXEC(fexecve, (int fd, char *const argv[], char *const envp[]), (fd, arg
 PRELOAD_EXEC(execv, (const char *path, char *const argv[]), (path, argv))
 PRELOAD_EXEC(execvp, (const char *file, char *const argv[]), (file, argv))
 
-/* Not every libc has it. */
+/* Not every libc has execveat, so this makes the system call directly. */
 PRELOAD_EXPORTED int execute_at(int fd, const char *path, char *const argv[], char *const envp[],
                                 int flags) __asm__("execveat");
 
@@ -44,7 +44,7 @@ int execute_at(int fd, const char *path, char *const argv[], char *const envp[],
 
 enum list_kind { LIST_PLAIN, LIST_SEARCHED, LIST_WITH_ENVIRONMENT };
 
-/* The list takes as much stack again as it has taken the caller. */
+/* Builds argv on the stack. It needs about as much space as the caller's argument list. */
 static int execute_list(enum list_kind kind, const char *path, const char *first, va_list rest)
 {
     va_list counted;

@@ -17,7 +17,7 @@ bool preload_is_lent(void)
     return false;
 }
 
-void preload_give_back(void)
+void preload_restore_environment(void)
 {
     if (!preload_is_lent())
         return;

@@ -1,6 +1,6 @@
-# The preload library: no sanitizer whatever CONFIG says, for it is loaded into other programs;
-# only what is marked as exported is visible; bound at load, so that no call runs the linker. Callers
-# may give NULL where libc's headers forbid it, and the kernel doesn't.
+# The preload library is loaded into other programs, so it is never built with a sanitizer. It
+# exports only marked symbols, and binds at load time so that no call enters the dynamic linker.
+# NULL checks are kept, because the kernel accepts NULL in places where libc's headers forbid it.
 # It is linked against an empty stand-in for libc, so that it has no symbol versions at all. It then
 # loads beside an older C library, and dlvsym, which sanitizers use, accepts its functions for every
 # version.

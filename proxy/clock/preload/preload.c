@@ -95,7 +95,7 @@ static const struct clock_page *start(void)
         return atomic_load(&current_page);
     }
     if (!environ)
-        return &true_time; /* before libc itself has started: ask again at the next call */
+        return &true_time; /* libc is not initialized yet, so the next call tries again. */
     int saved = errno;
     /* See choose_page in ../vdso/image.c for when the variable is trusted. */
     bool trusted = !preload_is_lent() && !getauxval(AT_SECURE);
@@ -129,5 +129,5 @@ static void __attribute__((constructor)) start_early(void)
     struct timespec ignored;
     preload_real_time(CLOCK_MONOTONIC, &ignored);
     preload_page();
-    preload_give_back();
+    preload_restore_environment();
 }

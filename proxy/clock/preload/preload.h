@@ -9,7 +9,7 @@
 
 #include "proxy/clock/clock_page.h"
 
-/* The library is compiled with -fvisibility=hidden: only what stands in for libc is seen. */
+/* The library is compiled with -fvisibility=hidden, and exports only its replacements for libc. */
 #define PRELOAD_EXPORTED __attribute__((visibility("default")))
 
 #define PRELOAD_VARIABLE "LD_PRELOAD="
@@ -25,8 +25,8 @@ typedef int (*preload_clock_fn)(clockid_t clock, struct timespec *time);
 #define PRELOAD_REAL_TIME_SYMBOL "__sever_real_time"
 #define PRELOAD_PAGE_SYMBOL "__sever_page"
 
-/* A function of the vDSO at `base`; 0 when either is not there. Parses the image: dlsym would do it
- * too, but may allocate, and allocators read the clock. */
+/* Returns the address of a function in the vDSO at `base`, or 0 if either is missing. This avoids
+ * dlsym, which may allocate memory, because allocators read the clock. */
 uintptr_t preload_find_symbol(uintptr_t base, const char *name);
 
 /* Finds the current version of a function in a loaded library, given the address of its dynamic
@@ -42,32 +42,34 @@ uintptr_t preload_find_next(_Atomic uintptr_t *slot, const char *name);
 /* Returns whether the environment has an LD_PRELOAD that the replacement vDSO lent. */
 bool preload_is_lent(void);
 /* Removes that variable from the environment, if it is there. */
-void preload_give_back(void);
+void preload_restore_environment(void);
 
-/* Maps a clock page over `place`, or anywhere if that is NULL. NULL with *reason when it can't. */
-const struct clock_page *preload_map_page(const char *path, const void *place, const char **reason);
+/* Maps a clock page at `address`, or anywhere if that is NULL. On failure, returns NULL and sets
+ * *reason. */
+const struct clock_page *preload_map_page(const char *path, const void *address,
+                                          const char **reason);
 
-/* The real clock, from the vDSO or the system call: 0 or negative errno. */
+/* Reads the real clock through the vDSO or a system call. Returns 0 or -errno. */
 int preload_real_time(clockid_t clock, struct timespec *time);
 
-/* The clock as this process sees it: 0 or negative errno. */
+/* Reads the clock as this process should see it. Returns 0 or -errno. */
 int preload_shifted_time(clockid_t clock, struct timespec *time);
 
-/* Whether libc's own readings are shifted, too. */
+/* Returns whether the replacement vDSO is active, which also shifts libc's internal clock reads. */
 bool preload_has_replaced_vdso(void);
 
-/* The page of this process; one of true time when it has none. Never NULL. */
+/* Returns this process's clock page, or a page that shows true time. It never returns NULL. */
 const struct clock_page *preload_page(void);
 
-/* CLOCK_REALTIME, its variants and CLOCK_TAI. */
 static inline bool preload_is_wall_clock(clockid_t clock)
 {
     return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_TAI ||
            clock == CLOCK_REALTIME_ALARM;
 }
 
-/* time + shift_ns, with tv_nsec in range. guess_ns: known sooner than shift_ns, and mostly within a
- * second of it; then no division has to wait for the clock. */
+/* Adds shift_ns to *time and normalizes it. guess_ns is an estimate that is available earlier and
+ * is usually within a second of shift_ns. Dividing the estimate keeps the division off the critical
+ * path. */
 static inline void preload_add_ns(struct timespec *time, int64_t shift_ns, int64_t guess_ns)
 {
     int64_t seconds = guess_ns / CLOCK_NS_PER_S;
@@ -86,7 +88,7 @@ static inline void preload_add_ns(struct timespec *time, int64_t shift_ns, int64
     *time = (struct timespec){.tv_sec = (time_t)(time->tv_sec + seconds), .tv_nsec = (long)ns};
 }
 
-/* One reading: the real clock, and for a wall clock what the page adds. */
+/* Reads the real clock, and adds the page's shift if it is a wall clock. */
 static inline __attribute__((always_inline)) int preload_read(preload_clock_fn real,
                                                               const struct clock_page *page,
                                                               clockid_t clock,
@@ -101,7 +103,7 @@ static inline __attribute__((always_inline)) int preload_read(preload_clock_fn r
     struct clock_shift shift = clock_page_read(page);
     const struct clock_rule *rule = &shift.rule;
     int64_t whole_ns = wall->tv_sec * CLOCK_NS_PER_S, product;
-    /* Offset and drift alone, the usual rule: the same result in fewer instructions. */
+    /* This fast path handles the common rule that has only an offset and a drift. */
     if (__builtin_expect(!(rule->every_ns | rule->step_ns | rule->slew_ppb) &&
                              !__builtin_mul_overflow(whole_ns + (wall->tv_nsec - shift.since_ns),
                                                      rule->drift_ppb, &product),
@@ -113,7 +115,7 @@ static inline __attribute__((always_inline)) int preload_read(preload_clock_fn r
     return 0;
 }
 
-/* What follows `prefix` in `text`; NULL when that begins otherwise. */
+/* Returns the rest of `text` after `prefix`, or NULL if it does not begin with `prefix`. */
 static inline const char *preload_after(const char *text, const char *prefix)
 {
     for (; *prefix; text++, prefix++)

@@ -33,7 +33,7 @@ static long report_time(long number, long a, long b)
     return result;
 }
 
-/* See exec.c. */
+/* Retries an interrupted exec, for the reason given in exec.c. */
 static long execute(long number, long a, long b, long c, long d, long e)
 {
     long result;
@@ -43,7 +43,7 @@ static long execute(long number, long a, long b, long c, long d, long e)
     return result;
 }
 
-static long answer(long result)
+static long to_libc_result(long result)
 {
     if (result >= 0 || result <= -4096)
         return result;
@@ -62,12 +62,12 @@ long preload_syscall(long number, long a, long b, long c, long d, long e, long f
 #ifdef SYS_time
     case SYS_time:
 #endif
-        return answer(report_time(number, a, b));
+        return to_libc_result(report_time(number, a, b));
     case SYS_execve:
     case SYS_execveat:
-        return answer(execute(number, a, b, c, d, e));
+        return to_libc_result(execute(number, a, b, c, d, e));
     default:
-        return answer(deadline_call(number, a, b, c, d, e, f));
+        return to_libc_result(deadline_call(number, a, b, c, d, e, f));
     }
 }
 

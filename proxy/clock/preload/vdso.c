@@ -10,7 +10,7 @@
 enum { VERSION_HIDDEN = 0x8000 }; /* This bit marks an outdated version of a symbol. */
 
 struct image {
-    uintptr_t load_offset; /* what to add to an address in the image */
+    uintptr_t load_offset; /* the run-time address minus the link-time address */
     const ElfW(Sym) * symbols;
     const ElfW(Half) * versions;
     const char *names;

@@ -1,4 +1,4 @@
-/* The linked image as data of the programs that start tracers (../clock_inject.c). */
+/* Embeds the linked image in the programs that start tracers (../clock_inject.c). */
     .section .rodata
     .globl clock_image, clock_image_bytes
     .balign 8

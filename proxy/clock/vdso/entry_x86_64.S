@@ -1,4 +1,4 @@
-/* The two ways into the image (image.h); ../clock_machine.h sets the registers for them. */
+/* Defines the image's two entry points (image.h). ../clock_machine.h sets up their registers. */
     .text
     .globl image_entry
     .hidden image_entry
@@ -7,8 +7,9 @@ image_entry:
     jmp start
     .balign 8
 
-/* In place of a syscall instruction: rax and the six arguments as for that, rcx where to go on.
- * Keeps all other registers and the red zone. A cancelled thread is unwound through here. */
+/* This entry replaces a syscall instruction. It takes rax and the six arguments in the same way,
+ * and the return address in rcx. It preserves all other registers and the red zone. The CFI lets a
+ * cancelled thread unwind through it. */
     .cfi_startproc
     .cfi_undefined %rip
     lea -128(%rsp), %rsp
@@ -36,8 +37,8 @@ image_entry:
     jmp *%rcx
     .cfi_endproc
 
-/* The stack as execve has left it; rcx: the program's own entry. The stack may grow by two
- * words (start.h). */
+/* This entry starts the program. The stack is as execve left it, and rcx holds the program's own
+ * entry point. The stack may grow by two words (start.h). */
 start:
     mov %rsp, %rdi
     mov %rcx, %rsi

@@ -37,7 +37,7 @@ int preload_shifted_time(clockid_t clock, struct timespec *time)
     return preload_read(real_clock, preload_page(), clock, time);
 }
 
-static int report_day(struct timeval *time, void *zone)
+static int vdso_gettimeofday(struct timeval *time, void *zone)
 {
     struct timespec now;
     int code = zone ? (int)real_day(0, (long)zone, 0, 0, 0) : 0;
@@ -47,7 +47,7 @@ static int report_day(struct timeval *time, void *zone)
     return 0;
 }
 
-static time_t report_seconds(time_t *seconds)
+static time_t vdso_time(time_t *seconds)
 {
     struct timespec now = {0};
     preload_shifted_time(CLOCK_REALTIME_COARSE, &now);
@@ -56,18 +56,19 @@ static time_t report_seconds(time_t *seconds)
     return now.tv_sec;
 }
 
-static long report_resolution(long clock, long resolution)
+static long vdso_clock_getres(long clock, long resolution)
 {
     return real_resolution(clock, resolution, 0, 0, 0);
 }
 
-static long report_cpu(long cpu, long node, long unused)
+static long vdso_getcpu(long cpu, long node, long unused)
 {
     return real_cpu(cpu, node, unused, 0, 0);
 }
 
-/* Before Linux 6.11 there is none. Callers first ask for its parameters, and take a refusal. */
-static long draw_random(long buffer, long size, long flags, long state, long state_size)
+/* The kernel's vDSO has getrandom only since Linux 6.11. Callers query its parameters first, and
+ * handle a failure. */
+static long vdso_getrandom(long buffer, long size, long flags, long state, long state_size)
 {
     return real_random ? real_random(buffer, size, flags, state, state_size) : -ENOSYS;
 }
@@ -80,11 +81,11 @@ static long draw_random(long buffer, long size, long flags, long state, long sta
     EXPORT(function, plain_##name, #name)
 
 STAND_IN(preload_shifted_time, clock_gettime);
-STAND_IN(report_day, gettimeofday);
-STAND_IN(report_seconds, time);
-STAND_IN(report_resolution, clock_getres);
-STAND_IN(report_cpu, getcpu);
-STAND_IN(draw_random, getrandom);
+STAND_IN(vdso_gettimeofday, gettimeofday);
+STAND_IN(vdso_time, time);
+STAND_IN(vdso_clock_getres, clock_getres);
+STAND_IN(vdso_getcpu, getcpu);
+STAND_IN(vdso_getrandom, getrandom);
 EXPORT(preload_real_time, exported_real_time, PRELOAD_REAL_TIME_SYMBOL);
 EXPORT(preload_page, exported_page, PRELOAD_PAGE_SYMBOL);
 
@@ -116,7 +117,8 @@ static bool find_kernel(uintptr_t vdso)
 
 static void read_start(struct start *start, uintptr_t *stack, uintptr_t linked_entry)
 {
-    const char **variable = (const char **)(stack + 1 + stack[0] + 1); /* behind argc and argv */
+    /* The environment follows argc and argv. */
+    const char **variable = (const char **)(stack + 1 + stack[0] + 1);
     start->stack = stack;
     start->environment = variable;
     while (*variable)
@@ -130,38 +132,38 @@ static void read_start(struct start *start, uintptr_t *stack, uintptr_t linked_e
 /* The environment may name another page than the tracer's, as severctl exec does inside a node.
  * The variable is trusted only together with LD_PRELOAD. glibc removes LD_PRELOAD from a set-ID
  * program, so the caller of such a program cannot choose the clock of its descendants. */
-static const char *choose_page(const struct start *start, const struct image_orders *orders)
+static const char *choose_page(const struct start *start, const struct image_config *config)
 {
     const char *named = NULL;
-    if (!orders->names_library || start_find(start, AT_SECURE)->a_un.a_val)
-        return orders->page;
+    if (!config->names_library || start_find(start, AT_SECURE)->a_un.a_val)
+        return config->page;
     for (const char **variable = start->environment; *variable && !named; variable++)
         named = preload_after(*variable, CLOCK_PAGE_ENVIRONMENT "=");
-    return named ? named : orders->page;
+    return named ? named : config->page;
 }
 
 /* Returns whether the dynamic linker will load the library, which is lent if necessary. The linker
  * ignores LD_PRELOAD in secure-execution mode, for example in a program with file capabilities. */
-static bool provide_library(struct start *start, const struct image_orders *orders, char *room)
+static bool provide_library(struct start *start, const struct image_config *config, char *room)
 {
     if (start_find(start, AT_SECURE)->a_un.a_val ||
-        kernel_call(SYS_faccessat, AT_FDCWD, (long)orders->library, R_OK, 0, 0, 0))
+        kernel_call(SYS_faccessat, AT_FDCWD, (long)config->library, R_OK, 0, 0, 0))
         return false;
-    return orders->names_library || start_lend_library(start, orders->library, room);
+    return config->names_library || start_lend_library(start, config->library, room);
 }
 
-/* Returns what the program starts with. */
+/* Installs the image, and returns the program's initial stack pointer and entry point. */
 struct registers image_start(uintptr_t *stack, uintptr_t entry)
 {
-    const struct image_orders *orders = (const void *)((uintptr_t)image + IMAGE_ORDERS_AT);
+    const struct image_config *config = (const void *)((uintptr_t)image + IMAGE_CONFIG_AT);
     char *room = (char *)((uintptr_t)image + IMAGE_ROOM_AT);
     struct start start;
-    read_start(&start, stack, orders->linked_entry);
-    const char *page = choose_page(&start, orders), *reason;
+    read_start(&start, stack, config->linked_entry);
+    const char *page = choose_page(&start, config), *reason;
     Elf64_auxv_t *vdso = start_find(&start, AT_SYSINFO_EHDR);
-    bool lacks = orders->is_dynamic && !provide_library(&start, orders, room);
-    bool shifts = (!lacks || orders->shifts_without) && find_kernel(vdso->a_un.a_val);
-    if (shifts && orders->moves)
+    bool lacks = config->is_dynamic && !provide_library(&start, config, room);
+    bool shifts = (!lacks || config->shifts_without) && find_kernel(vdso->a_un.a_val);
+    if (shifts && config->moves)
         entry += start_move_down(&start);
     kernel_call(SYS_mprotect, (long)image, IMAGE_ROOM_AT, PROT_READ | PROT_EXEC, 0, 0, 0);
     kernel_call(SYS_mprotect, (long)room, PATH_MAX, PROT_READ | PROT_WRITE, 0, 0, 0);

@@ -1,7 +1,7 @@
 /* The tracer and the image share this memory layout of the replacement vDSO:
  *
  *   0                  the ELF image, one segment, without relocations   private, r-x
- *   IMAGE_ORDERS_AT    a struct image_orders
+ *   IMAGE_CONFIG_AT    a struct image_config
  *   IMAGE_PAGE_AT      the clock page                                    shared, r--
  *   IMAGE_ROOM_AT      an LD_PRELOAD that is lent to the program         private, rw-
  *
@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 enum {
-    IMAGE_ORDERS_AT = 4 * 4096,
+    IMAGE_CONFIG_AT = 4 * 4096,
     IMAGE_PAGE_AT = 7 * 4096,
     IMAGE_ROOM_AT = 8 * 4096,
     IMAGE_BYTES = 9 * 4096,
@@ -23,12 +23,12 @@ enum {
 };
 
 /* The tracer passes this information about the program to the image. */
-struct image_orders {
+struct image_config {
     uintptr_t linked_entry;
-    bool moves;          /* it is to be moved into the lowest 4 GiB */
-    bool is_dynamic;     /* it needs the library to convert its waits */
-    bool names_library;  /* its LD_PRELOAD contains the library */
-    bool shifts_without; /* its readings are shifted even if it cannot load the library */
+    bool moves;          /* The program must be moved into the lowest 4 GiB. */
+    bool is_dynamic;     /* It needs the library to convert its deadlines. */
+    bool names_library;  /* Its LD_PRELOAD includes the library. */
+    bool shifts_without; /* Its clock is shifted even if it cannot load the library. */
     char page[PATH_MAX], library[PATH_MAX];
 };
 

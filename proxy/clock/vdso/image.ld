@@ -1,4 +1,4 @@
-/* One segment that begins with the ELF header, as the kernel's vDSO has it: see image.h. */
+/* Like the kernel's vDSO, the image is one segment that begins with the ELF header (image.h). */
 ENTRY(image_entry)
 PHDRS {
     all PT_LOAD FILEHDR PHDRS FLAGS(5);
@@ -22,7 +22,7 @@ SECTIONS {
     /DISCARD/ : { *(.note*) *(.comment) }
 }
 ASSERT(SIZEOF(.rela) == 0, "nothing relocates the image: it must hold no address")
-ASSERT(ADDR(.text) + SIZEOF(.text) <= 4 * 4096, "the image reaches beyond IMAGE_ORDERS_AT")
+ASSERT(ADDR(.text) + SIZEOF(.text) <= 4 * 4096, "the image reaches beyond IMAGE_CONFIG_AT")
 VERSION {
     LINUX_2.6 { global: __vdso_*; clock_gettime; gettimeofday; time; clock_getres; getcpu; getrandom; __sever_*; local: *; };
 }

@@ -7,7 +7,7 @@
 #include "proxy/clock/preload/preload.h"
 #include "proxy/clock/vdso/start.h"
 
-/* The first of that tag in the dynamic section, or 0. */
+/* Returns the value of the first entry with this tag in the dynamic section, or 0. */
 static uintptr_t find_dynamic(const struct start *start, int64_t tag)
 {
     for (size_t i = 0; i < start->segment_count; i++) {
@@ -21,7 +21,8 @@ static uintptr_t find_dynamic(const struct start *start, int64_t tag)
     return 0;
 }
 
-/* AddressSanitizer ends a program in which it is not the first library. "": there is none. */
+/* Returns the name of the program's AddressSanitizer library, or "". It must be preloaded first, or
+ * it aborts the program. */
 static const char *find_sanitizer(const struct start *start)
 {
     uintptr_t needed = find_dynamic(start, DT_NEEDED);

@@ -18,7 +18,8 @@ static uintptr_t page_above(uintptr_t address)
     return (address + PAGE_BYTES - 1) & -(uintptr_t)PAGE_BYTES;
 }
 
-/* Each segment is two mappings, of the file and of zeroes; either may be empty. */
+/* Each segment has a file-backed mapping (even index) and a zero-filled one (odd index). Either may
+ * be empty. */
 static struct range find_mapping(const struct start *start, size_t index)
 {
     const Elf64_Phdr *segment = &start->segments[index / 2];
@@ -30,7 +31,8 @@ static struct range find_mapping(const struct start *start, size_t index)
                      : (struct range){begin & -(uintptr_t)PAGE_BYTES, middle};
 }
 
-/* Returns how many; 0 if they are too many, share a page or are out of order. */
+/* Lists the program's mappings and returns their number. Returns 0 if there are too many, or if
+ * they share a page or are out of order. */
 static size_t list_mappings(const struct start *start, struct range *parts)
 {
     size_t count = 0;
@@ -45,7 +47,7 @@ static size_t list_mappings(const struct start *start, struct range *parts)
     return count;
 }
 
-/* From one distance to another. Returns how many it could. */
+/* Moves the mappings from the displacement `from` to `to`. Returns how many were moved. */
 static size_t move_mappings(const struct range *parts, size_t count, uintptr_t from, uintptr_t to)
 {
     for (size_t i = 0; i < count; i++) {
@@ -58,10 +60,10 @@ static size_t move_mappings(const struct range *parts, size_t count, uintptr_t f
     return count;
 }
 
-/* A debugger finds the program in a core file by the kernel's copy of the auxiliary vector. Without
- * privileges that can be set only together with all these. The file's name lies behind the
- * environment. */
-static void report_kernel(const struct start *start, struct range whole)
+/* Updates the kernel's copy of the auxiliary vector, with which a debugger locates the program in a
+ * core file. An unprivileged process can set it only together with all these other fields. The
+ * environment ends where the executable's name begins. */
+static void update_kernel_auxv(const struct start *start, struct range whole)
 {
     uintptr_t heap = (uintptr_t)kernel_call(SYS_brk, 0, 0, 0, 0, 0, 0);
     uintptr_t end = start_find(start, AT_EXECFN)->a_un.a_val;
@@ -106,6 +108,6 @@ uintptr_t start_move_down(const struct start *start)
     }
     start_find(start, AT_PHDR)->a_un.a_val += distance;
     start_find(start, AT_ENTRY)->a_un.a_val += distance;
-    report_kernel(start, (struct range){whole.begin + distance, whole.end + distance});
+    update_kernel_auxv(start, (struct range){whole.begin + distance, whole.end + distance});
     return distance;
 }

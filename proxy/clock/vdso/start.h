@@ -6,17 +6,17 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The program as execve has left it. */
+/* Describes the program's state immediately after execve. */
 struct start {
     uintptr_t *stack; /* argc, argv, NULL, the environment, NULL, the auxiliary vector */
     const char **environment;
     Elf64_auxv_t *vector;
     const Elf64_Phdr *segments;
     size_t segment_count;
-    uintptr_t bias; /* what to add to an address in its file */
+    uintptr_t bias; /* the run-time address minus the link-time address */
 };
 
-/* The entry of that type, or the last one, whose value is 0. */
+/* Returns the auxiliary vector's entry of this type, or else the final entry, whose value is 0. */
 static inline Elf64_auxv_t *start_find(const struct start *start, uint64_t type)
 {
     Elf64_auxv_t *entry = start->vector;
@@ -25,12 +25,13 @@ static inline Elf64_auxv_t *start_find(const struct start *start, uint64_t type)
     return entry;
 }
 
-/* Has the dynamic linker load the library. The stack grows by two words; `room`, PATH_MAX zeroes,
- * has to stay writable. False, and nothing is changed, if it can't. */
+/* Adds an LD_PRELOAD that makes the dynamic linker load the library. The stack grows by two words.
+ * `room` must hold PATH_MAX zero bytes and stay writable. Returns false and leaves the stack
+ * unchanged if the variable does not fit. */
 bool start_lend_library(struct start *start, const char *library, char *room);
 
-/* Moves a static, position-independent program to where the filter sees its waits. Returns what
- * that adds to its addresses: 0 if it can't. */
+/* Moves a static, position-independent program into the lowest 4 GiB, where the filter reports its
+ * waits. Returns the displacement, or 0 on failure. */
 uintptr_t start_move_down(const struct start *start);
 
 #endif

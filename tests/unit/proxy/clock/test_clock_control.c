@@ -1,4 +1,4 @@
-/* The clock page: its file, its arithmetic, and that no reader ever sees half of a change. */
+/* Tests the clock page's file and arithmetic, and that readers never see a partial change. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ struct fixture {
     char directory[64];
     char path[96];
     struct clock_page_file *file;
-    struct clock_page *page; /* as a process of the node has it, but for writing, too */
+    struct clock_page *page; /* a mapping like that of a node's process, but writable */
 };
 
 static struct clock_page *map_page(const char *path)
@@ -84,7 +84,7 @@ static void test_new_page_is_a_readable_file_of_true_time(void **state)
     assert_int_equal(shift_at(fixture->page, INT64_MAX), 0);
 }
 
-static void test_umask_does_not_hide_the_page(void **state)
+static void test_the_page_is_readable_regardless_of_the_umask(void **state)
 {
     struct fixture *fixture = *state;
     char path[128];
@@ -101,7 +101,7 @@ static void test_umask_does_not_hide_the_page(void **state)
     assert_int_equal(stat(path, &status), -1);
 }
 
-static void test_offset_steps_by_the_change_asked(void **state)
+static void test_setting_an_offset_steps_the_clock(void **state)
 {
     struct clock_page_file *file = ((struct fixture *)*state)->file;
     const struct clock_page *page = ((struct fixture *)*state)->page;
@@ -112,7 +112,7 @@ static void test_offset_steps_by_the_change_asked(void **state)
     assert_int_equal(shift_at(page, 200), -SECOND);
 }
 
-static void test_drift_gains_with_time(void **state)
+static void test_drift_accumulates_over_time(void **state)
 {
     struct clock_page_file *file = ((struct fixture *)*state)->file;
     const struct clock_page *page = ((struct fixture *)*state)->page;
@@ -121,7 +121,7 @@ static void test_drift_gains_with_time(void **state)
     assert_int_equal(shift_at(page, 8 * SECOND), 50000);
     assert_int_equal(shift_at(page, 7 * SECOND + SECOND / 2), 25000);
     assert_int_equal(shift_at(page, 7 * SECOND + 86400 * SECOND), 86400 * INT64_C(50000));
-    /* A reader that took its time just before the change. */
+    /* A reader may have read the real clock just before the change. */
     assert_int_equal(shift_at(page, 7 * SECOND - 1000000), -50);
 }
 
@@ -145,7 +145,7 @@ static void test_a_change_of_drift_does_not_step_the_clock(void **state)
     assert_int_equal(shift_at(page, 500 * SECOND), 1000);
 }
 
-static void test_setting_the_same_again_changes_nothing(void **state)
+static void test_setting_the_same_rule_again_changes_nothing(void **state)
 {
     struct clock_page_file *file = ((struct fixture *)*state)->file;
     const struct clock_page *page = ((struct fixture *)*state)->page;
@@ -158,7 +158,7 @@ static void test_setting_the_same_again_changes_nothing(void **state)
     assert_int_equal(sequence, page->sequence);
 }
 
-static void test_extremes_saturate(void **state)
+static void test_extreme_shifts_saturate(void **state)
 {
     struct clock_page_file *file = ((struct fixture *)*state)->file;
     const struct clock_page *page = ((struct fixture *)*state)->page;
@@ -171,14 +171,13 @@ static void test_extremes_saturate(void **state)
     assert_int_equal(shift_at(page, INT64_MAX), INT64_MIN);
 }
 
-/* Property: over random walks of changes, the shifted clock is continuous but for the change of the
- * offset asked. */
-static void test_continuity_over_random_changes(void **state)
+/* Over random changes, the shifted clock jumps only by the requested change of the offset. */
+static void test_only_offset_changes_step_the_clock(void **state)
 {
     struct clock_page_file *file = ((struct fixture *)*state)->file;
     const struct clock_page *page = ((struct fixture *)*state)->page;
     uint64_t random = 88172645463325252u;
-    int64_t asked = 0, now = 0;
+    int64_t requested = 0, now = 0;
     for (int i = 0; i < 20000; i++) {
         random ^= random << 13;
         random ^= random >> 7;
@@ -186,15 +185,15 @@ static void test_continuity_over_random_changes(void **state)
         int64_t offset = 1 + (int64_t)(random % 7200000000000u) - 3600000000000;
         int64_t drift = (int64_t)((random >> 20) % 2000001) - 1000000;
         if (random % 3 == 0)
-            offset = asked;
+            offset = requested;
         now += (int64_t)(random % 5000000000u);
         int64_t before = shift_at(page, now);
         set_clock(file, offset, drift, now);
         if (offset == 0 && drift == 0)
             assert_int_equal(shift_at(page, now), 0);
         else
-            assert_int_equal(shift_at(page, now) - before, offset - asked);
-        asked = offset;
+            assert_int_equal(shift_at(page, now) - before, offset - requested);
+        requested = offset;
     }
 }
 
@@ -207,11 +206,11 @@ static void test_real_interval_inverts_the_drift(void **state)
     assert_int_equal(clock_shift_real_interval(&shift, 3 * SECOND), 3 * SECOND / 2);
     shift.rule.drift_ppb = -SECOND / 2;
     assert_int_equal(clock_shift_real_interval(&shift, 3 * SECOND), 6 * SECOND);
-    shift.rule.drift_ppb = -SECOND; /* stands: as long as was asked for */
+    shift.rule.drift_ppb = -SECOND; /* A frozen clock leaves the interval unchanged. */
     assert_int_equal(clock_shift_real_interval(&shift, 1), 1);
     shift.rule.drift_ppb = 1 - SECOND;
     assert_int_equal(clock_shift_real_interval(&shift, INT64_MAX), INT64_MAX);
-    /* Never early: after the interval the shifted clock has reached the deadline. */
+    /* A wait never ends before the shifted clock has reached the deadline. */
     for (int64_t drift = -900000000; drift <= 1000000000; drift += 7654321) {
         shift.rule.drift_ppb = drift;
         int64_t real = clock_shift_real_interval(&shift, 3 * SECOND);
@@ -224,7 +223,7 @@ static void test_a_page_left_behind_is_taken_over(void **state)
 {
     struct fixture *fixture = *state;
     set_clock(fixture->file, SECOND, 1000, 0);
-    /* As a severd killed in the middle of a change leaves it: odd, copy 0 half written. */
+    /* Imitate a severd that was killed during a change: the sequence is odd and copy 0 is torn. */
     atomic_store(&fixture->page->sequence, fixture->page->sequence | 1);
     atomic_store(&fixture->page->copies[0].offset_ns, 42);
     assert_int_equal(clock_page_read(fixture->page).rule.offset_ns, SECOND);
@@ -233,29 +232,30 @@ static void test_a_page_left_behind_is_taken_over(void **state)
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &again, &error), 0);
     assert_int_equal(shift_at(fixture->page, SECOND), 0);
     set_clock(again, 77, 0, 0);
-    assert_int_equal(shift_at(fixture->page, SECOND), 77); /* the old mapping sees the new writer */
+    /* The old mapping sees the new writer's change. */
+    assert_int_equal(shift_at(fixture->page, SECOND), 77);
     clock_page_destroy(again, AT_FDCWD, NULL);
 }
 
 enum { TORN_NS = 666 };
 
-static struct looks {
-    const struct clock_page *page; /* NULL: nobody looks */
+static struct samples {
+    const struct clock_page *page; /* NULL while nothing is recorded */
     int64_t seen_ns[32];
     int count;
-} looks;
+} samples;
 
-/* In place of libc's, for this program: what does a reader see between two steps of a change? */
+/* Replaces libc's pwrite, to record what a reader sees after each step of a change. */
 ssize_t pwrite(int fd, const void *bytes, size_t size, off_t place)
 {
     ssize_t written = syscall(SYS_pwrite64, fd, bytes, size, place);
-    if (looks.page && looks.count < 32)
-        looks.seen_ns[looks.count++] = clock_page_read(looks.page).rule.offset_ns;
+    if (samples.page && samples.count < 32)
+        samples.seen_ns[samples.count++] = clock_page_read(samples.page).rule.offset_ns;
     return written;
 }
 
-/* A severd killed in a change leaves one copy half written, and the sequence says which. The next
- * one must send no reader there, nor to what it is writing itself. */
+/* A severd that is killed during a change leaves one copy torn. Its successor must not direct
+ * readers to that copy, or to the one that it is writing. */
 static void expect_no_torn_copy(struct fixture *fixture, int torn)
 {
     struct clock_page_file *again;
@@ -264,17 +264,17 @@ static void expect_no_torn_copy(struct fixture *fixture, int torn)
     set_clock(fixture->file, SECOND, 0, 0);
     atomic_store(&fixture->page->sequence, fixture->page->sequence | (torn == 0));
     atomic_store(&fixture->page->copies[torn].offset_ns, TORN_NS);
-    looks = (struct looks){.page = fixture->page};
+    samples = (struct samples){.page = fixture->page};
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &again, &error), 0);
     set_clock(again, 2 * SECOND, 0, 0);
-    looks.page = NULL;
-    assert_in_range(looks.count, 8, 31);
+    samples.page = NULL;
+    assert_in_range(samples.count, 8, 31);
     const int64_t expected[] = {SECOND, 0, 2 * SECOND};
     int step = 0;
-    for (int i = 0; i < looks.count; i++) {
-        if (looks.seen_ns[i] != expected[step])
+    for (int i = 0; i < samples.count; i++) {
+        if (samples.seen_ns[i] != expected[step])
             step++;
-        assert_true(step < 3 && looks.seen_ns[i] == expected[step]);
+        assert_true(step < 3 && samples.seen_ns[i] == expected[step]);
     }
     assert_int_equal(step, 2);
     clock_page_destroy(again, AT_FDCWD, NULL);
@@ -286,7 +286,7 @@ static void test_a_torn_copy_is_never_read(void **state)
     expect_no_torn_copy(*state, 1);
 }
 
-static void test_a_page_that_was_cut_off_is_made_whole(void **state)
+static void test_a_truncated_page_is_restored(void **state)
 {
     struct fixture *fixture = *state;
     struct stat status;
@@ -321,32 +321,32 @@ static void test_another_users_page_is_refused(void **state)
     assert_null(file);
 }
 
-static void test_a_page_may_stay(void **state)
+static void test_a_kept_page_follows_the_next_writer(void **state)
 {
     struct fixture *fixture = *state;
     struct error error;
     set_clock(fixture->file, SECOND, 0, 0);
     clock_page_destroy(fixture->file, AT_FDCWD, NULL);
-    assert_int_equal(shift_at(fixture->page, 0), 0); /* true time, and */
+    assert_int_equal(shift_at(fixture->page, 0), 0); /* The reader returns to true time. */
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &fixture->file, &error), 0);
     set_clock(fixture->file, 77, 0, 0);
-    assert_int_equal(shift_at(fixture->page, 0), 77); /* it follows the next one */
+    assert_int_equal(shift_at(fixture->page, 0), 77); /* It then follows the next writer. */
 }
 
-static void test_a_page_of_the_release_before_is_replaced(void **state)
+static void test_a_page_in_the_previous_format_is_replaced(void **state)
 {
     struct fixture *fixture = *state;
     clock_page_destroy(fixture->file, AT_FDCWD, NULL);
     fixture->page->magic = UINT64_C(0x31304b4c43565321);
     assert_int_equal(clock_page_create(AT_FDCWD, fixture->path, &fixture->file, NULL), 0);
     set_clock(fixture->file, 77, 0, 0);
-    assert_int_equal(shift_at(fixture->page, 0), 0); /* its readers are left alone */
+    assert_int_equal(shift_at(fixture->page, 0), 0); /* Readers of the old page are unaffected. */
     munmap(fixture->page, CLOCK_PAGE_SIZE);
     fixture->page = map_page(fixture->path);
     assert_int_equal(shift_at(fixture->page, 0), 77);
 }
 
-static void test_destroy_gives_true_time_back(void **state)
+static void test_destroying_a_page_restores_true_time(void **state)
 {
     struct fixture *fixture = *state;
     struct error error;
@@ -368,7 +368,7 @@ static void write_file(const char *path, size_t size, char fill)
     assert_int_equal(fclose(file), 0);
 }
 
-static void test_refuses_what_is_no_page(void **state)
+static void test_files_other_than_clock_pages_are_rejected(void **state)
 {
     struct fixture *fixture = *state;
     struct clock_page_file *page = NULL;
@@ -387,7 +387,7 @@ static void test_refuses_what_is_no_page(void **state)
     assert_non_null(strstr(error.message, "another version"));
     struct stat status;
     assert_int_equal(stat(path, &status), 0);
-    assert_int_equal(status.st_size, CLOCK_PAGE_SIZE); /* untouched */
+    assert_int_equal(status.st_size, CLOCK_PAGE_SIZE); /* The file is untouched. */
     unlink(path);
 
     assert_int_equal(symlink(fixture->path, path), 0);
@@ -399,8 +399,8 @@ static void test_refuses_what_is_no_page(void **state)
     assert_null(page);
 }
 
-/* Torn reads: a writer sets offset k with drift k and base k as fast as it can; readers check that
- * the three always belong together, and never go back. */
+/* A writer sets the offset, drift and start time to the same increasing value as fast as it can.
+ * Readers check that the drift and start time always match and never decrease. */
 enum { HAMMER_WRITES = 50000, HAMMER_READERS = 3 };
 
 struct hammer {
@@ -432,7 +432,7 @@ static void test_no_torn_read_under_a_hammering_writer(void **state)
     pthread_t readers[HAMMER_READERS];
     for (int i = 0; i < HAMMER_READERS; i++)
         assert_int_equal(pthread_create(&readers[i], NULL, hammer_read, &hammer), 0);
-    /* base == drift always holds, for each change alone would break it. */
+    /* Every write changes both values, so a torn read would see them differ. */
     for (uint64_t i = 1; i <= HAMMER_WRITES || hammer.distinct == 0; i++)
         set_clock(fixture->file, (int64_t)i, (int64_t)i, (int64_t)i);
     hammer.done = true;
@@ -450,26 +450,29 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_new_page_is_a_readable_file_of_true_time, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_umask_does_not_hide_the_page, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_offset_steps_by_the_change_asked, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_drift_gains_with_time, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_the_page_is_readable_regardless_of_the_umask, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_setting_an_offset_steps_the_clock, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_drift_accumulates_over_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_change_of_drift_does_not_step_the_clock, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_setting_the_same_again_changes_nothing, set_up,
+        cmocka_unit_test_setup_teardown(test_setting_the_same_rule_again_changes_nothing, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(test_extremes_saturate, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_continuity_over_random_changes, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_page_of_the_release_before_is_replaced, set_up,
+        cmocka_unit_test_setup_teardown(test_extreme_shifts_saturate, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_only_offset_changes_step_the_clock, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_page_in_the_previous_format_is_replaced, set_up,
                                         tear_down),
         cmocka_unit_test(test_real_interval_inverts_the_drift),
         cmocka_unit_test_setup_teardown(test_a_page_left_behind_is_taken_over, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_torn_copy_is_never_read, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_page_that_was_cut_off_is_made_whole, set_up,
-                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_a_truncated_page_is_restored, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_another_users_page_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_page_may_stay, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_destroy_gives_true_time_back, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_refuses_what_is_no_page, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_kept_page_follows_the_next_writer, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_destroying_a_page_restores_true_time, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(test_files_other_than_clock_pages_are_rejected, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(test_no_torn_read_under_a_hammering_writer, set_up,
                                         tear_down),
     };

@@ -1,5 +1,5 @@
-/* The search for a function, in this kernel's vDSO and in libc. The library is no archive, so its
- * file is included whole. */
+/* Tests symbol lookup in the kernel's vDSO and in libc. The preload library has no archive to link
+ * against, so its source file is included here. */
 #include "tests/lib/test.h"
 
 #include <dlfcn.h>
@@ -14,7 +14,7 @@ static int64_t to_ns(const struct timespec *time)
     return time->tv_sec * CLOCK_NS_PER_S + time->tv_nsec;
 }
 
-static void test_the_function_found_tells_the_time(void **state)
+static void test_clock_gettime_is_found_in_the_vdso(void **state)
 {
     (void)state;
     preload_clock_fn read = (preload_clock_fn)preload_find_symbol(
@@ -31,10 +31,10 @@ static void test_the_function_found_tells_the_time(void **state)
         clock_gettime(clocks[i], &after);
         assert_in_range(to_ns(&now), to_ns(&before), to_ns(&after));
     }
-    assert_compare(read(12345, &now), <, 0); /* an errno, not -1 with errno set */
+    assert_compare(read(12345, &now), <, 0); /* It returns -errno instead of setting errno. */
 }
 
-static void test_both_hash_tables_find_the_same(void **state)
+static void test_both_hash_tables_find_the_same_symbol(void **state)
 {
     (void)state;
     static const char name[] = PRELOAD_VDSO_PREFIX "clock_gettime";
@@ -54,7 +54,7 @@ static void test_both_hash_tables_find_the_same(void **state)
 }
 
 /* On x86-64, the first two also have outdated versions, which take other kinds of objects. */
-static void test_a_library_yields_the_current_version(void **state)
+static void test_lookup_finds_the_current_version_of_a_symbol(void **state)
 {
     (void)state;
     static const char *const names[] = {"pthread_cond_timedwait", "timer_settime", "execve",
@@ -70,14 +70,14 @@ static void test_a_library_yields_the_current_version(void **state)
 
 static const struct timespec fixed = {1800000000, 999999999};
 
-static int tell_fixed(clockid_t clock, struct timespec *time)
+static int read_fixed_clock(clockid_t clock, struct timespec *time)
 {
     (void)clock;
     *time = fixed;
     return 0;
 }
 
-static void test_a_reading_is_what_the_rule_says(void **state)
+static void test_the_fast_path_agrees_with_the_clock_rule(void **state)
 {
     (void)state;
     for (int64_t drift_ppb = CLOCK_FROZEN_PPB; drift_ppb; drift_ppb /= -7) {
@@ -88,7 +88,7 @@ static void test_a_reading_is_what_the_rule_says(void **state)
                                                   .carried_ns = 77}}};
             struct clock_shift shift = clock_page_read(&page);
             struct timespec time;
-            assert_int_equal(preload_read(tell_fixed, &page, CLOCK_REALTIME, &time), 0);
+            assert_int_equal(preload_read(read_fixed_clock, &page, CLOCK_REALTIME, &time), 0);
             assert_int_equal(to_ns(&time) - to_ns(&fixed), clock_shift_at(&shift, to_ns(&fixed)));
         }
     }
@@ -97,10 +97,10 @@ static void test_a_reading_is_what_the_rule_says(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_reading_is_what_the_rule_says),
-        cmocka_unit_test(test_the_function_found_tells_the_time),
-        cmocka_unit_test(test_both_hash_tables_find_the_same),
-        cmocka_unit_test(test_a_library_yields_the_current_version),
+        cmocka_unit_test(test_the_fast_path_agrees_with_the_clock_rule),
+        cmocka_unit_test(test_clock_gettime_is_found_in_the_vdso),
+        cmocka_unit_test(test_both_hash_tables_find_the_same_symbol),
+        cmocka_unit_test(test_lookup_finds_the_current_version_of_a_symbol),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
