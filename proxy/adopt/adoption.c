@@ -7,9 +7,10 @@
 
 #include "proxy/adopt/internal.h"
 
-/* A worker that hangs is noticed one of these later, and then a lease still has to run out. */
+/* Leases are renewed at this interval. If a worker hangs, traffic resumes after one interval plus
+ * the duration of a lease. */
 #define RENEW_NS (100 * NS_PER_MS)
-_Static_assert(RENEW_NS + HOOK_LEASE_NS < NS_PER_S, "the cable is whole within a second");
+_Static_assert(RENEW_NS + HOOK_LEASE_NS < NS_PER_S, "traffic must resume within a second");
 
 int adoption_create(const struct adoption_options *options, struct adoption **out,
                     struct error *error)
@@ -76,10 +77,11 @@ static void report_state(struct adopted *node)
                         state == ADOPTED_STOPPED ? "has stopped" : "is adopted again");
 }
 
-/* False: nothing is left of it. */
-static bool look_after(struct adopted *node)
+/* Reports changes of the node's state, and releases it if its target is gone. Returns false when
+ * the node can be destroyed. */
+static bool update_node(struct adopted *node)
 {
-    struct error ignored; /* it is tried again */
+    struct error ignored; /* A failure is retried on the next run. */
     pthread_mutex_lock(&node->adoption->lock);
     bool gone = node->gone, ended = node->ended;
     report_state(node);
@@ -89,7 +91,7 @@ static bool look_after(struct adopted *node)
             node->adoption->options.clustered ? "" : ", so its partitions and faults were removed");
     pthread_mutex_unlock(&node->adoption->lock);
     if (gone && node->member)
-        adoption_dismiss(node->adoption, node, &ignored);
+        adoption_remove_members(node->adoption, node, &ignored);
     return !(ended && node->stopped);
 }
 
@@ -105,14 +107,14 @@ void adoption_run(struct adoption *adoption)
 {
     eventfd_t ignored;
     eventfd_read(adoption->wake, &ignored);
-    adoption_count_lapses(adoption);
+    adoption_count_fail_opens(adoption);
     pthread_mutex_lock(&adoption->lock);
     bool stale = adoption->stale;
     pthread_mutex_unlock(&adoption->lock);
     if (stale)
         adoption_rewire(adoption, false, NULL);
     for (size_t i = adoption->count; i-- > 0;)
-        if (!look_after(adoption->nodes[i]))
+        if (!update_node(adoption->nodes[i]))
             remove_node(adoption, i);
     adoption_request_step(adoption);
     uint64_t now_ns = monotonic_now_ns();

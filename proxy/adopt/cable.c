@@ -11,9 +11,10 @@
 #include "proxy/io/socket.h"
 #include "proxy/packet/nat.h"
 
-/* A container's sender meets no queue but that of a port, and puts its whole window there: up to
- * 4 MiB for each stream (tcp_wmem). What overflows is sent again. Rings take their memory at once,
- * so they hold two windows; a socket's queue, where it may be that long, holds sixteen. */
+/* A port has the only queue on a container's path, so a sender puts its whole TCP window there, up
+ * to 4 MiB per stream (tcp_wmem). Anything that overflows is retransmitted. Rings allocate their
+ * memory up front, so they hold only two windows. A socket's queue holds sixteen, if the kernel
+ * allows that size. */
 #define RING_BYTES (UINT64_C(12) << 20)
 enum { QUEUE_BYTES = 64 << 20, SEND_BYTES = 4 << 20 };
 
@@ -27,7 +28,7 @@ static int open_socket(const struct hook_place *place)
     return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
 }
 
-/* At whose place frames of this direction are sent. */
+/* Returns the index in hook->places at which frames of this direction are reinjected. */
 static enum packet_direction sent_at(const struct hook *hook, enum packet_direction direction)
 {
     return hook->flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
@@ -56,11 +57,11 @@ static int no_socket(int result, struct error *error)
                      strerror(-result));
 }
 
-int cable_open(struct cable *cable, const struct hook_way *way, const struct hook_request *request,
-               struct error *error)
+int cable_open(struct cable *cable, const struct hook_method *method,
+               const struct hook_request *request, struct error *error)
 {
     *cable = (struct cable){.senders = {-1, -1}};
-    int result = way->create(request, &cable->hook, error);
+    int result = method->create(request, &cable->hook, error);
     if (result)
         return result;
     if ((result = open_sender(cable, PACKET_OUT)) || (result = open_sender(cable, PACKET_IN)))
@@ -78,7 +79,7 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     if (result >= 0)
         result = packet_sockets_prepare(
             fds, place->shown_on, hook_mark(place->taken_at, direction, HOOK_TAKEN), RING_BYTES);
-    if (result == 0) /* no lease waits in a queue */
+    if (result == 0) /* A lease renewal must not wait in a qdisc. */
         result = set_number(fds[PACKET_RING_LARGE], SOL_PACKET, PACKET_QDISC_BYPASS,
                             cable->hook->flagged);
     if (result == 0)
@@ -88,7 +89,8 @@ static int add_port(struct cable *cable, enum packet_direction direction)
         kernel_close(&fds[1]);
         return result;
     }
-    socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2); /* the kernel doubles it */
+    /* The kernel doubles this value. */
+    socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2);
     packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->hook->flagged);
     return 0;
 }
@@ -116,7 +118,7 @@ int cable_add_ports(struct cable *cable, struct error *error)
 void cable_close(struct cable *cable)
 {
     if (cable->hook)
-        cable->hook->way->destroy(cable->hook);
+        cable->hook->method->destroy(cable->hook);
     nat_destroy(cable->nat);
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         packet_port_destroy(cable->ports[i]);

@@ -10,18 +10,18 @@ struct cable {
     int senders[PACKET_DIRECTIONS];
     struct packet_port *ports[PACKET_DIRECTIONS];
     struct nat *nat;     /* It is created with the ports. */
-    uint64_t renewed_ns; /* 0: it has no lease, and is not missing one */
-    bool down;           /* at the last renewal: nothing passes, with a lease or without */
+    uint64_t renewed_ns; /* the time of the last renewal, or 0 if no lease is expected */
+    bool down; /* The device was down at the last renewal, so nothing can bypass severd. */
 };
 
-/* With request->at_once frames are lost from now until there are ports; else they pass until the
- * first lease. To be closed after a failure, too. */
-int cable_open(struct cable *cable, const struct hook_way *way, const struct hook_request *request,
-               struct error *error);
+/* Installs the hook. With request->at_once, frames are dropped until the ports are added. Otherwise
+ * they pass until the first lease. Call cable_close even after a failure. */
+int cable_open(struct cable *cable, const struct hook_method *method,
+               const struct hook_request *request, struct error *error);
 int cable_add_ports(struct cable *cable, struct error *error);
 void cable_close(struct cable *cable);
 
-/* Both are false, once, when a lease has run out. */
+/* These two return false once for each lease that has expired. */
 bool cable_check_lease(struct cable *cable);
 bool cable_renew(struct cable *cable);
 void cable_end_lease(struct cable *cable);

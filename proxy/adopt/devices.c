@@ -39,7 +39,7 @@ static void close_later(struct adopted_device *device)
         close_device(device);
 }
 
-/* Which of the survey's it is; their count when none. */
+/* Returns the device's index in the survey, or survey->count if it is missing. */
 static size_t find(const struct survey *survey, const struct survey_device *device)
 {
     size_t i = 0;
@@ -49,7 +49,8 @@ static size_t find(const struct survey *survey, const struct survey_device *devi
     return i;
 }
 
-/* has: by the survey's devices, whether it has a cable. */
+/* Updates the devices that are in the survey, and closes the others. Sets has[i] if the survey's
+ * device i has a cable. */
 static void keep_surveyed(struct adopted *node, const struct survey *survey,
                           bool has[SURVEY_DEVICES_MAX])
 {
@@ -89,7 +90,7 @@ static void drop_orphans(struct adopted *node, struct survey survey, bool has[SU
 {
     for (size_t i = 0; i < survey.count; i++) {
         request.device = &survey.devices[i];
-        if (has[i] && node->adoption->way->is_orphan(&request))
+        if (has[i] && node->adoption->method->is_orphan(&request))
             survey.devices[i].index = 0;
     }
     keep_surveyed(node, &survey, has);
@@ -110,7 +111,7 @@ static struct adopted_device *open_device(struct adopted *node, const struct hoo
     }
     struct adopted_device *device = memory_allocate(sizeof(*device));
     *device = (struct adopted_device){.node = node, .survey = *request->device};
-    if (cable_open(&device->cable, node->adoption->way, request, error) == 0)
+    if (cable_open(&device->cable, node->adoption->method, request, error) == 0)
         return device;
     discard(device);
     return NULL;
@@ -130,7 +131,7 @@ static int hand_over(struct adopted_device *device, bool late, struct error *err
         adoption->device_count++;
         adoption->stale = true;
     }
-    if (late || (device->node->troubled && !device->cable.renewed_ns))
+    if (late || (device->node->has_faults && !device->cable.renewed_ns))
         adoption_fail_open(adoption, device->node->target.node,
                            "it was running before its new device was adopted");
     pthread_mutex_unlock(&adoption->lock);
@@ -152,12 +153,12 @@ int adopted_set_devices(struct adopted *node, const struct survey *survey,
         if (!has[i] && request.device->up && (made[count] = open_device(node, &request, error)))
             count++;
     }
-    bool late =
-        request.at_once && !(node->target.kind == TARGET_CONTAINER && proc_is_unborn(request.pid));
+    bool late = request.at_once &&
+                !(node->target.kind == TARGET_CONTAINER && proc_is_before_exec(request.pid));
     for (size_t i = 0; i < count; i++)
         if (cable_add_ports(&made[i]->cable, error) || hand_over(made[i], late, error))
             discard(made[i]);
-    if (node->adoption->way->is_orphan && node->target.kind != TARGET_CONTAINER)
+    if (node->adoption->method->is_orphan && node->target.kind != TARGET_CONTAINER)
         drop_orphans(node, *survey, has, request); /* Runtimes delete their own devices. */
     return error->code;
 }

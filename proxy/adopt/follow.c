@@ -14,12 +14,14 @@
 
 enum { IMMINENT_MS = 2, URGENT_MS = 10, STOPPED_MS = 100, QUIET_MS = 500 };
 #define GONE_NS (3 * NS_PER_S)
-#define COMPOSED_GONE_NS (60 * NS_PER_S) /* it removes all containers before it makes new ones */
+/* Compose removes all containers before it creates the new ones. */
+#define COMPOSED_GONE_NS (60 * NS_PER_S)
 #define YOUNG_NS (5 * NS_PER_S)
-#define ENTERING_NS (30 * NS_PER_MS) /* from a fork to the container's namespaces */
+/* the time allowed between a fork and entering the container's namespaces */
+#define ENTERING_NS (30 * NS_PER_MS)
 #define SEARCH_NS (10 * NS_PER_MS)
-#define ASK_OFTEN_NS (100 * NS_PER_MS)
-#define ASK_COMMAND_NS (2 * NS_PER_S)
+#define QUERY_OFTEN_NS (100 * NS_PER_MS)
+#define QUERY_COMMAND_NS (2 * NS_PER_S)
 
 static int move_to(struct follow *follow, const char *path, struct error *error)
 {
@@ -62,17 +64,18 @@ static int take_process(struct follow *follow, pid_t pid, struct error *error)
 }
 
 /* Returns the ID of the container whose network this one uses, or NULL. */
-static const char *lender_of(const char *mode)
+static const char *network_owner_of(const char *mode)
 {
     static const char shared[] = "container:";
     return strncmp(mode, shared, strlen(shared)) == 0 ? mode + strlen(shared) : NULL;
 }
 
-/* With another's network Docker gives it that one's files, and without root perhaps no group. */
-static bool is_seen(const struct follow *follow, pid_t pid, const char *mode)
+/* Returns whether the process belongs to the container. If it shares another container's network,
+ * Docker gives it that container's files, and rootless Docker may give it no cgroup. */
+static bool belongs_to_container(const struct follow *follow, pid_t pid, const char *mode)
 {
-    return proc_has_files_of(pid, follow->id) || proc_is_in_group_of(pid, follow->id) ||
-           (lender_of(mode) && proc_has_files_of(pid, lender_of(mode)));
+    return proc_has_files_of(pid, follow->id) || proc_is_in_cgroup_of(pid, follow->id) ||
+           (network_owner_of(mode) && proc_has_files_of(pid, network_owner_of(mode)));
 }
 
 static int check_network(const struct target *target, const char *mode, struct error *error)
@@ -80,54 +83,55 @@ static int check_network(const struct target *target, const char *mode, struct e
     if (strcmp(mode, "host") == 0)
         return error_set(error, target->implied ? -EXDEV : -EINVAL,
                          "it uses the host's network, so it cannot be adopted");
-    if (target->implied && lender_of(mode))
+    if (target->implied && network_owner_of(mode))
         return error_set(error, -EXDEV,
                          "it shares another container's network: adopt that container instead");
     return 0;
 }
 
-static void take_ports(struct follow *follow, json_t *answer)
+static void take_ports(struct follow *follow, json_t *response)
 {
     follow->inspected = true;
-    follow->relayed = target_publishes(answer) && space_owner(follow->space) != 0 &&
+    follow->relayed = target_publishes(response) && space_owner(follow->space) != 0 &&
                       proc_is_podmans(follow->pid, follow->id);
-    target_read_ports(answer, &follow->ports);
+    target_read_ports(response, &follow->ports);
 }
 
 /* The host's ports can change at each start, which is often detected before the runtime
  * responds. */
-static void take_ports_late(struct follow *follow, json_t *answer)
+static void take_ports_late(struct follow *follow, json_t *response)
 {
     char id[TARGET_ID_MAX];
     pid_t pid;
-    if (target_read_state(answer, follow->target->what, id, &pid) == 0 && pid)
-        take_ports(follow, answer);
+    if (target_read_state(response, follow->target->what, id, &pid) == 0 && pid)
+        take_ports(follow, response);
 }
 
-/* -ENOENT when there is no such container. */
-static int take_state(struct follow *follow, json_t *answer, struct error *error)
+/* Follows the process that the runtime's response names. Returns -ENOENT if there is no such
+ * container. */
+static int take_state(struct follow *follow, json_t *response, struct error *error)
 {
     pid_t pid;
-    int result = target_read_state(answer, follow->target->what, follow->id, &pid);
+    int result = target_read_state(response, follow->target->what, follow->id, &pid);
     if (result || !pid)
         return error_set(error, result ? result : -ESRCH, "it is not running");
-    const char *mode = target_network_mode(answer);
+    const char *mode = target_network_mode(response);
     if ((result = check_network(follow->target, mode, error)))
         return result;
-    if (!is_seen(follow, pid, mode))
+    if (!belongs_to_container(follow, pid, mode))
         return error_set(
             error, -ESRCH,
             "its process %d has just exited or is not visible: run severd on the same machine as "
             "the container runtime, with --pid host if severd is in a container",
             (int)pid);
     if ((result = take_process(follow, pid, error)) == 0)
-        take_ports(follow, answer);
+        take_ports(follow, response);
     return result;
 }
 
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     *follow = (struct follow){.target = target,
                               .space = -1,
                               .process = -1,
@@ -141,10 +145,10 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
     }
     if (target->kind == TARGET_PROCESS)
         return take_process(follow, (pid_t)strtol(target->what, NULL, 10), error);
-    int result = runtime_ask(target->runtime, target->what, stop, &answer, error);
+    int result = runtime_query(target->runtime, target->what, stop, &response, error);
     pid_t pid = 0;
     if (result == 0)
-        result = target_read_state(answer, target->what, follow->id, &pid);
+        result = target_read_state(response, target->what, follow->id, &pid);
     if (result == -ENOENT || (result == 0 && !pid))
         result = error_set(error,
                            target->implied ? -EXDEV
@@ -152,8 +156,8 @@ int follow_begin(struct follow *follow, const struct target *target, int stop, s
                                            : -ESRCH,
                            "it has just exited");
     if (result == 0)
-        result = take_state(follow, answer, error);
-    json_decref(answer);
+        result = take_state(follow, response, error);
+    json_decref(response);
     return result;
 }
 
@@ -176,7 +180,8 @@ static void note_missing(struct follow *follow, bool missing, uint64_t now_ns)
                                   (follow->target->project[0] ? COMPOSED_GONE_NS : GONE_NS);
 }
 
-/* Whoever has deleted it waits for its devices to go, which they can't while we hold it. */
+/* Follows a namespace by its path. A deleted namespace is closed, because its devices cannot
+ * disappear while this process holds it open. */
 static void follow_path(struct follow *follow, uint64_t now_ns)
 {
     follow->running = move_to(follow, follow->target->what, NULL) == 0;
@@ -187,30 +192,31 @@ static void follow_path(struct follow *follow, uint64_t now_ns)
     note_missing(follow, !follow->running, now_ns);
 }
 
-static void ask_runtime(struct follow *follow, bool hurried, uint64_t now_ns)
+static void poll_runtime(struct follow *follow, bool hurried, uint64_t now_ns)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     const struct target *target = follow->target;
     bool often = hurried || runtime_socket_path(target->runtime);
-    if (follow->call.fd < 0 && now_ns < follow->asked_ns + (often ? ASK_OFTEN_NS : ASK_COMMAND_NS))
+    if (follow->call.fd < 0 &&
+        now_ns < follow->queried_ns + (often ? QUERY_OFTEN_NS : QUERY_COMMAND_NS))
         return;
-    follow->asked_ns = now_ns;
+    follow->queried_ns = now_ns;
     if (follow->call.fd < 0 &&
         runtime_call_begin(&follow->call, target->runtime, target->what, NULL))
         return;
-    int result = runtime_call_continue(&follow->call, &answer, NULL);
+    int result = runtime_call_continue(&follow->call, &response, NULL);
     if (result == 0 && !follow->running)
-        result = take_state(follow, answer, NULL);
+        result = take_state(follow, response, NULL);
     else if (result == 0)
-        take_ports_late(follow, answer);
-    json_decref(answer);
+        take_ports_late(follow, response);
+    json_decref(response);
     if (result != -EAGAIN)
         note_missing(follow, result == -ENOENT && !follow->running, now_ns);
 }
 
 static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
 {
-    json_t *answer = NULL;
+    json_t *response = NULL;
     const struct target *target = follow->target;
     if (follow->search.fd < 0 && (!hurried || !runtime_socket_path(target->runtime) ||
                                   now_ns < follow->searched_ns + SEARCH_NS))
@@ -219,9 +225,9 @@ static void search_id(struct follow *follow, bool hurried, uint64_t now_ns)
     if (follow->search.fd < 0 &&
         runtime_call_search(&follow->search, target->runtime, target->what))
         return;
-    if (runtime_call_continue(&follow->search, &answer, NULL) == 0 && !follow->running)
-        target_find_id(answer, target->what, follow->id);
-    json_decref(answer);
+    if (runtime_call_continue(&follow->search, &response, NULL) == 0 && !follow->running)
+        target_find_id(response, target->what, follow->id);
+    json_decref(response);
 }
 
 /* Any user can mount a file of any name in private namespaces, so their owner must be unchanged. */
@@ -235,14 +241,16 @@ static bool is_first_process(const struct follow *follow, pid_t pid)
     return is;
 }
 
-/* Whether it may still turn out to be the container's. */
+/* Follows the process if it is the container's first. Returns whether it should be examined
+ * again. */
 static bool examine(struct follow *follow, const struct follow_young *young, uint64_t now_ns)
 {
-    bool unborn = proc_is_unborn(young->pid), apart = proc_is_apart(young->pid);
-    if (apart && is_first_process(follow, young->pid))
+    bool before_exec = proc_is_before_exec(young->pid),
+         own_mounts = proc_has_own_mounts(young->pid);
+    if (own_mounts && is_first_process(follow, young->pid))
         take_process(follow, young->pid, NULL);
-    follow->imminent |= apart && unborn;
-    return unborn && now_ns - young->seen_ns < (apart ? YOUNG_NS : ENTERING_NS);
+    follow->imminent |= own_mounts && before_exec;
+    return before_exec && now_ns - young->seen_ns < (own_mounts ? YOUNG_NS : ENTERING_NS);
 }
 
 static void look_for_start(struct follow *follow, uint64_t now_ns)
@@ -283,7 +291,7 @@ int follow_step(struct follow *follow, bool urgent)
     bool uninspected =
         follow->target->kind == TARGET_CONTAINER && !follow->inspected && !follow->gone;
     if (follow->call.fd >= 0 || uninspected)
-        ask_runtime(follow, hurried, now_ns);
+        poll_runtime(follow, hurried, now_ns);
     if (follow->running)
         return uninspected ? STOPPED_MS : QUIET_MS;
     return follow->imminent ? IMMINENT_MS : urgent ? URGENT_MS : STOPPED_MS;

@@ -17,21 +17,21 @@ enum { FOLLOW_YOUNG_MAX = 256 };
 
 struct follow {
     const struct target *target;
-    int space;      /* -1: it has none now */
-    unsigned moves; /* how often that has changed */
-    pid_t pid;      /* 0: none */
-    int process;    /* readable when it has ended; -1: none */
-    int mounts;     /* has POLLPRI when a path may have changed; -1: none */
+    int space;      /* the current network namespace, or -1 */
+    unsigned moves; /* the number of times that the namespace has changed */
+    pid_t pid;      /* the target's process, or 0 */
+    int process;    /* a pidfd of that process, or -1 */
+    int mounts;     /* the mount table, which signals changes with POLLPRI, or -1 */
     char id[TARGET_ID_MAX];
-    bool running, gone; /* gone: for good */
-    bool relayed;       /* its published ports are dialled from inside, as by rootless podman */
+    bool running, gone; /* `gone` means that the target will not return. */
+    bool relayed;       /* Its published ports are relayed from inside, as by rootless Podman. */
     bool inspected;     /* The runtime has described the container since it last started. */
     struct target_ports ports;
     struct runtime_call call, search;
 
-    uint64_t missed_ns; /* since when nothing has its name */
-    uint64_t asked_ns, searched_ns;
-    bool imminent; /* somebody is preparing a container */
+    uint64_t missed_ns; /* the time since which the target has been missing, or 0 */
+    uint64_t queried_ns, searched_ns;
+    bool imminent; /* A runtime is about to start some container. */
     pid_t newest;
     struct follow_young {
         pid_t pid;
@@ -40,11 +40,13 @@ struct follow {
     size_t young_count;
 };
 
-/* May wait for a container runtime until `stop` is readable. End it even after a failure. Returns
- * -EXDEV if the target is only implied, and has ended or uses another container's network. */
+/* Starts following the target. This may wait for a container runtime, and is cancelled when `stop`
+ * is readable. Call follow_end even after a failure. Returns -EXDEV if the target is only implied,
+ * and has exited or has no network of its own. */
 int follow_begin(struct follow *follow, const struct target *target, int stop, struct error *error);
-/* Looks again. Returns the ms until that is due, if its descriptors stay quiet.
- * urgent: a start must be seen before the container runs. */
+/* Updates the state. Returns the milliseconds until the next call is due, unless a descriptor
+ * becomes ready earlier. `urgent` means that a restart must be detected before the container
+ * runs. */
 int follow_step(struct follow *follow, bool urgent);
 void follow_end(struct follow *follow);
 

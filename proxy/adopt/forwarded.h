@@ -14,8 +14,8 @@ struct forwarded {
     uint16_t port;
 };
 
-/* Returns the port to which a connection is being forwarded, or 0. `diagnosis` is a
+/* Returns the port to which a connection is being forwarded, or 0. `sock_diag_fd` is a
  * NETLINK_SOCK_DIAG socket of the pod's namespace. */
-uint16_t forwarded_find(struct forwarded *last, int diagnosis);
+uint16_t forwarded_find(struct forwarded *last, int sock_diag_fd);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-const struct hook_way *hook_choose_way(const char *name)
+const struct hook_method *hook_choose_method(const char *name)
 {
     bool ebpf = name ? strcmp(name, hook_by_ebpf.name) == 0 : hook_by_ebpf.probe() == 0;
     return ebpf ? &hook_by_ebpf : &hook_by_nftables;

@@ -26,14 +26,14 @@ enum { HOOK_LOOPBACK = 1, HOOK_INDEX_BITS = 21, HOOK_MEANING = 7 << HOOK_INDEX_B
 enum { HOOK_ETHERTYPE = 12, HOOK_IPV6_PROTOCOL = FRAME_HEADER + 6, HOOK_ICMPV6_TYPE = 54 };
 enum { HOOK_SOLICITATION = 135, HOOK_ADVERTISEMENT = 136 };
 
-/* index: of the device at which these frames are taken. */
+/* Computes a packet mark. `index` is the device at which the frames are diverted. */
 static inline uint32_t hook_mark(int index, enum packet_direction direction, enum hook_mark kind)
 {
     uint32_t meaning = (uint32_t)kind * PACKET_DIRECTIONS + direction;
     return 0x5e000000 | meaning << HOOK_INDEX_BITS | (uint32_t)index % (1 << HOOK_INDEX_BITS);
 }
 
-/* The source address that says the same as a mark, where frames are flagged. */
+/* Encodes a mark as a source MAC address, for hooks that flag frames instead of marking them. */
 static inline void hook_mark_as_address(uint32_t mark, unsigned char mac[FRAME_MAC])
 {
     mac[0] = mac[1] = PACKET_FLAG;
@@ -42,30 +42,31 @@ static inline void hook_mark_as_address(uint32_t mark, unsigned char mac[FRAME_M
 
 struct hook_request {
     int space;
-    struct nl_sock *route; /* of that namespace */
-    pid_t pid;             /* in it, or 0 */
+    struct nl_sock *route; /* a NETLINK_ROUTE socket of that namespace */
+    pid_t pid;             /* a process in that namespace, or 0 */
     const struct survey_device *device;
-    bool at_once; /* the first lease may begin before it is asked for */
+    bool at_once; /* The first lease may start as soon as the hook exists. */
 };
 
-/* The first member of what a way has. */
+/* Each method's own hook structure begins with this member. */
 struct hook {
-    const struct hook_way *way;
+    const struct hook_method *method;
     struct hook_place {
-        int space;              /* It is valid as long as the request's and the hook. */
-        int shown_on, taken_at; /* devices there */
+        /* This namespace is valid as long as the hook and the request's namespace are. */
+        int space;
+        int shown_on, taken_at; /* the devices at which frames are read and diverted */
     } places[PACKET_DIRECTIONS];
-    /* Frames are taken where they arrive, so they are sent again from the opposite direction's
-     * place. No mark survives that way: they have PACKET_FLAG. */
+    /* Frames are diverted on ingress, so they are reinjected at the other end of the veth pair.
+     * Marks do not survive that crossing, so the frames carry PACKET_FLAG instead. */
     bool flagged;
 };
 
-struct hook_way {
+struct hook_method {
     const char *name;
-    /* 0 when this machine lets us, else -errno. */
+    /* Returns 0 if the method works on this machine, or -errno. */
     int (*probe)(void);
     int (*create)(const struct hook_request *request, struct hook **hook, struct error *error);
-    /* The addresses of these cables are the known ones. */
+    /* Replaces the known Ethernet addresses with those of these cables. */
     void (*set_addresses)(struct hook *hook, const struct packet_cables *cables);
     /* Returns whether the device exists only because its hook holds a deleted namespace. This is
      * NULL for hooks that hold no other namespace. */
@@ -73,9 +74,9 @@ struct hook_way {
     void (*destroy)(struct hook *hook);
 };
 
-extern const struct hook_way hook_by_ebpf, hook_by_nftables;
-/* The one of that name; for NULL eBPF where it works. */
-const struct hook_way *hook_choose_way(const char *name);
+extern const struct hook_method hook_by_ebpf, hook_by_nftables;
+/* Returns the named method. If `name` is NULL, returns eBPF if it works, and nftables otherwise. */
+const struct hook_method *hook_choose_method(const char *name);
 /* Returns the cable's Ethernet address, or zeros if that address does not identify a node. */
 static inline const unsigned char *hook_known_mac(const struct packet_cables *cables, size_t index)
 {

@@ -30,14 +30,14 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 
-/* Newer than the headers that we ask for. */
+/* These constants are missing from the oldest supported kernel headers. */
 enum { ATTACH_INGRESS = 46, ATTACH_EGRESS = 47, ATTACH_FIRST = 1 << 3 };
 enum { VERDICT_NEXT = -1, VERDICT_DROP = 2 };
 
 enum { R0, R1, R2, R3, R4, FRAME = BPF_REG_6, MARK, LEASE, NOW, STACK };
 enum { IPV4_PROTOCOL = FRAME_HEADER + 9 };
 enum { KEY = -8, LEASE_KEY = -1, CODE_MAX = 160 };
-enum label { ADDRESSES, TAKE, PROTOCOL, DETOUR, SHOW, UNMARK, GO_ON, RENEW, END, DROP, LABELS };
+enum label { ADDRESSES, TAKE, PROTOCOL, DETOUR, SHOW, UNMARK, PASS, RENEW, END, DROP, LABELS };
 
 struct ebpf_hook {
     struct hook hook;
@@ -88,7 +88,7 @@ static void place(struct program *to, enum label label)
     to->labels[label] = to->length;
 }
 
-/* The offset of a jump is its label until `load`. */
+/* Emits a jump that depends on the mark. Its offset holds the label until `load` resolves it. */
 static void if_marked(struct program *to, enum packet_direction direction, enum hook_mark kind,
                       enum label label)
 {
@@ -111,7 +111,7 @@ static void look_up(struct program *to, enum label missing)
     put(to, BPF_JMP | BPF_JEQ | BPF_K, R0, 0, (int)missing, 0);
 }
 
-/* Bytes of the frame, from the offset in R2, become the key. */
+/* Emits code that loads the key from the frame, at the offset in R2. */
 static void read_key(struct program *to, int size)
 {
     put(to, BPF_ST | BPF_MEM | BPF_DW, STACK, 0, KEY, 0);
@@ -139,13 +139,13 @@ static void read_byte(struct program *to, int offset)
 static void pass_neighbour_discovery(struct program *to)
 {
     put(to, BPF_LDX | BPF_MEM | BPF_W, R1, FRAME, offsetof(struct __sk_buff, protocol), 0);
-    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, htons(ETH_P_ARP));
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PASS, htons(ETH_P_ARP));
     put(to, BPF_JMP | BPF_JNE | BPF_K, R1, 0, ADDRESSES, htons(ETH_P_IPV6));
     read_byte(to, HOOK_IPV6_PROTOCOL);
     put(to, BPF_JMP | BPF_JNE | BPF_K, R1, 0, ADDRESSES, IPPROTO_ICMPV6);
     read_byte(to, HOOK_ICMPV6_TYPE);
-    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, HOOK_SOLICITATION);
-    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, GO_ON, HOOK_ADVERTISEMENT);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PASS, HOOK_SOLICITATION);
+    put(to, BPF_JMP | BPF_JEQ | BPF_K, R1, 0, PASS, HOOK_ADVERTISEMENT);
     place(to, ADDRESSES);
 }
 
@@ -181,7 +181,7 @@ static void write_detour(struct program *to)
     redirect(to, HOOK_LOOPBACK, 0);
 }
 
-static void write_way_back(struct program *to)
+static void write_return_path(struct program *to)
 {
     read_mark(to);
     if_marked(to, PACKET_OUT, HOOK_TAKEN, SHOW);
@@ -200,7 +200,7 @@ static void write_beginning(struct program *to, enum packet_direction direction)
     if_marked(to, PACKET_OUT, HOOK_TAKEN, DROP);
     if_marked(to, PACKET_IN, HOOK_TAKEN, DROP);
     put(to, BPF_ST | BPF_MEM | BPF_DW, STACK, 0, KEY, LEASE_KEY);
-    look_up(to, GO_ON);
+    look_up(to, PASS);
     copy(to, LEASE, R0, 0);
     call(to, BPF_FUNC_ktime_get_ns);
     copy(to, NOW, R0, 0);
@@ -209,7 +209,7 @@ static void write_beginning(struct program *to, enum packet_direction direction)
         if_marked(to, either, HOOK_END, END);
     }
     put(to, BPF_LDX | BPF_MEM | BPF_DW, R1, LEASE, 0, 0);
-    put(to, BPF_JMP | BPF_JGE | BPF_X, NOW, R1, GO_ON, 0);
+    put(to, BPF_JMP | BPF_JGE | BPF_X, NOW, R1, PASS, 0);
     if (direction == PACKET_OUT) {
         pass_neighbour_discovery(to);
         take_unless_known(to, 0);
@@ -227,7 +227,7 @@ static void write_ends(struct program *to, enum packet_direction direction)
     redirect(to, to->index, BPF_F_INGRESS);
     place(to, UNMARK);
     set_mark(to, 0);
-    place(to, GO_ON);
+    place(to, PASS);
     end_with(to, VERDICT_NEXT);
     place(to, RENEW);
     put(to, BPF_ALU64 | BPF_ADD, NOW, 0, 0, HOOK_LEASE_NS);
@@ -237,9 +237,9 @@ static void write_ends(struct program *to, enum packet_direction direction)
     end_with(to, VERDICT_DROP);
 }
 
-/* --- the system call, whose attributes must be zero where they are not set --- */
+/* --- wrappers for bpf(2), whose unused attributes must be zero --- */
 
-static int ask(enum bpf_cmd command, union bpf_attr *attributes)
+static int call_bpf(enum bpf_cmd command, union bpf_attr *attributes)
 {
     long result = syscall(SYS_bpf, command, attributes, sizeof(*attributes));
     return result < 0 ? -errno : (int)result;
@@ -260,7 +260,7 @@ static int load(struct program *program)
     attributes.insn_cnt = (uint32_t)program->length;
     attributes.license = (uintptr_t) "";
     memcpy(attributes.prog_name, "sever", sizeof("sever"));
-    return ask(BPF_PROG_LOAD, &attributes);
+    return call_bpf(BPF_PROG_LOAD, &attributes);
 }
 
 static int create_map(void)
@@ -270,10 +270,10 @@ static int create_map(void)
     attributes.map_type = BPF_MAP_TYPE_HASH;
     attributes.key_size = attributes.value_size = sizeof(uint64_t);
     attributes.max_entries = PACKET_CABLES_MAX + 1;
-    return ask(BPF_MAP_CREATE, &attributes);
+    return call_bpf(BPF_MAP_CREATE, &attributes);
 }
 
-/* value NULL: removes it. */
+/* Stores a map entry, or deletes it if `value` is NULL. */
 static int store(int map, uint64_t key, const uint64_t *value)
 {
     union bpf_attr attributes;
@@ -281,10 +281,10 @@ static int store(int map, uint64_t key, const uint64_t *value)
     attributes.map_fd = (uint32_t)map;
     attributes.key = (uintptr_t)&key;
     attributes.value = (uintptr_t)value;
-    return ask(value ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attributes);
+    return call_bpf(value ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attributes);
 }
 
-/* To the device of the namespace that we are in. Returns the link. */
+/* Attaches the program to a device in the current namespace. Returns the BPF link, or -errno. */
 static int attach(struct program *program, int index, enum packet_direction direction)
 {
     union bpf_attr attributes;
@@ -296,12 +296,12 @@ static int attach(struct program *program, int index, enum packet_direction dire
     attributes.link_create.target_ifindex = (uint32_t)index;
     attributes.link_create.attach_type = direction == PACKET_OUT ? ATTACH_EGRESS : ATTACH_INGRESS;
     attributes.link_create.flags = ATTACH_FIRST;
-    int link = ask(BPF_LINK_CREATE, &attributes);
+    int link = call_bpf(BPF_LINK_CREATE, &attributes);
     close(loaded);
     return link;
 }
 
-/* --- the way --- */
+/* --- the hook_method interface --- */
 
 static int attach_all(void *context)
 {
@@ -315,7 +315,7 @@ static int attach_all(void *context)
             return hook->links[direction];
     }
     struct program back = {.index = hook->hook.places[PACKET_IN].shown_on};
-    write_way_back(&back);
+    write_return_path(&back);
     hook->detour = attach(&back, HOOK_LOOPBACK, PACKET_IN);
     return hook->detour < 0 ? hook->detour : 0;
 }
@@ -377,7 +377,7 @@ static void set_addresses(struct hook *base, const struct packet_cables *cables)
     hook->known_count = cables->count;
 }
 
-/* A kernel that has tcx finds that there is no device 0. */
+/* Tries to attach to the nonexistent device 0. A kernel with tcx reports ENODEV. */
 static int probe(void)
 {
     struct program program = {0};
@@ -386,4 +386,4 @@ static int probe(void)
     return result == -ENODEV ? 0 : result == -EINVAL ? -EOPNOTSUPP : result;
 }
 
-const struct hook_way hook_by_ebpf = {"ebpf", probe, create, set_addresses, NULL, destroy};
+const struct hook_method hook_by_ebpf = {"ebpf", probe, create, set_addresses, NULL, destroy};

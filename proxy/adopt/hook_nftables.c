@@ -31,10 +31,12 @@
 #include <linux/netfilter/nf_tables.h>
 
 enum { HOOK_INGRESS, HOOK_EGRESS, PRIORITY = -500 };
-enum { TICKS_MS = 30 }; /* the kernel rounds a timeout down, and it must not end unnoticed */
+/* This margin is added because the kernel rounds timeouts down, and a lease must not expire before
+ * severd expects it to. */
+enum { TICKS_MS = 30 };
 
 struct table {
-    int fd; /* its owner */
+    int fd; /* the netlink socket that owns the table */
     bool flagged;
     char name[2 * IF_NAMESIZE];
 };
@@ -80,7 +82,8 @@ static void if_flagged(struct nft *nft)
     nft_if_equal(nft, &flag, 1);
 }
 
-/* Behind the chains of both tables that a device may have. */
+/* Adds the chain that removes the flag. It runs after the chains of both tables that a device may
+ * have. */
 static void add_unflag_chain(struct nft *nft, const char *device)
 {
     const unsigned char others = (unsigned char)~PACKET_FLAG;
@@ -274,5 +277,5 @@ static int probe(void)
     return result;
 }
 
-const struct hook_way hook_by_nftables = {"nftables",    probe,     create,
-                                          set_addresses, is_orphan, destroy};
+const struct hook_method hook_by_nftables = {"nftables",    probe,     create,
+                                             set_addresses, is_orphan, destroy};

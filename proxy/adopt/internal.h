@@ -10,16 +10,16 @@
 #include "proxy/adopt/cable.h"
 #include "proxy/adopt/target.h"
 
-/* Under the lock, from when it is in its node's list. */
+/* The lock protects a device once it is in its node's list. */
 struct adopted_device {
     struct adopted_device *next;
     struct adopted *node;
     struct survey_device survey;
     struct cable cable;
     uint64_t serial;
-    bool leaving;   /* its node's thread wants it closed */
-    bool wired;     /* it is part of what is published from now on */
-    bool published; /* workers may be using it */
+    bool leaving;   /* The node's thread has requested that it be closed. */
+    bool wired;     /* Future publications include it. */
+    bool published; /* Workers may be using it. */
 };
 
 enum adopted_state { ADOPTED_JOINING, ADOPTED_RUNNING, ADOPTED_STOPPED, ADOPTED_FAILED };
@@ -28,26 +28,26 @@ struct adopted {
     struct adoption *adoption;
     struct target target;
     pthread_t thread;
-    int stop; /* readable when that is to end */
+    int stop; /* an eventfd that tells the thread to exit */
 
-    /* The control thread's. */
-    bool member;  /* it is a node of the ruleset */
+    /* Only the control thread uses these members. */
+    bool member;  /* The node is in the ruleset. */
     bool stopped; /* The node was asked to stop. */
     enum adopted_state reported_state;
 
-    atomic_bool troubled;       /* a link of it has a cut or a fault; for any thread */
+    atomic_bool has_faults;     /* One of its links has a cut or fault. Any thread may read this. */
     _Atomic uint32_t suspected; /* Any thread may store a bypass (packet/bypass.h) here. */
     uint32_t bypass;            /* The control thread keeps the latest one here. */
-    bool bypass_counted;        /* It has counted one as a lapse since the last publication. */
+    bool bypass_counted;        /* A bypass has been counted since the last publication. */
 
-    /* Under the lock. */
+    /* The lock protects the remaining members. */
     enum adopted_state state;
     struct error problem;
     char id[TARGET_ID_MAX];
     pid_t pid;
-    int diagnosis;
+    int sock_diag_fd;
     bool relayed;     /* as in follow.h */
-    bool gone, ended; /* its target; its thread */
+    bool gone, ended; /* The target no longer exists; the thread has finished. */
     struct target_ports ports;
     struct adopted_device *devices;
 };
@@ -62,9 +62,9 @@ enum request_phase {
 
 struct adoption_request {
     enum request_phase phase;
-    struct error error;         /* its code is the outcome */
-    char node[TARGET_TEXT_MAX]; /* to release */
-    /* While it is resolved, these and the error are that thread's. */
+    struct error error;         /* Its code is the result of the request. */
+    char node[TARGET_TEXT_MAX]; /* the node to release */
+    /* During REQUEST_RESOLVING, the resolver thread owns `error` and the members below. */
     pthread_t thread;
     int stop;
     json_t *words;
@@ -74,19 +74,19 @@ struct adoption_request {
 
 struct adoption {
     struct adoption_options options;
-    const struct hook_way *way; /* chosen when it is first needed */
+    const struct hook_method *method; /* chosen when it is first needed */
     int wake;
     uint64_t renew_ns;
     struct adopted *nodes[TARGETS_MAX];
     size_t count;
     const struct packet_cables *cables; /* These belong to the active publication. */
     struct adoption_request request;
-    json_t *notes; /* what the last request has left undone: texts */
+    json_t *notes; /* messages about targets that the last request skipped or adopted with limits */
 
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    bool stale; /* what is published */
-    uint64_t serials, lapses;
+    bool stale; /* The publication is out of date. */
+    uint64_t serials, fail_opens;
     size_t device_count;
     struct packet_key *host;
     size_t host_count;
@@ -102,31 +102,33 @@ void adoption_fail_open(struct adoption *adoption, const char *node, const char 
 
 /* devices.c: for a node's thread */
 
-/* Gives it the cables that the survey asks for, and takes the others. request: but for the device.
- * Returns the last failure. */
+/* Opens cables for the survey's devices, and closes the node's other cables. The caller fills in
+ * all of `request` except the device. Returns 0 or the last error. */
 int adopted_set_devices(struct adopted *node, const struct survey *survey,
                         struct hook_request request, struct error *error);
-/* They are closed some time later. */
+/* Starts closing all the node's cables in the background. */
 void adopted_drop_devices(struct adopted *node);
 
 /* node.c */
 
 int adopted_start(struct adoption *adoption, const struct target *target, struct error *error);
 void adopted_stop(struct adopted *node);
-void adopted_destroy(struct adopted *node); /* waits for its thread */
+void adopted_destroy(struct adopted *node); /* Joins the node's thread. */
 
 /* wiring.c */
 
 extern const char *const adoption_beyond[PACKET_BEYOND];
-const struct hook_way *adoption_way(struct adoption *adoption);
-struct adopted *adoption_find(const struct adoption *adoption, const char *name); /* a member */
-/* Publishes the cables of all members. members_changed: the ruleset has to follow, which may fail;
- * the caller then takes that back, and calls again. */
+const struct hook_method *adoption_method(struct adoption *adoption);
+/* Returns the member with this name, or NULL. */
+struct adopted *adoption_find(const struct adoption *adoption, const char *name);
+/* Publishes the cables of all members. With `members_changed`, it also updates the ruleset, which
+ * can fail. The caller must then undo the change of members and call this again. */
 int adoption_rewire(struct adoption *adoption, bool members_changed, struct error *error);
-/* Takes the member, or all for NULL, out of the ruleset, and stops it. */
-int adoption_dismiss(struct adoption *adoption, const struct adopted *one, struct error *error);
+/* Removes a member from the ruleset and stops it. If `one` is NULL, removes all members. */
+int adoption_remove_members(struct adoption *adoption, const struct adopted *one,
+                            struct error *error);
 void adoption_renew(struct adoption *adoption);
-void adoption_count_lapses(struct adoption *adoption);
+void adoption_count_fail_opens(struct adoption *adoption);
 
 /* request.c */
 

@@ -20,24 +20,24 @@
 #define CHANGES                                                                                    \
     (RTMGRP_LINK | RTMGRP_IPV4_IFADDR | RTMGRP_IPV6_IFADDR | RTMGRP_IPV4_ROUTE | RTMGRP_IPV6_ROUTE)
 
-/* What only the thread has. */
+/* Holds the private state of a node's thread. */
 struct watch {
     struct adopted *node;
     struct follow follow;
     unsigned moves;
-    int claim, changes;    /* sockets in the namespace, like the next */
-    struct nl_sock *route; /* NULL: it is not in one */
+    int claim, changes;    /* These sockets and `route` belong to the node's namespace. */
+    struct nl_sock *route; /* NULL while there is no namespace */
     uint64_t survey_ns;
     struct error problem;
-    int diagnosis; /* The node's own socket cannot be shared with the control thread. */
+    int sock_diag_fd; /* The node's own socket cannot be shared with the control thread. */
     struct forwarded forwarded;
 };
 
 static void set_diagnosis(struct adopted *node, int fd)
 {
     pthread_mutex_lock(&node->adoption->lock);
-    kernel_close(&node->diagnosis);
-    node->diagnosis = fd;
+    kernel_close(&node->sock_diag_fd);
+    node->sock_diag_fd = fd;
     pthread_mutex_unlock(&node->adoption->lock);
 }
 
@@ -45,7 +45,7 @@ static void leave_space(struct watch *watch)
 {
     adopted_drop_devices(watch->node);
     set_diagnosis(watch->node, -1);
-    kernel_close(&watch->diagnosis);
+    kernel_close(&watch->sock_diag_fd);
     kernel_close(&watch->claim);
     kernel_close(&watch->changes);
     nl_socket_free(watch->route);
@@ -107,18 +107,18 @@ static void survey_space(struct watch *watch)
         return;
     struct hook_request request = {
         .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
-    request.at_once = node->troubled;
+    request.at_once = node->has_faults;
     adopted_set_devices(node, &survey, request, &watch->problem);
     note_host(node->adoption);
 }
 
 static void check_forwarding(struct watch *watch)
 {
-    if (!watch->node->adoption->options.clustered || !watch->node->troubled || !watch->route)
+    if (!watch->node->adoption->options.clustered || !watch->node->has_faults || !watch->route)
         return;
-    if (watch->diagnosis < 0)
-        watch->diagnosis = space_netlink_fd(watch->follow.space, NETLINK_SOCK_DIAG, 0);
-    uint16_t port = forwarded_find(&watch->forwarded, watch->diagnosis);
+    if (watch->sock_diag_fd < 0)
+        watch->sock_diag_fd = space_netlink_fd(watch->follow.space, NETLINK_SOCK_DIAG, 0);
+    uint16_t port = forwarded_find(&watch->forwarded, watch->sock_diag_fd);
     if (port)
         watch->node->suspected = bypass_of(BYPASS_FORWARDED, port);
 }
@@ -145,7 +145,7 @@ static void report(const struct watch *watch)
         adoption_wake(node->adoption);
 }
 
-/* False when it is to end. */
+/* Waits for an event or the timeout. Returns false if the thread should exit. */
 static bool await_change(struct watch *watch, int wait_ms)
 {
     char ignored;
@@ -163,7 +163,7 @@ static bool await_change(struct watch *watch, int wait_ms)
 
 static bool take_turn(struct watch *watch)
 {
-    int wait_ms = follow_step(&watch->follow, watch->node->troubled);
+    int wait_ms = follow_step(&watch->follow, watch->node->has_faults);
     if (watch->moves != watch->follow.moves) {
         leave_space(watch);
         watch->moves = watch->follow.moves;
@@ -190,8 +190,8 @@ static void await_devices(struct adopted *node)
 static void *node_main(void *context)
 {
     struct adopted *node = context;
-    struct watch watch = {.node = node, .claim = -1, .changes = -1, .diagnosis = -1};
-    slice_shorten(); /* it races with the start of a container */
+    struct watch watch = {.node = node, .claim = -1, .changes = -1, .sock_diag_fd = -1};
+    slice_shorten(); /* This thread races with the start of a container. */
     if (follow_begin(&watch.follow, &node->target, node->stop, &watch.problem))
         report(&watch);
     else
@@ -217,7 +217,7 @@ int adopted_start(struct adoption *adoption, const struct target *target, struct
                              .target = *target,
                              .stop = eventfd(0, EFD_CLOEXEC),
                              .reported_state = ADOPTED_RUNNING,
-                             .diagnosis = -1};
+                             .sock_diag_fd = -1};
     int result = node->stop < 0 ? errno : pthread_create(&node->thread, NULL, node_main, node);
     if (result == 0) {
         adoption->nodes[adoption->count++] = node;

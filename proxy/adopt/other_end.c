@@ -24,16 +24,16 @@ static int number_of(struct nl_sock *route, int space)
     union {
         struct nlmsghdr header;
         char room[256];
-    } answer;
+    } response;
     memset(&query, 0, sizeof(query));
     query.attribute = (struct nlattr){sizeof(struct nlattr) + sizeof(int), NETNSA_FD};
     query.fd = space;
     if (nl_send_simple(route, RTM_GETNSID, 0, &query, sizeof(query)) < 0 ||
-        recv(nl_socket_get_fd(route), &answer, sizeof(answer), MSG_DONTWAIT) <= 0 ||
-        answer.header.nlmsg_type != RTM_NEWNSID)
+        recv(nl_socket_get_fd(route), &response, sizeof(response), MSG_DONTWAIT) <= 0 ||
+        response.header.nlmsg_type != RTM_NEWNSID)
         return NETNSA_NSID_NOT_ASSIGNED;
     const struct nlattr *number =
-        nlmsg_find_attr(&answer.header, sizeof(struct rtgenmsg), NETNSA_NSID);
+        nlmsg_find_attr(&response.header, sizeof(struct rtgenmsg), NETNSA_NSID);
     return number ? nla_get_s32(number) : NETNSA_NSID_NOT_ASSIGNED;
 }
 
@@ -46,7 +46,7 @@ static int try_path(struct nl_sock *route, int number, const char *path)
     return -ENOENT;
 }
 
-/* The namespaces that are mounted where this process is. */
+/* Searches the network namespaces that are bind-mounted in the mount namespace of `pid`. */
 static int try_mounts(struct nl_sock *route, int number, pid_t pid)
 {
     int space = -ENOENT;

@@ -7,8 +7,8 @@
 
 struct nl_sock;
 
-/* A descriptor of the namespace with that number, or -ENOENT. route: a socket of the namespace that
- * counts so; pid: a process in it, or 0. */
+/* Opens the namespace with the ID `number`, or returns -ENOENT. `route` is a socket of the
+ * namespace to which that ID is relative, and `pid` is a process in it, or 0. */
 int other_end_open(struct nl_sock *route, int number, pid_t pid);
 
 #endif

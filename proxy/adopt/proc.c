@@ -34,7 +34,7 @@ static struct status status_of(pid_t pid)
 {
     struct status status = {0};
     struct text line = proc_read(pid, "stat");
-    const char *rest = strrchr(text_get(&line), ')'); /* behind the program's name */
+    const char *rest = strrchr(text_get(&line), ')'); /* Skip the program's name. */
     if (rest)
         sscanf(rest, ") %*c %d %*d %*d %*d %*d %u", &status.parent, &status.flags);
     text_free(&line);
@@ -46,7 +46,7 @@ pid_t proc_parent(pid_t pid)
     return status_of(pid).parent;
 }
 
-bool proc_is_unborn(pid_t pid)
+bool proc_is_before_exec(pid_t pid)
 {
     return status_of(pid).flags & FORKED_WITHOUT_EXEC;
 }
@@ -68,7 +68,7 @@ static ino_t mounts_of(pid_t pid)
     return stat(path, &space) ? 0 : space.st_ino;
 }
 
-bool proc_is_apart(pid_t pid)
+bool proc_has_own_mounts(pid_t pid)
 {
     int process = kernel_open_process(pid);
     if (process < 0)
@@ -97,7 +97,7 @@ bool proc_has_files_of(pid_t pid, const char *id)
     return has_mount(pid, id, "hostname") || proc_is_podmans(pid, id);
 }
 
-bool proc_is_in_group_of(pid_t pid, const char *id)
+bool proc_is_in_cgroup_of(pid_t pid, const char *id)
 {
     struct text groups = proc_read(pid, "cgroup");
     bool is = strstr(text_get(&groups), id);

@@ -30,7 +30,7 @@ void adoption_report(struct adoption *adoption, const char *format, ...)
 
 void adoption_fail_open(struct adoption *adoption, const char *node, const char *why)
 {
-    adoption->lapses++;
+    adoption->fail_opens++;
     adoption_report(adoption, "packets of %s may have bypassed severd: %s", node, why);
 }
 

@@ -21,7 +21,7 @@ static void *resolve(void *context)
     return NULL;
 }
 
-static void forget_words(struct adoption_request *request)
+static void free_resolver_state(struct adoption_request *request)
 {
     kernel_close(&request->stop);
     json_decref(request->words);
@@ -31,7 +31,7 @@ static void forget_words(struct adoption_request *request)
 void adoption_adopt(struct adoption *adoption, json_t *words)
 {
     struct adoption_request *request = &adoption->request;
-    adoption_way(adoption);
+    adoption_method(adoption);
     json_array_clear(adoption->notes);
     *request =
         (struct adoption_request){.words = json_deep_copy(words),
@@ -45,7 +45,7 @@ void adoption_adopt(struct adoption *adoption, json_t *words)
     }
     error_set(&request->error, -EIO, "cannot start a thread to query the container runtimes: %s",
               strerror(result));
-    forget_words(request);
+    free_resolver_state(request);
     adoption_wake(adoption);
 }
 
@@ -85,8 +85,9 @@ static bool is_same(const struct target *one, const struct target *other)
     return strcmp(one->what, other->what) == 0;
 }
 
-/* The name under which a target is adopted, or is named by itself in this request; or NULL. */
-static const char *name_so_far(const struct adoption *adoption, const struct target *target)
+/* Returns the name under which the target is already adopted, or under which this request lists it
+ * explicitly. Returns NULL if there is none. */
+static const char *existing_name(const struct adoption *adoption, const struct target *target)
 {
     const struct targets *targets = adoption->request.targets;
     for (size_t i = 0; i < adoption->count; i++)
@@ -98,10 +99,10 @@ static const char *name_so_far(const struct adoption *adoption, const struct tar
     return NULL;
 }
 
-/* What is adopted already stays so. */
+/* Starts a node for the target, unless it is already adopted. */
 static int start(struct adoption *adoption, const struct target *target, struct error *error)
 {
-    const char *name = name_so_far(adoption, target);
+    const char *name = existing_name(adoption, target);
     if (name && (target->implied || target->replica || strcmp(name, target->node) == 0))
         return 0;
     if (name)
@@ -123,7 +124,7 @@ static void start_nodes(struct adoption *adoption)
         start(adoption, &request->targets->list[i], &request->error);
     if (request->targets->idle[0])
         note(adoption, "skipped because they are not running: %s", request->targets->idle);
-    forget_words(request);
+    free_resolver_state(request);
     request->phase = REQUEST_JOINING;
 }
 
@@ -137,7 +138,7 @@ static void take_failure(struct adopted *node, struct error *error)
     adopted_stop(node);
 }
 
-/* Whether all have joined, or one has failed. */
+/* Returns whether all nodes have joined or one has failed. */
 static bool is_decided(struct adoption *adoption, struct error *error)
 {
     bool all = true;
@@ -176,17 +177,17 @@ static void admit(struct adoption *adoption, struct error *error)
     adoption_rewire(adoption, false, NULL);
 }
 
-/* A node's name comes first; else the word means what it would to adopt. */
+/* Releases the node with this name. If there is none, `word` is matched as a target (target.h). */
 static void release(struct adoption *adoption, const char *word, struct error *error)
 {
     const struct adopted *one = adoption_find(adoption, word);
     if (one || !word[0]) {
-        adoption_dismiss(adoption, one, error);
+        adoption_remove_members(adoption, one, error);
         return;
     }
     for (size_t i = 0; i < adoption->count && !error->code; i++)
-        if (adoption->nodes[i]->member && target_is_meant(&adoption->nodes[i]->target, word))
-            adoption_dismiss(adoption, one = adoption->nodes[i], error);
+        if (adoption->nodes[i]->member && target_matches(&adoption->nodes[i]->target, word))
+            adoption_remove_members(adoption, one = adoption->nodes[i], error);
     if (!one)
         error_set(error, -ENOENT,
                   "there is no adopted node '%s': severctl adopt lists the adopted nodes", word);
@@ -225,5 +226,5 @@ void adoption_request_cancel(struct adoption *adoption)
         return;
     eventfd_write(request->stop, 1);
     pthread_join(request->thread, NULL);
-    forget_words(request);
+    free_resolver_state(request);
 }

@@ -21,7 +21,8 @@ int space_open(const char *path)
     struct statfs system;
     if (statfs(path, &system))
         return -errno;
-    if (system.f_type != NSFS_MAGIC) /* to open a device may do something */
+    /* Check first, because opening a device can have side effects. */
+    if (system.f_type != NSFS_MAGIC)
         return -EINVAL;
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
@@ -85,7 +86,7 @@ struct visit {
     void *context;
 };
 
-static int pay_visit(void *context)
+static int enter_and_run(void *context)
 {
     const struct visit *visit = context;
     int result = enter(visit->space);
@@ -94,7 +95,7 @@ static int pay_visit(void *context)
 
 int space_run(int space, int (*run)(void *context), void *context)
 {
-    return child_call(CLONE_FILES, pay_visit, &(struct visit){space, run, context});
+    return child_call(CLONE_FILES, enter_and_run, &(struct visit){space, run, context});
 }
 
 static int make_socket(void *context)

@@ -1,8 +1,9 @@
-/* Network namespaces of others, each held by a descriptor.
+/* Works with other processes' network namespaces, each of which is held by a descriptor.
  *
- * No thread of severd enters one. A socket keeps the namespace that it was made in, so a child that
- * shares our memory and descriptors goes there for a moment; being a process, it may also enter the
- * user namespace of a rootless engine, over which its owner has every right from outside. */
+ * No thread of severd enters such a namespace. Instead, a short-lived child that shares severd's
+ * memory and descriptors enters it and creates sockets, which stay in that namespace. Unlike a
+ * thread, the child can also enter the user namespace of a rootless container runtime, in which the
+ * owner has all capabilities. */
 #ifndef SEVER_ADOPT_SPACE_H
 #define SEVER_ADOPT_SPACE_H
 
@@ -18,16 +19,19 @@
     "NET_ADMIN and SYS_PTRACE)"
 enum { SPACE_PATH_MAX = 256 };
 
-/* A descriptor, or -errno; -EINVAL when that is no network namespace. */
+/* Returns a descriptor of the namespace, or -errno. -EINVAL means that the path is not a network
+ * namespace. */
 int space_open(const char *path);
-int space_create(void); /* an empty one */
+int space_create(void); /* Creates an empty namespace. */
 const char *space_path_of(pid_t pid, char path[SPACE_PATH_MAX]);
 bool space_is_at(int space, const char *path);
 uid_t space_owner(int space);
-/* Calls `run` in there, for a few system calls. Returns what that does, or -errno. */
+/* Calls `run` in the namespace, and returns its result or -errno. `run` should make only a few
+ * system calls. */
 int space_run(int space, int (*run)(void *context), void *context);
-int space_socket(int space, int domain, int type, int protocol); /* or -errno */
-/* Bound, and listening to these groups; or -errno. */
+/* Returns a socket of the namespace, or -errno. */
+int space_socket(int space, int domain, int type, int protocol);
+/* Returns a netlink socket that is subscribed to these groups, or -errno. */
 int space_netlink_fd(int space, int protocol, uint32_t groups);
 int space_netlink(int space, int protocol, struct nl_sock **socket);
 

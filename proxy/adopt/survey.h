@@ -12,15 +12,16 @@ struct nl_sock;
 
 enum { SURVEY_DEVICES_MAX = 32, SURVEY_GATEWAYS_MAX = 2 };
 
-/* Made of zeroed memory, so that two can be compared whole. */
+/* Unused bytes are zero, so two devices can be compared with memcmp. */
 struct survey_device {
     int index;
-    char name[IF_NAMESIZE], kind[IF_NAMESIZE]; /* "veth", "tun", ...; "": hardware */
+    /* `kind` is "veth", "tun" and so on, or "" for hardware. */
+    char name[IF_NAMESIZE], kind[IF_NAMESIZE];
     unsigned char mac[FRAME_MAC];
     bool up, ethernet;
-    int peer_space, peer_index; /* of a veth's other end, as this namespace counts them */
-    struct packet_subnet addresses[PACKET_SUBNETS_MAX]; /* the first ones */
-    struct packet_key gateways[SURVEY_GATEWAYS_MAX];    /* of default routes */
+    int peer_space, peer_index; /* the namespace ID and the index of a veth's peer */
+    struct packet_subnet addresses[PACKET_SUBNETS_MAX]; /* Any further addresses are ignored. */
+    struct packet_key gateways[SURVEY_GATEWAYS_MAX];    /* the next hops of default routes */
     unsigned address_count, gateway_count;
 };
 
@@ -29,9 +30,10 @@ struct survey {
     size_t count;
 };
 
-/* route: a NETLINK_ROUTE socket of the namespace. -E2BIG, -EIO. */
+/* Lists the devices through `route`, a NETLINK_ROUTE socket of the namespace. Returns 0, -E2BIG or
+ * -EIO. */
 int survey_take(struct nl_sock *route, struct survey *survey, struct error *error);
-/* The addresses of severd's own namespace; the caller frees them. Returns how many. */
+/* Lists the addresses of severd's own namespace and returns their number. The caller frees them. */
 size_t survey_host(struct packet_key **addresses);
 
 #endif

@@ -48,7 +48,7 @@ static const char *without_slash(json_t *name)
     return json_text(name) + (json_text(name)[0] == '/');
 }
 
-/* Docker also lists what other containers call it, as "/web/db". */
+/* Returns the container's own name. Docker also lists link aliases such as "/web/db". */
 static const char *name_of(json_t *container)
 {
     json_t *names = json_object_get(container, "Names");
@@ -67,24 +67,24 @@ static const char *label_of(json_t *container, const char *label)
     return json_text(json_object_get(json_object_get(container, "Labels"), key));
 }
 
-/* In the order in which they are tried. */
+/* The meanings of a name are tried in this order. */
 enum meaning { CONTAINER, SERVICE, PROJECT, MEANINGS };
 
 static bool means_project(const char *project, const char *what)
 {
-    size_t in_front = strlen(project);
-    return in_front > 0 && strncmp(what, project, in_front) == 0 &&
-           (!what[in_front] || strcmp(what + in_front, "/") == 0);
+    size_t prefix_length = strlen(project);
+    return prefix_length > 0 && strncmp(what, project, prefix_length) == 0 &&
+           (!what[prefix_length] || strcmp(what + prefix_length, "/") == 0);
 }
 
 static bool means_service(const char *project, const char *service, const char *what)
 {
-    size_t in_front = strlen(project);
-    bool qualified = strncmp(what, project, in_front) == 0 && what[in_front] == '/';
-    return service[0] && strcmp(service, qualified ? what + in_front + 1 : what) == 0;
+    size_t prefix_length = strlen(project);
+    bool qualified = strncmp(what, project, prefix_length) == 0 && what[prefix_length] == '/';
+    return service[0] && strcmp(service, qualified ? what + prefix_length + 1 : what) == 0;
 }
 
-bool target_is_meant(const struct target *target, const char *what)
+bool target_matches(const struct target *target, const char *what)
 {
     return strcmp(target->what, what) == 0 || means_project(target->project, what) ||
            means_service(target->project, target->service, what);
@@ -100,7 +100,8 @@ static bool means(json_t *container, enum meaning meaning, const char *what)
         return strcmp(name_of(container), what) == 0 ||
                (length >= SHORT_ID &&
                 strncmp(json_text(json_object_get(container, "Id")), what, length) == 0);
-    if (strcasecmp(label_of(container, "oneoff"), "true") == 0) /* of `compose run` */
+    /* Skip the one-off containers of `compose run`. */
+    if (strcasecmp(label_of(container, "oneoff"), "true") == 0)
         return false;
     return meaning == PROJECT ? means_project(project, what)
                               : means_service(project, service, what);
@@ -115,7 +116,7 @@ static json_t *select_by(json_t *containers, enum meaning meaning, const char *w
     return chosen;
 }
 
-/* A service's name, with the container's number where it has several. */
+/* Appends the node's name, which defaults to the service's. Replicas also get their number. */
 static void name_node(struct text *name, json_t *chosen, json_t *container, const char *node)
 {
     const char *service = label_of(container, "service");
@@ -202,24 +203,24 @@ int targets_choose(struct targets *targets, const char *runtime, json_t *contain
     return result;
 }
 
-static json_t *inspected(json_t *answer)
+static json_t *inspected(json_t *response)
 {
-    return json_is_array(answer) ? json_array_get(answer, 0) : answer;
+    return json_is_array(response) ? json_array_get(response, 0) : response;
 }
 
-static json_t *setting_of(json_t *answer, const char *key)
+static json_t *setting_of(json_t *response, const char *key)
 {
-    return json_object_get(json_object_get(inspected(answer), "HostConfig"), key);
+    return json_object_get(json_object_get(inspected(response), "HostConfig"), key);
 }
 
-const char *target_network_mode(json_t *answer)
+const char *target_network_mode(json_t *response)
 {
-    return json_text(setting_of(answer, "NetworkMode"));
+    return json_text(setting_of(response, "NetworkMode"));
 }
 
-bool target_publishes(json_t *answer)
+bool target_publishes(json_t *response)
 {
-    return json_object_size(setting_of(answer, "PortBindings")) > 0;
+    return json_object_size(setting_of(response, "PortBindings")) > 0;
 }
 
 /* Docker lists a port once for 0.0.0.0 and once for ::, which give the same entry. */
@@ -241,10 +242,10 @@ static void add_port(struct target_ports *ports, json_t *binding, uint16_t proto
         ports->omitted++;
 }
 
-void target_read_ports(json_t *answer, struct target_ports *ports)
+void target_read_ports(json_t *response, struct target_ports *ports)
 {
     const char *name;
-    json_t *bindings, *settings = json_object_get(inspected(answer), "NetworkSettings");
+    json_t *bindings, *settings = json_object_get(inspected(response), "NetworkSettings");
     json_t *all = json_object_get(settings, "Ports");
     memset(ports, 0, sizeof(*ports));
     json_object_foreach(all, name, bindings)
@@ -272,11 +273,11 @@ int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX])
     return -ENOENT;
 }
 
-int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid)
+int target_read_state(json_t *response, const char *name, char id[TARGET_ID_MAX], pid_t *pid)
 {
-    json_t *container = inspected(answer);
+    json_t *container = inspected(response);
     double number = json_number_value(json_object_get(json_object_get(container, "State"), "Pid"));
-    /* For want of that name, "db" is taken for the beginning of another one's id. */
+    /* If no container is named "db", the runtime may return one whose ID begins with "db". */
     if (strcmp(without_slash(json_object_get(container, "Name")), name) != 0 ||
         read_id(container, id))
         return -ENOENT;
@@ -284,12 +285,12 @@ int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], 
     return 0;
 }
 
-/* --- words --- */
+/* --- arguments --- */
 
 struct lookup {
     struct runtimes runtimes;
-    json_t *lists[RUNTIMES_MAX]; /* NULL: not asked yet */
-    struct text summary;         /* what each has said, for people */
+    json_t *lists[RUNTIMES_MAX]; /* each runtime's containers, or NULL before the query */
+    struct text summary;         /* each runtime's result, for the error message */
     int stop;
 };
 
@@ -301,7 +302,7 @@ static json_t *list_of(struct lookup *lookup, size_t index)
     if (*list)
         return *list;
     text_append(&lookup->summary, "%s%s", index ? "; " : "", runtime);
-    if (runtime_ask(runtime, NULL, lookup->stop, list, &error) == 0) {
+    if (runtime_query(runtime, NULL, lookup->stop, list, &error) == 0) {
         text_append(&lookup->summary, " lists %zu containers for user %u", json_array_size(*list),
                     geteuid());
     } else {
@@ -341,15 +342,15 @@ static int resolve(struct targets *targets, struct lookup *lookup, const char *w
                    struct error *error)
 {
     char node[TARGET_TEXT_MAX], own[TARGET_TEXT_MAX];
-    size_t in_front = strcspn(word, "=/");
-    const char *what = word[in_front] == '=' ? word + in_front + 1 : word;
+    size_t prefix_length = strcspn(word, "=/");
+    const char *what = word[prefix_length] == '=' ? word + prefix_length + 1 : word;
     if (!what[0] || word[0] == '=' || strlen(word) >= TARGET_TEXT_MAX ||
         !ruleset_text_is_printable(word, strlen(word)))
         return error_set(error, -EINVAL,
                          "expected a container, service, project, PID or path of at most %d bytes, "
                          "optionally preceded by NAME=",
                          TARGET_TEXT_MAX - 1);
-    snprintf(node, sizeof(node), "%.*s", what == word ? 0 : (int)in_front, word);
+    snprintf(node, sizeof(node), "%.*s", what == word ? 0 : (int)prefix_length, word);
     if (what[0] == '/')
         return add(targets, node[0] ? node : strrchr(what, '/') + 1, TARGET_PATH, what, "", error);
     if (!is_made_of(what, DIGITS) || strlen(what) > PID_DIGITS)

@@ -14,11 +14,11 @@ enum target_kind { TARGET_PROCESS, TARGET_PATH, TARGET_CONTAINER };
 struct target {
     char node[RULESET_NAME_MAX];
     enum target_kind kind;
-    char what[TARGET_TEXT_MAX];     /* the number, the path, or the container's name */
-    char runtime[RUNTIME_NAME_MAX]; /* of a container */
-    char project[TARGET_TEXT_MAX], service[TARGET_TEXT_MAX]; /* empty unless compose has made it */
-    bool implied;                                            /* only its project was named */
-    bool replica; /* its service was named, which has others */
+    char what[TARGET_TEXT_MAX];     /* the PID, the path, or the container's name */
+    char runtime[RUNTIME_NAME_MAX]; /* the container's runtime */
+    char project[TARGET_TEXT_MAX], service[TARGET_TEXT_MAX]; /* These are set only for Compose. */
+    bool implied;                                            /* Only its project was named. */
+    bool replica; /* It is one of several containers of the named service. */
 };
 
 /* The ports that a running container publishes on the host. */
@@ -31,28 +31,28 @@ struct target_ports {
 struct targets {
     struct target list[TARGETS_MAX];
     size_t count;
-    char idle[TARGET_TEXT_MAX]; /* the first containers that were meant and do not run */
+    char idle[TARGET_TEXT_MAX]; /* the matching containers that are not running, as many as fit */
 };
 
 /* Adds the targets that an array of strings names. Queries container runtimes if necessary, until
- * `stop` is readable. Fails with -EINVAL, -ENOENT or -E2BIG, with the string as the place. */
+ * `stop` is readable. Fails with -EINVAL, -ENOENT or -E2BIG, with the string as the location. */
 int targets_resolve(struct targets *targets, json_t *words, int stop, struct error *error);
 
 /* Adds the containers in a runtime's list that match WHAT, if any. `node` is their node name, or ""
  * to use their own names. */
 int targets_choose(struct targets *targets, const char *runtime, json_t *containers,
                    const char *node, const char *what, struct error *error);
-/* Whether WHAT means it: by itself, by its service or by its project. */
-bool target_is_meant(const struct target *target, const char *what);
+/* Returns whether WHAT names the target, its service or its project. */
+bool target_matches(const struct target *target, const char *what);
 /* Reads a runtime's description of the named container. *pid is 0 if it is not running. Fails with
  * -ENOENT. */
-int target_read_state(json_t *answer, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
+int target_read_state(json_t *response, const char *name, char id[TARGET_ID_MAX], pid_t *pid);
 /* Finds the container's ID in a list, which does not give its process. */
 int target_find_id(json_t *containers, const char *name, char id[TARGET_ID_MAX]);
 /* These read from an inspection the network mode ("host", "container:ID", "bridge", ...), and
  * whether the container publishes ports. */
-const char *target_network_mode(json_t *answer);
-bool target_publishes(json_t *answer);
-void target_read_ports(json_t *answer, struct target_ports *ports);
+const char *target_network_mode(json_t *response);
+bool target_publishes(json_t *response);
+void target_read_ports(json_t *response, struct target_ports *ports);
 
 #endif

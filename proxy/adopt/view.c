@@ -22,7 +22,7 @@ enum adopted_state adopted_state_of(const struct adopted *node)
     return node->state;
 }
 
-/* A device may be called anything. */
+/* Escapes untrusted text. A device's name, for example, can contain arbitrary bytes. */
 static json_t *plain_text(const char *text)
 {
     char *plain = plain_copy(text, PLAIN_LINE);
@@ -108,25 +108,25 @@ static json_t *describe_node(const struct adopted *node)
 
 json_t *adoption_describe(struct adoption *adoption)
 {
-    const char *way = adoption_way(adoption)->name;
+    const char *method = adoption_method(adoption)->name;
     json_t *nodes = json_array();
-    adoption_count_lapses(adoption);
+    adoption_count_fail_opens(adoption);
     pthread_mutex_lock(&adoption->lock);
     for (size_t i = 0; i < adoption->count; i++)
         if (adoption->nodes[i]->member)
             json_array_append_new(
                 nodes, describe_bypass(describe_node(adoption->nodes[i]), adoption->nodes[i]));
-    json_int_t lapses = (json_int_t)adoption->lapses;
+    json_int_t fail_opens = (json_int_t)adoption->fail_opens;
     pthread_mutex_unlock(&adoption->lock);
-    return json_pack("{s:s, s:I, s:o, s:o}", "way", way, "lapses", lapses, "nodes", nodes, "notes",
-                     json_copy(adoption->notes));
+    return json_pack("{s:s, s:I, s:o, s:o}", "way", method, "lapses", fail_opens, "nodes", nodes,
+                     "notes", json_copy(adoption->notes));
 }
 
-int adoption_open_diagnosis(struct adoption *adoption, const char *name)
+int adoption_open_sock_diag(struct adoption *adoption, const char *name)
 {
     const struct adopted *node = adoption_find(adoption, name);
     pthread_mutex_lock(&adoption->lock);
-    int fd = node && node->diagnosis >= 0 ? fcntl(node->diagnosis, F_DUPFD_CLOEXEC, 0) : -1;
+    int fd = node && node->sock_diag_fd >= 0 ? fcntl(node->sock_diag_fd, F_DUPFD_CLOEXEC, 0) : -1;
     pthread_mutex_unlock(&adoption->lock);
     return fd;
 }

@@ -15,11 +15,11 @@
 const char *const adoption_beyond[PACKET_BEYOND] = {
     [BEYOND_HOST] = "host", [BEYOND_PEERS] = "peers", [BEYOND_WORLD] = "world"};
 
-const struct hook_way *adoption_way(struct adoption *adoption)
+const struct hook_method *adoption_method(struct adoption *adoption)
 {
-    if (!adoption->way)
-        adoption->way = hook_choose_way(adoption->options.way);
-    return adoption->way;
+    if (!adoption->method)
+        adoption->method = hook_choose_method(adoption->options.method);
+    return adoption->method;
 }
 
 struct adopted *adoption_find(const struct adoption *adoption, const char *name)
@@ -42,7 +42,7 @@ const char *adoption_node(const struct adoption *adoption, size_t index,
     return members > 0 && index - members < PACKET_BEYOND ? adoption_beyond[index - members] : NULL;
 }
 
-/* --- the table --- */
+/* --- the table of cables --- */
 
 static void add_host(struct packet_cables *cables, const struct packet_key *addresses, size_t count)
 {
@@ -60,12 +60,13 @@ static void add_cable(struct packet_cables *cables, const struct adopted_device 
                                        .serial = device->serial,
                                        .nat = device->cable.nat,
                                        .subnet_count = survey->address_count};
-    if (cables->clustered && device->node->troubled)
+    if (cables->clustered && device->node->has_faults)
         spec->bypass = &device->node->suspected;
     memcpy(spec->ports, device->cable.ports, sizeof(spec->ports));
     memcpy(spec->mac, survey->mac, sizeof(spec->mac));
     memcpy(spec->subnets, survey->addresses, sizeof(spec->subnets));
-    if (strcmp(survey->kind, "ipvlan") != 0) /* its Ethernet address is the host's */
+    /* An ipvlan device shares the host's Ethernet address. */
+    if (strcmp(survey->kind, "ipvlan") != 0)
         packet_cables_add_owner(
             cables, &(struct packet_owner){packet_key_of(spec->mac, FRAME_MAC), slot, spec});
     for (size_t i = 0; i < spec->subnet_count; i++)
@@ -82,8 +83,8 @@ static void add_published(struct packet_cables *cables, const struct target_port
     }
 }
 
-static bool is_troubled(const struct packet_cables *cables, const struct fault_plan *plan,
-                        uint16_t from, uint16_t to)
+static bool link_has_faults(const struct packet_cables *cables, const struct fault_plan *plan,
+                            uint16_t from, uint16_t to)
 {
     struct fault_entry entries[FAULT_CHAIN_MAX];
     return fault_plan_is_cut(plan, from, to) ||
@@ -93,13 +94,13 @@ static bool is_troubled(const struct packet_cables *cables, const struct fault_p
 static void add_node(struct packet_cables *cables, struct adopted *node,
                      const struct fault_plan *plan)
 {
-    bool troubled = false;
+    bool has_faults = false;
     uint16_t slot = fault_plan_node_slot(plan, node->target.node);
-    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX && !troubled; other++)
-        troubled =
-            (cables->adopted[other] || packet_cables_is_outside(cables, other)) &&
-            (is_troubled(cables, plan, slot, other) || is_troubled(cables, plan, other, slot));
-    node->troubled = troubled;
+    for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX && !has_faults; other++)
+        has_faults = (cables->adopted[other] || packet_cables_is_outside(cables, other)) &&
+                     (link_has_faults(cables, plan, slot, other) ||
+                      link_has_faults(cables, plan, other, slot));
+    node->has_faults = has_faults;
     node->bypass_counted = false;
     add_published(cables, &node->ports, slot);
     for (const struct adopted_device *device = node->devices; device; device = device->next)
@@ -160,24 +161,24 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
 
 /* --- leases --- */
 
-static void look_at_leases(struct adoption *adoption, bool (*has_held)(struct cable *cable))
+static void check_leases(struct adoption *adoption, bool (*has_held)(struct cable *cable))
 {
     struct adopted_device *device;
-    const char *lapsed = NULL;
+    const char *expired = NULL;
     pthread_mutex_lock(&adoption->lock);
     EACH_DEVICE(adoption, device)
     {
         if (device->wired && !has_held(&device->cable))
-            lapsed = lapsed ? "several nodes" : device->node->target.node;
+            expired = expired ? "several nodes" : device->node->target.node;
     }
-    if (lapsed)
-        adoption_fail_open(adoption, lapsed, "severd was stalled, or a device was down");
+    if (expired)
+        adoption_fail_open(adoption, expired, "severd was stalled, or a device was down");
     pthread_mutex_unlock(&adoption->lock);
 }
 
 void adoption_renew(struct adoption *adoption)
 {
-    look_at_leases(adoption, cable_renew);
+    check_leases(adoption, cable_renew);
 }
 
 static void count_bypass(struct adopted *node)
@@ -193,11 +194,11 @@ static void count_bypass(struct adopted *node)
     pthread_mutex_unlock(&node->adoption->lock);
 }
 
-void adoption_count_lapses(struct adoption *adoption)
+void adoption_count_fail_opens(struct adoption *adoption)
 {
     for (size_t i = 0; i < adoption->count; i++)
         count_bypass(adoption->nodes[i]);
-    look_at_leases(adoption, cable_check_lease);
+    check_leases(adoption, cable_check_lease);
 }
 
 static void unwire(struct adopted_device *device)
@@ -243,7 +244,7 @@ static void note_published(struct adoption *adoption)
     {
         device->published = device->wired;
         if (device->wired)
-            adoption->way->set_addresses(device->cable.hook, adoption->cables);
+            adoption->method->set_addresses(device->cable.hook, adoption->cables);
     }
     pthread_cond_broadcast(&adoption->changed);
     pthread_mutex_unlock(&adoption->lock);
@@ -253,9 +254,9 @@ int adoption_rewire(struct adoption *adoption, bool members_changed, struct erro
 {
     const struct adoption_options *options = &adoption->options;
     choose_devices(adoption);
-    bool asked =
+    bool requested =
         adoption->request.phase == REQUEST_JOINING || adoption->request.phase == REQUEST_RELEASING;
-    int result = members_changed ? options->change(options->context, asked, error) : 0;
+    int result = members_changed ? options->change(options->context, requested, error) : 0;
     if (result)
         return result;
     if (!members_changed)
@@ -265,7 +266,8 @@ int adoption_rewire(struct adoption *adoption, bool members_changed, struct erro
     return 0;
 }
 
-int adoption_dismiss(struct adoption *adoption, const struct adopted *one, struct error *error)
+int adoption_remove_members(struct adoption *adoption, const struct adopted *one,
+                            struct error *error)
 {
     struct adopted *leaving[TARGETS_MAX];
     size_t count = 0;

@@ -10,8 +10,8 @@
 #include "proxy/fault/pipeline.h"
 #include "proxy/fault/type.h"
 
-/* Kinds of carriers. Unix sockets are streams as TCP is, but have no segments to lose: HALF has one
- * at one end, UNIX at both. */
+/* The kinds of carriers. Unix sockets are streams like TCP, but have no segments to lose. A HALF
+ * route has a Unix socket at one end, and a UNIX route has one at both. */
 enum { TCP = 1 << 0, UDP = 1 << 1, HALF = 1 << 2, UNIX = 1 << 3, LAB = 1 << 4, ADOPTED = 1 << 5 };
 enum { STREAMS = TCP | HALF | UNIX, ANY = TCP | UDP, PACKETS = LAB | ADOPTED };
 enum { REFUSALS_TEXT_MAX = RULESET_NAME_MAX + 32 };
@@ -89,9 +89,10 @@ static const char *name_packets(unsigned carriers)
     return carriers & ADOPTED ? "adopted nodes" : "";
 }
 
-/* Whether the fault is on the route's requests, or else on its responses. */
-static bool meets_direction(const struct ruleset *ruleset, const struct ruleset_fault *fault,
-                            const struct ruleset_route *route, enum ruleset_direction direction)
+/* Returns whether the fault applies to this direction of the route. */
+static bool applies_to_direction(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                                 const struct ruleset_route *route,
+                                 enum ruleset_direction direction)
 {
     const struct ruleset_link *link = &fault->link;
     if (fault->route[0])
@@ -103,11 +104,11 @@ static bool meets_direction(const struct ruleset *ruleset, const struct ruleset_
             route_connects(ruleset, route, link->to, link->from));
 }
 
-static bool meets(const struct ruleset *ruleset, const struct ruleset_fault *fault,
-                  const struct ruleset_route *route)
+static bool applies_to_route(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                             const struct ruleset_route *route)
 {
-    return meets_direction(ruleset, fault, route, RULESET_UPSTREAM) ||
-           meets_direction(ruleset, fault, route, RULESET_DOWNSTREAM);
+    return applies_to_direction(ruleset, fault, route, RULESET_UPSTREAM) ||
+           applies_to_direction(ruleset, fault, route, RULESET_DOWNSTREAM);
 }
 
 /* Whether the fault acts when a client connects, but is only on the responses of TCP routes. */
@@ -117,7 +118,7 @@ static bool misses_dialling(const struct ruleset *ruleset, const struct ruleset_
         return false;
     for (size_t i = 0; i < ruleset->route_count; i++)
         if (ruleset->routes[i].protocol == RULESET_TCP &&
-            meets_direction(ruleset, fault, &ruleset->routes[i], RULESET_UPSTREAM))
+            applies_to_direction(ruleset, fault, &ruleset->routes[i], RULESET_UPSTREAM))
             return false;
     return true;
 }
@@ -133,7 +134,7 @@ static bool name_refusals(const struct ruleset *ruleset, const struct ruleset_fa
     size_t count = 0;
     for (size_t i = 0; refusals && i < ruleset->route_count; i++) {
         const struct ruleset_route *route = &ruleset->routes[i];
-        if ((fault && !meets(ruleset, fault, route)) ||
+        if ((fault && !applies_to_route(ruleset, fault, route)) ||
             !refusals->has(refusals->context, route->name))
             continue;
         if (count++ == 0)
@@ -147,9 +148,9 @@ static bool name_refusals(const struct ruleset *ruleset, const struct ruleset_fa
     return count > 0;
 }
 
-/* The kinds of carriers that the fault may meet. */
-static unsigned met_by(const struct ruleset *ruleset, const struct ruleset_fault *fault,
-                       const struct applied_lab *lab)
+/* Returns the kinds of carriers that carry the fault's route or link. */
+static unsigned carriers_of(const struct ruleset *ruleset, const struct ruleset_fault *fault,
+                            const struct applied_lab *lab)
 {
     const struct ruleset_link *link = &fault->link;
     unsigned met = 0, enough = fault->type == RULESET_LOSS ? STREAMS | UDP : ANY;
@@ -158,9 +159,10 @@ static unsigned met_by(const struct ruleset *ruleset, const struct ruleset_fault
         return route ? kind_of(route) : ANY;
     }
     for (size_t i = 0; i < ruleset->route_count && (met & enough) != enough; i++)
-        if (meets(ruleset, fault, &ruleset->routes[i]))
+        if (applies_to_route(ruleset, fault, &ruleset->routes[i]))
             met |= kind_of(&ruleset->routes[i]);
-    return lab ? met | packet_carriers(ruleset, lab, link) : met; /* the same in both directions */
+    /* Packets have the same carriers in both directions. */
+    return lab ? met | packet_carriers(ruleset, lab, link) : met;
 }
 
 /* Returns whether this is a reject that also ends the open connections of a TCP route. */
@@ -170,7 +172,8 @@ static bool resets_open(const struct ruleset_fault *fault)
            fault->reject.probability_ppb == RULESET_PROBABILITY_MAX;
 }
 
-/* Where its type, its match and the machine let it act; *why: what keeps it from the rest. */
+/* Returns the carriers on which the fault can act, given its type, its match and the available
+ * mechanisms. Sets *why to the reason that excludes the other carriers. */
 static unsigned can_act(const struct ruleset_fault *fault,
                         const struct applied_mechanisms *mechanisms, const char **why)
 {
@@ -208,7 +211,7 @@ static bool keeps_state(const struct ruleset_fault *fault)
     return fault->loss.model != RULESET_LOSS_RANDOM || fault->loss.correlation_ppb > 0;
 }
 
-/* What is other than expected where it acts; "" when nothing is. */
+/* Returns a note on unexpected behaviour of the fault on the carriers in `acts`, or "". */
 static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
                            const struct applied_mechanisms *mechanisms)
 {
@@ -238,7 +241,7 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
     return "";
 }
 
-/* "tcp and udp routes and the lab" */
+/* Formats a set of carriers, for example as "tcp and udp routes and the lab". */
 static const char *name_carriers(unsigned carriers, char buffer[64])
 {
     bool streams = carriers & STREAMS, datagrams = carriers & UDP;
@@ -264,7 +267,7 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
 {
     const char *why, *note;
     char carriers[64];
-    unsigned met = met_by(ruleset, fault, lab);
+    unsigned met = carriers_of(ruleset, fault, lab);
     unsigned acts = met & can_act(fault, mechanisms, &why);
     if ((acts & STREAMS) && misses_dialling(ruleset, fault)) {
         acts &= ~(unsigned)STREAMS;

@@ -7,17 +7,18 @@
 
 #include "proxy/fault/ruleset.h"
 
-/* On which routes the kernel refuses a socket's filter now, though filters are allowed. */
+/* Identifies the routes on which the kernel currently refuses a socket filter, although filters are
+ * allowed in general. */
 struct applied_refusals {
     bool (*has)(const void *context, const char *route);
     const void *context;
 };
 
-/* What this machine lets severd do. Zero: nothing that needs a privilege. */
+/* Lists the privileged mechanisms that severd may use on this machine. */
 struct applied_mechanisms {
-    bool segment_filters; /* the kernel drops segments of its TCP sockets for it */
-    const struct applied_refusals *refusals; /* NULL: it does so for all of them */
-    bool icmp_unreachable; /* it can answer a datagram with ICMP port unreachable */
+    bool segment_filters;                    /* Socket filters can drop TCP segments. */
+    const struct applied_refusals *refusals; /* NULL if no filter is refused */
+    bool icmp_unreachable;                   /* severd can send ICMP port unreachable. */
 };
 
 /* Says which nodes' packets faults can reach. NULL means no lab and no adopted nodes. */
@@ -36,8 +37,8 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
                              const struct applied_mechanisms *mechanisms,
                              const struct applied_lab *lab, char *buffer);
 
-/* What a cut is on TCP routes: "filter: ...", "stall: ...", or, where it differs, "stall on ROUTE
- * ...; elsewhere filter: ...". The same buffer. */
+/* Describes how a partition is implemented on TCP routes: "filter: ...", "stall: ...", or "stall on
+ * ROUTE ...; elsewhere filter: ...". Returns a constant or `buffer` (APPLIED_TEXT_MAX bytes). */
 const char *applied_describe_cut(const struct ruleset *ruleset,
                                  const struct applied_mechanisms *mechanisms, char *buffer);
 

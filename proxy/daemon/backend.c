@@ -79,7 +79,8 @@ static void route_sum(const struct backend *backend, uint16_t slot, struct api_r
             sum->sent_bytes[direction] += fault_counter_get(&route->sent[direction]);
             sum->dropped_bytes[direction] += fault_counter_get(&route->dropped[direction]);
         }
-        sum->ended += fault_counter_get(&route->ended); /* before: open ones are never negative */
+        /* Reading `ended` first keeps the number of open connections from being negative. */
+        sum->ended += fault_counter_get(&route->ended);
         sum->connections += fault_counter_get(&route->connections);
         sum->untold += fault_counter_get(&route->untold);
         sum->refusing |= fault_counter_get(&route->refusing) > 0;
@@ -87,8 +88,8 @@ static void route_sum(const struct backend *backend, uint16_t slot, struct api_r
     }
 }
 
-/* Slots that the new plan gives to new names start from what they have now. A slot's first name
- * starts from nothing and needs no baseline. */
+/* Records the current counters of each slot that the new plan reassigns, so that the new name
+ * starts at zero. A slot that has never been used needs no baseline. */
 static void take_baselines(struct backend *backend, const struct ruleset *ruleset,
                            const struct fault_plan *plan)
 {
@@ -302,7 +303,7 @@ void backend_destroy(struct backend *backend)
     if (!backend)
         return;
     adoption_end_leases(backend->adoption);
-    backend_lab_settle(backend);
+    backend_lab_stop(backend);
     workers_destroy(backend->workers);
     adoption_destroy(backend->adoption);
     ruleset_free(&backend->brought);
@@ -396,7 +397,6 @@ static bool is_unfiltered(const void *context, const char *route)
     return state.unfiltered;
 }
 
-/* Returns the current mechanisms. */
 static struct applied_mechanisms mechanisms_of(struct backend *backend)
 {
     struct applied_mechanisms mechanisms = backend->options.mechanisms;
@@ -431,7 +431,8 @@ static const char *backend_clock_page(void *context, const char *node)
     return clocks_path(((const struct backend *)context)->clocks, node);
 }
 
-/* The lateness that `permille` of the timers did not exceed; linear inside a bucket. */
+/* Estimates the lateness that `permille` thousandths of the timers did not exceed, by linear
+ * interpolation within a bucket. */
 static uint64_t lateness_quantile(const struct loop_lateness *lateness, uint64_t permille)
 {
     uint64_t rank = (lateness->count * permille + 999) / 1000, below = 0;

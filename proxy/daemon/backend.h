@@ -12,21 +12,21 @@ struct backend;
 
 struct backend_options {
     unsigned workers;          /* 1..WORKERS_MAX */
-    uint64_t pool_bytes;       /* per worker; 0: default */
-    const char *directory;     /* of the clock pages; borrowed */
-    bool keep_pages;           /* they stay there, with true time, for the next backend */
-    const char *clock_library; /* path of the preload library, "" when not known; borrowed */
-    const char *adopt_by;      /* "ebpf", "nftables"; NULL: what works here */
+    uint64_t pool_bytes;       /* the limit per worker, or 0 for the default */
+    const char *directory;     /* the directory for clock pages (borrowed) */
+    bool keep_pages;           /* Clock pages stay for the next backend, reset to true time. */
+    const char *clock_library; /* the preload library's path, or "" if unknown (borrowed) */
+    const char *adopt_by;      /* "ebpf", "nftables", or NULL to choose automatically */
     bool cluster_member;       /* Other hosts adopt the nodes that are not adopted here. */
     struct applied_mechanisms mechanisms; /* Responses about faults report these abilities. */
 };
 
-/* Starts the workers under the initial ruleset (copied; version becomes at least 1). */
+/* Starts the workers with a copy of the initial ruleset, whose version becomes at least 1. */
 int backend_create(const struct backend_options *options, const struct ruleset *initial,
                    struct backend **backend, struct error *error);
-void backend_destroy(struct backend *backend); /* NULL is fine */
+void backend_destroy(struct backend *backend); /* Accepts NULL. */
 
-/* The functions that the API calls; valid as long as the backend. */
+/* Returns the callbacks for the API. They are valid until the backend is destroyed. */
 struct api_backend backend_api(struct backend *backend);
 
 /* Returns how long the last change took from workers_publish until every worker confirmed it. */

@@ -29,7 +29,7 @@ int backend_adopt_check(const struct backend *backend, const struct ruleset *rul
             return error_set(error, -EEXIST, "'%s' cannot be both a lab node and an adopted node",
                              name);
         const struct ruleset_node *node = ruleset_find_node(ruleset, name);
-        if (node && beyond && node->kind != kind) /* `isolate` would cut it off */
+        if (node && beyond && node->kind != kind) /* `isolate` would cut a member off. */
             return error_set_at(error, -EEXIST, "nodes",
                                 "node '%s' represents addresses that are not adopted, so it cannot "
                                 "be a member: give that member another name",
@@ -67,8 +67,10 @@ static struct lab_node named(const char *name)
     return node;
 }
 
-/* brought: the nodes that the ruleset has only because they are adopted. */
-static void edit(const struct backend *backend, struct ruleset *next, struct ruleset *brought)
+/* Adds newly adopted nodes to `next` and removes released ones. `brought` tracks the nodes that are
+ * in the ruleset only because they are adopted. */
+static void update_nodes(const struct backend *backend, struct ruleset *next,
+                         struct ruleset *brought)
 {
     enum ruleset_node_kind kind;
     const char *name;
@@ -87,15 +89,15 @@ static void edit(const struct backend *backend, struct ruleset *next, struct rul
     }
 }
 
-static int change(void *context, bool asked, struct error *error)
+static int change(void *context, bool requested, struct error *error)
 {
     struct backend *backend = context;
-    const char *by = asked ? backend->adopted_by : "severd";
+    const char *by = requested ? backend->adopted_by : "severd";
     struct ruleset before, next, brought;
     ruleset_copy(&before, &backend->ruleset);
     ruleset_copy(&next, &backend->ruleset);
     ruleset_copy(&brought, &backend->brought);
-    edit(backend, &next, &brought);
+    update_nodes(backend, &next, &brought);
     int result = backend_change(backend, &next, by, error);
     ruleset_free(result ? &brought : &backend->brought);
     if (result == 0) {
@@ -116,7 +118,7 @@ static void publish(void *context)
 
 static bool workers_live(void *context)
 {
-    return workers_call_roll(((struct backend *)context)->workers);
+    return workers_check_liveness(((struct backend *)context)->workers);
 }
 
 int backend_adopt_create(struct backend *backend, struct error *error)

@@ -17,7 +17,8 @@ static const char *name_of(const struct backend *backend, uint16_t slot)
     return "";
 }
 
-/* The world is what none of the node's cables knows better. */
+/* Returns the name of the node that owns a remote address. An address that none of the local node's
+ * cables recognizes belongs to the `world` node. */
 static const char *owner_of(const struct visit *visit, const struct address *address)
 {
     struct packet_key key;
@@ -32,26 +33,26 @@ static const char *owner_of(const struct visit *visit, const struct address *add
     return name_of(visit->backend, far);
 }
 
-static bool note(void *context, const struct sock_diag_socket *connection)
+static bool add_connection(void *context, const struct sock_diag_socket *connection)
 {
     const struct visit *visit = context;
-    lab_connections_note(visit->table, visit->node, owner_of(visit, &connection->remote),
-                         connection);
+    lab_connections_add(visit->table, visit->node, owner_of(visit, &connection->remote),
+                        connection);
     return true;
 }
 
-static int note_all(const struct backend *backend, struct lab_connections *table,
-                    struct error *error)
+static int add_all_connections(const struct backend *backend, struct lab_connections *table,
+                               struct error *error)
 {
     enum ruleset_node_kind kind;
     struct visit visit = {.backend = backend, .table = table};
     bool only_adopted = !lab_state_is_up(backend->lab) && backend_has_adopted(backend, NULL);
     int result = only_adopted ? 0 : lab_state_connections(backend->lab, table, error);
     for (size_t i = 0; !result && (visit.node = adoption_node(backend->adoption, i, &kind)); i++) {
-        int fd = adoption_open_diagnosis(backend->adoption, visit.node);
+        int fd = adoption_open_sock_diag(backend->adoption, visit.node);
         if (fd < 0)
             continue;
-        result = lab_connections_list(fd, note, &visit, error);
+        result = lab_connections_list(fd, add_connection, &visit, error);
         close(fd);
     }
     return result;
@@ -62,10 +63,10 @@ int backend_connections(void *context, struct wire_lab_connection *list, size_t 
 {
     const struct backend *backend = context;
     struct lab_connections table = {.plan = backend->plan, .list = list, .held = true};
-    int result = note_all(backend, &table, error);
+    int result = add_all_connections(backend, &table, error);
     table.held = false;
     if (result == 0)
-        result = note_all(backend, &table, error);
+        result = add_all_connections(backend, &table, error);
     *count = table.count;
     *more = table.more;
     return result;

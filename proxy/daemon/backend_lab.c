@@ -73,7 +73,8 @@ static void step_describe_node(void *context)
     lab_state_describe_node(backend->lab, change->member.name, &change->node);
 }
 
-/* A gateway that has ended makes room for another one. */
+/* Checks whether the gateway is running. One that has exited is removed, so that it can be
+ * replaced. */
 static void step_look_for_gateway(void *context)
 {
     struct backend *backend = context;
@@ -85,11 +86,11 @@ static void step_look_for_gateway(void *context)
     step_remove(backend);
 }
 
-static void step_note_port(void *context)
+static void step_record_port(void *context)
 {
     struct backend *backend = context;
-    lab_state_note_port(backend->lab, &backend->lab_change.port);
-    if (!backend->lab_has_gateway) /* before this port */
+    lab_state_record_port(backend->lab, &backend->lab_change.port);
+    if (!backend->lab_has_gateway) /* The gateway was created for this port. */
         lab_state_describe_node(backend->lab, LAB_GATEWAY, &backend->lab_change.node);
 }
 
@@ -104,38 +105,38 @@ static void step_end(void *context)
     ((struct backend *)context)->lab_event = API_LAB_ENDED;
 }
 
-/* A node that has ended: its port must not be looked at any more. */
-static void step_news(void *context)
+/* Reports that a node has exited, and stops the workers from using its port. */
+static void step_report_exit(void *context)
 {
     struct backend *backend = context;
     lab_state_end_node(backend->lab, backend->lab_ended_node, backend->lab_news,
                        sizeof(backend->lab_news));
     log_warn("%s", backend->lab_news);
     backend_republish(backend);
-    lab_state_bury(backend->lab);
+    lab_state_retire_ports(backend->lab);
     backend->lab_event = API_LAB_NEWS;
 }
 
 /* --- work: on the lab's thread --- */
 
-/* Has the step done. Returns what the change has come to. */
-static int ask(struct backend *backend, lab_thread_function step)
+/* Runs the step on the control thread, and returns the result of the change so far. */
+static int run_step(struct backend *backend, lab_thread_function step)
 {
     struct api_lab_change *change = &backend->lab_change;
-    if (!lab_thread_ask(backend->lab_thread, step, backend))
+    if (!lab_thread_call(backend->lab_thread, step, backend))
         change->result = error_set(&change->error, -ECANCELED, "severd is shutting down");
     return change->result;
 }
 
-static bool goes_on(void *context)
+static bool is_active(void *context)
 {
-    return lab_thread_goes_on(((const struct backend *)context)->lab_thread);
+    return lab_thread_is_active(((const struct backend *)context)->lab_thread);
 }
 
 static void work_watch(void *context);
 
-/* What every work does at its end. */
-static void settle(struct backend *backend)
+/* Frees unused nodes and resumes watching the lab. Every work item ends with this. */
+static void finish_work(struct backend *backend)
 {
     lab_state_release(backend->lab);
     lab_thread_watch(backend->lab_thread, lab_state_poll_fd(backend->lab), work_watch, backend);
@@ -145,15 +146,16 @@ static void work_watch(void *context)
 {
     struct backend *backend = context;
     const char *name;
-    while (goes_on(backend) && (name = lab_state_check_nodes(backend->lab))) {
+    while (is_active(backend) && (name = lab_state_check_nodes(backend->lab))) {
         backend->lab_ended_node = name;
-        if (lab_thread_ask(backend->lab_thread, step_news, backend))
+        if (lab_thread_call(backend->lab_thread, step_report_exit, backend))
             lab_state_release(backend->lab);
     }
-    settle(backend);
+    finish_work(backend);
 }
 
-/* Programs in nodes read their clocks there, so no private directory may hide it. */
+/* Keeps `path` visible in the nodes. Their programs need the clock pages and the clock library, so
+ * a private directory must not hide them. */
 static void share_directory(struct wire_lab_wanted *wanted, const char *path)
 {
     size_t used = strlen(wanted->shared_directories),
@@ -178,8 +180,8 @@ static void work_up(struct backend *backend)
     struct api_lab_change *change = &backend->lab_change;
     share_clocks(backend);
     change->result =
-        lab_state_start(backend->lab, &change->wanted, goes_on, backend, &change->error);
-    if (!change->result && !ask(backend, step_change))
+        lab_state_start(backend->lab, &change->wanted, is_active, backend, &change->error);
+    if (!change->result && !run_step(backend, step_change))
         log_info("lab of %zu node%s up", change->wanted.node_count,
                  change->wanted.node_count == 1 ? "" : "s");
 }
@@ -189,17 +191,18 @@ static void join(struct backend *backend, const struct wire_lab_member *member)
     struct api_lab_change *change = &backend->lab_change;
     change->result = lab_state_make(backend->lab, member, &change->error);
     if (!change->result)
-        ask(backend, step_change);
+        run_step(backend, step_change);
     lab_state_release(backend->lab);
 }
 
-/* The gateway comes with the first port. When that can't be had it goes again. */
+/* Forwards a port. The first port also creates the gateway, which is removed again if that port
+ * cannot be opened. */
 static void work_add_port(struct backend *backend)
 {
     static const struct wire_lab_member gateway = {.name = LAB_GATEWAY,
                                                    .kind = RULESET_NODE_CLIENT};
     struct api_lab_change *change = &backend->lab_change;
-    if (ask(backend, step_look_for_gateway))
+    if (run_step(backend, step_look_for_gateway))
         return;
     bool needed = !backend->lab_has_gateway;
     lab_state_release(backend->lab);
@@ -210,12 +213,12 @@ static void work_add_port(struct backend *backend)
     struct error error = {0};
     int result = lab_state_open_port(backend->lab, &change->port, &error);
     if (!result) {
-        ask(backend, step_note_port);
+        run_step(backend, step_record_port);
         return;
     }
     snprintf(change->name, sizeof(change->name), "%s", LAB_GATEWAY);
     if (needed)
-        ask(backend, step_remove);
+        run_step(backend, step_remove);
     change->result = result;
     change->error = error;
 }
@@ -225,7 +228,7 @@ static void work_remove_port(struct backend *backend)
     struct api_lab_change *change = &backend->lab_change;
     change->result = lab_state_close_port(backend->lab, &change->port, &change->error);
     if (!change->result)
-        ask(backend, step_forget_port);
+        run_step(backend, step_forget_port);
 }
 
 static void work_change(void *context)
@@ -237,15 +240,15 @@ static void work_change(void *context)
         work_up(backend);
         break;
     case API_LAB_DOWN:
-        ask(backend, step_down);
+        run_step(backend, step_down);
         break;
     case API_LAB_ADD_NODE:
         join(backend, &change->member);
         if (!change->result)
-            ask(backend, step_describe_node);
+            run_step(backend, step_describe_node);
         break;
     case API_LAB_REMOVE_NODE:
-        ask(backend, step_remove);
+        run_step(backend, step_remove);
         break;
     case API_LAB_ADD_PORT:
         work_add_port(backend);
@@ -254,10 +257,10 @@ static void work_change(void *context)
         work_remove_port(backend);
         break;
     }
-    settle(backend);
+    finish_work(backend);
     if (!change->result && change->verb == API_LAB_DOWN)
         log_info("lab down");
-    lab_thread_ask(backend->lab_thread, step_end, backend);
+    lab_thread_call(backend->lab_thread, step_end, backend);
 }
 
 /* --- the API --- */
@@ -281,10 +284,10 @@ static int check(const struct backend *backend, const struct api_lab_change *cha
     case API_LAB_ADD_NODE:
         return lab_state_may_join(backend->lab, change->member.name, error);
     case API_LAB_ADD_PORT:
-        return lab_state_may_lead(backend->lab, &change->port, error);
+        return lab_state_may_forward(backend->lab, &change->port, error);
     case API_LAB_REMOVE_PORT:
         return lab_state_may_close(backend->lab, change->port.listen, error);
-    default: /* The first step reports it. */
+    default: /* The other changes are validated by their first step. */
         return 0;
     }
 }
@@ -299,7 +302,7 @@ static int begin(void *context, const struct api_lab_change *change, struct erro
     backend->lab_change.result = 0;
     backend->lab_change.error = (struct error){0};
     if (change->verb == API_LAB_REMOVE_PORT)
-        lab_state_recall_port(backend->lab, &backend->lab_change.port);
+        lab_state_look_up_port(backend->lab, &backend->lab_change.port);
     lab_thread_begin(backend->lab_thread, work_change, backend);
     return 0;
 }
@@ -311,7 +314,7 @@ static int poll_fd(void *context)
 
 static bool waits(void *context)
 {
-    return lab_thread_waits(((const struct backend *)context)->lab_thread);
+    return lab_thread_has_call(((const struct backend *)context)->lab_thread);
 }
 
 static enum api_lab_event step(void *context, char text[API_NEWS_MAX])
@@ -343,7 +346,7 @@ struct api_lab backend_lab_api(void)
     };
 }
 
-/* --- its life --- */
+/* --- creation and destruction --- */
 
 int backend_lab_create(struct backend *backend, struct error *error)
 {
@@ -351,10 +354,10 @@ int backend_lab_create(struct backend *backend, struct error *error)
     return lab_thread_create(&backend->lab_thread, error);
 }
 
-void backend_lab_settle(struct backend *backend)
+void backend_lab_stop(struct backend *backend)
 {
     if (backend->lab_thread)
-        lab_thread_settle(backend->lab_thread);
+        lab_thread_stop(backend->lab_thread);
 }
 
 static void work_destroy(void *context)

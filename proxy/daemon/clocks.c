@@ -22,7 +22,7 @@ struct page {
 
 struct clocks {
     const char *directory;
-    int directory_fd; /* that directory, while there are pages; else -1 */
+    int directory_fd; /* open while there are pages, and -1 otherwise */
     bool keep;
     struct page *pages;
 };
@@ -44,7 +44,7 @@ static struct page *find_page(const struct clocks *clocks, const char *node)
     return page;
 }
 
-/* after: where it may be behind. */
+/* Finds the node's page, trying the successor of `after` first. */
 static struct page *find_page_after(const struct clocks *clocks, const struct page *after,
                                     const char *node)
 {
@@ -57,7 +57,7 @@ static const char *name_of(const struct page *page)
     return strrchr(page->path, '/') + 1;
 }
 
-/* link: the end of the list. */
+/* Creates the node's page and stores it in `link`, the tail pointer of the list. */
 static int add_page(struct clocks *clocks, struct page **link, const char *node,
                     struct error *error)
 {
@@ -89,7 +89,8 @@ static void close_unused_directory(struct clocks *clocks)
     clocks->directory_fd = -1;
 }
 
-/* Whether the ruleset has it; *hint: where to look first, moved behind it. */
+/* Returns whether the ruleset has the node. The index *hint is tried first, and is advanced past
+ * the match. */
 static bool has_node(const struct ruleset *ruleset, const char *name, size_t *hint)
 {
     const struct ruleset_node *node = *hint < ruleset->node_count ? &ruleset->nodes[*hint] : NULL;
@@ -100,7 +101,7 @@ static bool has_node(const struct ruleset *ruleset, const char *name, size_t *hi
     return node != NULL;
 }
 
-/* Removes the pages that `ruleset` has no node for; NULL: ends all of them. */
+/* Destroys the pages of nodes that are not in `ruleset`, or all pages if it is NULL. */
 static void drop_pages(struct clocks *clocks, const struct ruleset *ruleset)
 {
     size_t hint = 0;
@@ -127,7 +128,7 @@ void clocks_destroy(struct clocks *clocks)
     free(clocks);
 }
 
-static void take_back(struct clocks *clocks, struct page **link)
+static void remove_pages_from(struct clocks *clocks, struct page **link)
 {
     while (*link) {
         struct page *page = *link;
@@ -144,7 +145,7 @@ int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct 
     struct page **end = &clocks->pages, *found = NULL;
     while (*end)
         end = &(*end)->next;
-    struct page **link = end; /* new ones are put behind those that are there */
+    struct page **link = end; /* New pages are appended to the list. */
     for (size_t i = 0; i < ruleset->node_count; i++) {
         const char *node = ruleset->nodes[i].name;
         found = find_page_after(clocks, found, node);
@@ -152,7 +153,7 @@ int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct 
             continue;
         int result = add_page(clocks, link, node, error);
         if (result) {
-            take_back(clocks, end);
+            remove_pages_from(clocks, end);
             return result;
         }
         found = *link;

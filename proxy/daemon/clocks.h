@@ -9,20 +9,21 @@
 
 struct clocks;
 
-/* directory: is there; borrowed. */
+/* The directory must exist, and its path is borrowed. */
 struct clocks *clocks_create(const char *directory, bool keep);
-/* Removes the pages; with keep they stay, with true time, and are taken over by the next one,
- * together with the processes that read them. NULL is fine. */
+/* Removes the pages. With `keep`, they are reset to true time instead, so that the next severd can
+ * take over the pages and the processes that read them. Accepts NULL. */
 void clocks_destroy(struct clocks *clocks);
 
-/* Makes the pages that the ruleset's nodes need and that are not there yet. On failure those that
- * this call made are gone again. */
+/* Creates the missing pages for the ruleset's nodes. On failure, it removes those that it
+ * created. */
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error);
 /* Activates the ruleset's clocks, and removes the pages of nodes that it lacks. Calling it with the
  * previous ruleset undoes clocks_prepare. */
 void clocks_commit(struct clocks *clocks, const struct ruleset *ruleset);
 
-/* The path of a node's page, "" when there is none. Valid until the page goes. */
+/* Returns the path of a node's page, or "" if it has none. The path is valid as long as the
+ * page. */
 const char *clocks_path(const struct clocks *clocks, const char *node);
 
 #endif

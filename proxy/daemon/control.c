@@ -23,8 +23,8 @@
 
 enum { API_FDS_MAX = 16 };
 
-/* The first address of host:port, the host being a name. Nothing is served yet that it could keep
- * waiting. */
+/* Resolves host:port to its first address. Blocking is harmless here, because severd does not serve
+ * anything yet. */
 static int look_up(const char *text, struct address *address, struct error *error)
 {
     char host[256];
@@ -54,7 +54,7 @@ static int listen_one(const char *text, struct address *bound, struct error *err
     if (address.storage.ss_family != AF_UNIX)
         return socket_listen(&address, false, bound, error);
     socket_remove_stale(&address);
-    mode_t before = umask(S_IRWXG | S_IRWXO | S_IXUSR); /* 0600 from the first moment */
+    mode_t before = umask(S_IRWXG | S_IRWXO | S_IXUSR); /* The socket is created with mode 0600. */
     int fd = socket_listen(&address, false, bound, error);
     umask(before);
     return fd;
@@ -166,7 +166,7 @@ static void on_signal(struct loop_watch *watch, uint32_t events)
     control->stopping = true;
 }
 
-/* api_run after the turn does the work. */
+/* Only wakes the loop. api_run handles the event after the turn. */
 static void on_api(struct loop_watch *watch, uint32_t events)
 {
     (void)watch;

@@ -10,35 +10,35 @@
 #include "proxy/daemon/backend.h"
 #include "proxy/io/socket.h"
 
-/* Opens the control API's listeners; a host that is no address is looked up. Unix sockets are for
- * this user alone, whatever the umask, which is changed meanwhile: before there are other threads.
- * count descriptors and the addresses they are really bound to, with the files; on failure none is
- * left open. */
+/* Opens the `count` listeners of the control API, and resolves host names. Fills in each one's
+ * descriptor, bound address and socket file. On failure, none is left open.
+ *
+ * Unix sockets are accessible only to this user. The umask is changed briefly for that, so call
+ * this before starting other threads. */
 int control_listen(const char *const *texts, size_t count, int *fds, struct address *bound,
                    struct socket_file *files, struct error *error);
-/* Whether only this machine reaches them. */
+/* Returns whether all the addresses are reachable only from this machine. */
 bool control_is_private(const struct address *bound, size_t count);
-/* Removes the files of unix sockets that are still these listeners'. */
+/* Removes the listeners' Unix socket files, unless they have been replaced. */
 void control_unlink(const struct address *bound, const struct socket_file *files, size_t count);
 
-/* Reads a ruleset file. *ruleset is the caller's to free. *has_seed: does it say the seed? Errors
- * have the file as place. */
+/* Reads a ruleset file, and sets *has_seed if it specifies a seed. The caller frees *ruleset. The
+ * location of an error includes the file name. */
 int control_read_ruleset(const char *path, struct ruleset *ruleset, bool *has_seed,
                          struct error *error);
-/* Appends the proxies and toxics of a toxiproxy-server configuration file. segments: severd can
- * lose them; else a packet_loss is refused. */
+/* Appends the proxies and toxics of a toxiproxy-server configuration file. A packet_loss toxic is
+ * rejected unless `segments` is true, which means that severd can drop TCP segments. */
 int control_read_config(const char *path, bool segments, struct ruleset *ruleset,
                         struct error *error);
 
 struct control;
 
-/* Opens the API on the listeners, which it takes over, on failure too; all that can fail at the
- * start is behind it. SIGINT, SIGTERM and SIGHUP are blocked by the caller (SIGHUP
- * only where it was not ignored). 0 or -errno. */
+/* Creates the API server. It takes ownership of the listeners, even on failure. The caller must
+ * have blocked SIGINT and SIGTERM, and also SIGHUP unless it is ignored. Returns 0 or -errno. */
 int control_create(const struct api_backend *backend, const struct api_options *options,
                    const int *fds, size_t count, struct control **control, struct error *error);
-/* Serves until one of these signals. 0 or -errno. */
+/* Serves requests until SIGINT, SIGTERM or SIGHUP arrives. Returns 0 or -errno. */
 int control_serve(struct control *control, struct error *error);
-void control_destroy(struct control *control); /* NULL is fine */
+void control_destroy(struct control *control); /* Accepts NULL. */
 
 #endif

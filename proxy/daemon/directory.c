@@ -28,7 +28,7 @@ static int fail(const char *path, struct error *error)
     return error_set_at(error, -errno, "--run-dir", "%s: %s", path, strerror(errno));
 }
 
-/* ---- what killed ones left ------------------------------------------------------------------- */
+/* --- directories that a killed severd left behind --- */
 
 static bool ends_with(const char *text, const char *end)
 {
@@ -45,7 +45,7 @@ static bool is_orphan(int fd)
            flock(fd, LOCK_EX | LOCK_NB) == 0;
 }
 
-/* Takes fd over. */
+/* Removes the clock pages in the directory `fd`, and closes `fd`. */
 static void remove_pages(int fd)
 {
     DIR *pages = fdopendir(fd);
@@ -70,7 +70,7 @@ static void remove_orphan(int parent, const char *name)
         return;
     }
     remove_pages(fd);
-    unlinkat(parent, name, AT_REMOVEDIR); /* what holds anything else stays */
+    unlinkat(parent, name, AT_REMOVEDIR); /* A directory that has other files is kept. */
 }
 
 static void remove_orphans(const char *path)
@@ -86,7 +86,7 @@ static void remove_orphans(const char *path)
     closedir(parent);
 }
 
-/* ---- its own --------------------------------------------------------------------------------- */
+/* --- this process's directory --- */
 
 static bool make_below(struct directory *directory, const char *parent)
 {
@@ -129,7 +129,7 @@ static int lock(struct directory *directory, struct error *error)
         return 0;
     if (errno != EWOULDBLOCK)
         return fail(directory->path, error);
-    directory->made = false; /* it is theirs now */
+    directory->made = false; /* The other severd uses the directory, so it must not be removed. */
     return error_set_at(error, -EBUSY, "--run-dir", "another severd is using %s", directory->path);
 }
 

@@ -8,19 +8,24 @@
 #include "proxy/base/error.h"
 
 struct directory {
-    char path[PATH_MAX]; /* absolute: processes with another working directory open what is in it */
-    bool made;           /* by this severd, so that directory_close removes it */
+    /* The path is absolute, because processes with other working directories use it. */
+    char path[PATH_MAX];
+    bool made; /* severd created the directory, so directory_close removes it. */
     int lock_fd;
 };
 
-/* given: NULL for a new one in /tmp (if that is read-only, /dev/shm), which every user can reach
- * into but not list (those that killed severds of this user left there are removed); else its path,
- * made when it is not there (its parent must be). Held for this process alone until
- * directory_close: -EBUSY when another one has it, -EPERM when it isn't this user's alone. Other
- * -errno. Place: "--run-dir". */
+/* Opens the run directory, and locks it until directory_close. The directory `given` is created if
+ * necessary, but its parent must exist.
+ *
+ * If `given` is NULL, a temporary directory is created in /tmp, or in /dev/shm if /tmp is
+ * read-only. Other users can traverse it but not list it. Temporary directories that this user's
+ * killed severd processes left there are removed.
+ *
+ * Returns -EBUSY if another process holds the lock, -EPERM if another user owns the directory or
+ * can write to it, or another -errno. The error's location is "--run-dir". */
 int directory_open(struct directory *directory, const char *given, struct error *error);
-/* Removes it if severd made it and it is empty, and lets it go. No effect when that was done
- * already, or directory_open failed. */
+/* Unlocks the directory, and removes it if severd created it and it is empty. Does nothing if it is
+ * already closed or directory_open failed. */
 void directory_close(struct directory *directory);
 
 #endif

@@ -12,8 +12,8 @@ struct check {
     const char *name;
     bool needed;
     doctor_probe probe;
-    const char *means;   /* when it is good */
-    const char *lacking; /* when it is not */
+    const char *means;   /* the consequence if the check passes */
+    const char *lacking; /* the consequence if it fails */
     const char *advice;
 };
 
@@ -94,7 +94,7 @@ static const struct check checks[] = {
      "start severd with DOCKER_HOST=unix://PATH, or with podman in its PATH"},
 };
 #define CHECK_COUNT (sizeof(checks) / sizeof(checks[0]))
-_Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "as many as the API takes");
+_Static_assert(CHECK_COUNT <= API_CHECKS_MAX, "all checks must fit into the response");
 _Static_assert((int)ADVICE_MAX <= (int)API_CHECK_ADVICE_MAX, "the advice for labs must fit");
 
 bool doctor_report(char *found, const char *what, int result)

@@ -10,16 +10,16 @@
 
 struct doctor_options {
     unsigned workers;
-    uint64_t pool_bytes;       /* of each worker */
-    const char *directory;     /* of the clock pages */
-    const char *clock_library; /* "" when not known */
-    const char *adopt_by;      /* NULL: not said */
+    uint64_t pool_bytes;       /* the memory limit of each worker */
+    const char *directory;     /* the directory for clock pages */
+    const char *clock_library; /* the preload library's path, or "" if unknown */
+    const char *adopt_by;      /* the argument of --adopt-by, or NULL */
 };
 
-/* Tries everything, which takes some tenths of a second: 50 timers of a millisecond, and some
- * namespaces made and dropped. Writes at most API_CHECKS_MAX checks and returns how many. Nothing
- * stays behind; a kernel with modules may have loaded that for veth. Any one thread at a
- * time; it must not be one that serves traffic or the API. */
+/* Runs all probes, writes at most API_CHECKS_MAX results, and returns their number. This takes a
+ * few tenths of a second, because it measures timers and creates namespaces. It leaves nothing
+ * behind, except that the kernel may load the veth module. Call it from one thread at a time, and
+ * not from one that serves traffic or the API. */
 size_t doctor_examine(const struct doctor_options *options, struct api_check checks[]);
 
 #endif

@@ -7,13 +7,14 @@
 #include "proxy/adopt/runtime.h"
 #include "proxy/daemon/doctor_probes.h"
 
-static bool report_way(const struct doctor *doctor, const struct hook_way *way, char *found)
+static bool report_method(const struct doctor *doctor, const struct hook_method *method,
+                          char *found)
 {
-    int result = way->probe();
+    int result = method->probe();
     if (result)
         return doctor_report(found, "refused", result);
     return doctor_report(found,
-                         hook_choose_way(doctor->options->adopt_by) == way
+                         hook_choose_method(doctor->options->adopt_by) == method
                              ? "available and used"
                              : "available but not used",
                          0);
@@ -21,12 +22,12 @@ static bool report_way(const struct doctor *doctor, const struct hook_way *way, 
 
 bool doctor_adopt_ebpf(const struct doctor *doctor, char *found)
 {
-    return report_way(doctor, &hook_by_ebpf, found);
+    return report_method(doctor, &hook_by_ebpf, found);
 }
 
 bool doctor_adopt_nftables(const struct doctor *doctor, char *found)
 {
-    return report_way(doctor, &hook_by_nftables, found);
+    return report_method(doctor, &hook_by_nftables, found);
 }
 
 bool doctor_runtimes(const struct doctor *doctor, char *found)

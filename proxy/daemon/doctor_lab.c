@@ -25,7 +25,7 @@
 #include "proxy/lab/namespaces.h"
 #include "proxy/wire/lab_disk.h"
 
-/* "Make a pair of veth devices, call them what you like." */
+/* This netlink request creates a veth pair with names that the kernel chooses. */
 struct veth_request {
     struct nlmsghdr header;
     struct ifinfomsg link;
@@ -51,15 +51,15 @@ static int try_veth(void)
         .kind = {.rta_len = sizeof(request.kind) + sizeof("veth"), .rta_type = IFLA_INFO_KIND},
         .name = "veth",
     };
-    struct netlink_response answer = {0};
+    struct netlink_response response = {0};
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE);
     if (fd < 0)
         return -errno;
     int result = send(fd, &request, sizeof(request), 0) == sizeof(request) ? 0 : -errno;
-    if (result == 0 && recv(fd, &answer, sizeof(answer), 0) < 0)
+    if (result == 0 && recv(fd, &response, sizeof(response), 0) < 0)
         result = -errno;
     if (result == 0)
-        result = answer.header.nlmsg_type == NLMSG_ERROR ? answer.error.error : -EPROTO;
+        result = response.header.nlmsg_type == NLMSG_ERROR ? response.error.error : -EPROTO;
     close(fd);
     return result;
 }
@@ -175,7 +175,7 @@ bool doctor_disks(const struct doctor *doctor, char *found)
     return doctor_report(found, result ? what : "FUSE can be mounted", result);
 }
 
-/* Only looked for: trying it could load a module into the kernel for nothing. */
+/* Only checks whether netem is loaded, because using it could load the module needlessly. */
 bool doctor_netem(const struct doctor *doctor, char *found)
 {
     (void)doctor;

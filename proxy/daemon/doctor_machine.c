@@ -23,20 +23,21 @@
 #include "proxy/io/loop.h"
 
 enum {
-    CONNECTIONS_MAX = 8192, /* of a worker */
-    CONNECTIONS_FEW = 260,  /* less, as of 1024 files, is a limit that people meet */
+    CONNECTIONS_MAX = 8192, /* the limit per worker */
+    /* A limit of 1024 files allows fewer than this, and users do reach it. */
+    CONNECTIONS_FEW = 260,
     TIMERS = 50,
-    LATENESS_FINE_NS = 500000, /* half of all timers */
+    LATENESS_FINE_NS = 500000, /* the highest acceptable median */
     READINGS = 1000,
-    READING_FINE_NS = 250, /* a system call takes more */
+    READING_FINE_NS = 250, /* A system call takes longer than this. */
     MEBIBYTE = 1 << 20,
-    MEMORY_LEAST_MIB = 64, /* of a worker; its pool grows with what is on its way */
+    MEMORY_LEAST_MIB = 64, /* the minimum per worker, whose pool grows with the data in flight */
 };
 
 bool doctor_open_files(const struct doctor *doctor, char *found)
 {
     struct rlimit limit = {0};
-    struct descriptors descriptors; /* as the workers have them */
+    struct descriptors descriptors; /* the same descriptor budget that the workers use */
     getrlimit(RLIMIT_NOFILE, &limit);
     descriptors_open(&descriptors);
     uint64_t connections = (uint64_t)atomic_load(&descriptors.left) / 2;
@@ -46,8 +47,8 @@ bool doctor_open_files(const struct doctor *doctor, char *found)
     return connections >= CONNECTIONS_FEW;
 }
 
-/* The first number after `key` in a file, or of the file when key is "". False when there is none.
- */
+/* Reads the first number after `key` in a file. An empty key selects the start of the file. Returns
+ * false if there is no number. */
 static bool read_number(const char *path, const char *key, uint64_t *value)
 {
     char content[4096], *end;
@@ -59,7 +60,7 @@ static bool read_number(const char *path, const char *key, uint64_t *value)
     return end != place;
 }
 
-/* What may still be taken: of the machine, and of the control group if that has a bound. */
+/* Checks the memory that is available on the machine and within the cgroup's limit, if any. */
 bool doctor_memory(const struct doctor *doctor, char *found)
 {
     uint64_t available_kib = 0, policy = 0, most, used;
@@ -111,7 +112,7 @@ bool doctor_timer_slack(const struct doctor *doctor, char *found)
     if (before > 0)
         prctl(PR_SET_TIMERSLACK, (unsigned long)before);
     snprintf(found, API_CHECK_FOUND_MAX, "%d ns", slack_ns);
-    return slack_ns <= 1; /* 0: a real-time thread */
+    return slack_ns <= 1; /* A real-time thread has a slack of 0. */
 }
 
 static void ignore_timer(struct loop_timer *timer)
@@ -119,8 +120,8 @@ static void ignore_timer(struct loop_timer *timer)
     (void)timer;
 }
 
-/* How late the timers of delays run, at 1 ms each; the first half shows the loop how early to wake.
- */
+/* Measures the lateness of precise 1 ms timers. The first half of them only calibrates how early
+ * the loop wakes. */
 bool doctor_timer_lateness(const struct doctor *doctor, char *found)
 {
     uint64_t late_ns[TIMERS];
@@ -152,7 +153,7 @@ bool doctor_clock_library(const struct doctor *doctor, char *found)
     return doctor_report(found, library, access(library, R_OK) ? -errno : 0);
 }
 
-/* A page like any node's; no node has a blank in its name. */
+/* Creates a trial clock page. Its name has a space, so it cannot collide with a node's page. */
 bool doctor_clock_page(const struct doctor *doctor, char *found)
 {
     char path[API_CHECK_FOUND_MAX * 8];

@@ -9,11 +9,11 @@
 
 #include "proxy/daemon/doctor.h"
 
-/* What a lab can have, 0 or -errno each. */
+/* Holds the result, 0 or -errno, of trying each feature that a lab needs. */
 struct lab_outcome {
     int user_namespace;      /* a user namespace with network and mount namespaces */
     int network_namespace;   /* network and mount namespaces alone */
-    int mount, veth, packet; /* inside either; not tested if there is neither */
+    int mount, veth, packet; /* These are tested only if namespaces could be created. */
 };
 
 struct doctor {

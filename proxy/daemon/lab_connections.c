@@ -26,8 +26,8 @@ static enum wire_lab_cut find_cut(const struct fault_plan *plan, const char *nod
     return (enum wire_lab_cut)cut;
 }
 
-void lab_connections_note(struct lab_connections *table, const char *node, const char *to,
-                          const struct sock_diag_socket *connection)
+void lab_connections_add(struct lab_connections *table, const char *node, const char *to,
+                         const struct sock_diag_socket *connection)
 {
     enum wire_lab_cut cut = find_cut(table->plan, node, to);
     if (connection->state >= STATES ||

@@ -16,13 +16,14 @@ int lab_connections_list(int fd, sock_diag_fn fn, void *context, struct error *e
 /* Holds the connections of all nodes. It is filled in two rounds, so that cut ones come first. */
 struct lab_connections {
     const struct fault_plan *plan;
-    struct wire_lab_connection *list; /* WIRE_LAB_CONNECTIONS_MAX */
+    struct wire_lab_connection *list; /* an array of WIRE_LAB_CONNECTIONS_MAX entries */
     size_t count, more;
-    bool held; /* what a cut holds is noted, else all others */
+    bool held; /* This round adds the connections on cut links if true, and the others if false. */
 };
 
-/* to: whose address the remote one is; "" for nobody's. */
-void lab_connections_note(struct lab_connections *table, const char *node, const char *to,
-                          const struct sock_diag_socket *connection);
+/* Adds the connection if it belongs to the current round. `to` is the node that owns the remote
+ * address, or "" if there is none. */
+void lab_connections_add(struct lab_connections *table, const char *node, const char *to,
+                         const struct sock_diag_socket *connection);
 
 #endif

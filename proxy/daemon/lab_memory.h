@@ -7,10 +7,11 @@
 
 #include "proxy/base/error.h"
 
-/* A quarter of the machine's, or what the most nodes take by default, whichever is more. */
+/* Returns a quarter of the machine's memory, or the default ring memory of the largest possible lab
+ * if that is more. */
 uint64_t lab_memory_bytes(void);
-/* Whether so many nodes may have rings of so many bytes (0: the default) each. -EINVAL, with what
- * they may have. */
+/* Checks that each of the nodes may have `ring_bytes` of rings, where 0 selects the default.
+ * Returns 0, or -EINVAL with the limit in the message. */
 int lab_memory_check(uint64_t ring_bytes, size_t nodes, struct error *error);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Which of the ruleset node's addresses this one is; its count when none. */
+/* Returns the index of the address in the node, or address_count if the node lacks it. */
 static size_t find_address(const struct ruleset_node *node, const struct address *wanted)
 {
     struct address address;
@@ -53,7 +53,7 @@ static bool route_names(const struct ruleset *ruleset, const char *node)
     return false;
 }
 
-/* What is on its links, and its clock. */
+/* Removes the node's clock, the faults on its links, and its links in partitions. */
 static void drop_dependents(struct ruleset *next, const char *node)
 {
     struct ruleset_clock true_time = {0};

@@ -15,32 +15,32 @@
 
 _Static_assert((int)LAB_NODES_MAX <= (int)WIRE_LAB_NODES_MAX, "all nodes can be reported");
 _Static_assert((int)LAB_PORTS_MAX <= (int)WIRE_LAB_PORTS_MAX, "all ports can be reported");
-_Static_assert((int)LAB_NODE_ADDRESSES <= (int)WIRE_LAB_ADDRESSES_MAX, "all addresses too");
+_Static_assert((int)LAB_NODE_ADDRESSES <= (int)WIRE_LAB_ADDRESSES_MAX, "all addresses must fit");
 _Static_assert((int)LAB_MTU_MIN == (int)WIRE_LAB_MTU_MIN &&
                    (int)LAB_MTU_MIN_IPV6 == (int)WIRE_LAB_MTU_MIN_IPV6 &&
                    (int)LAB_MTU_MAX == (int)WIRE_LAB_MTU_MAX,
-               "what is asked for can be had");
-_Static_assert((int)LAB_NAME_MAX == (int)RULESET_NAME_MAX, "one name");
+               "the API and the lab must have the same MTU limits");
+_Static_assert((int)LAB_NAME_MAX == (int)RULESET_NAME_MAX, "node names must have the same limit");
 
 struct lab_state *lab_state_create(void)
 {
     return memory_allocate_zeroed(1, sizeof(struct lab_state));
 }
 
-/* --- what the lab's thread makes, and lets go --- */
+/* --- creating and releasing nodes, on the lab's thread --- */
 
 static void free_entry(struct lab_entry *entry)
 {
     packet_port_destroy(entry->port);
-    kernel_close(&entry->node.diagnosis);
+    kernel_close(&entry->node.sock_diag_fd);
     free(entry);
 }
 
-/* Takes the node out of the lab, if it is there. */
-static void let_go(struct lab_state *state, struct lab_entry *entry)
+/* Removes the node from the lab if it is still there, and frees the entry. */
+static void release_entry(struct lab_state *state, struct lab_entry *entry)
 {
     struct error error = {0};
-    bool stays = state->up && !state->lost; /* else all goes at once */
+    bool stays = state->up && !state->lost; /* Otherwise all nodes end with the lab. */
     packet_port_destroy(entry->port);
     entry->port = NULL;
     if (stays && entry->in_lab && lab_remove_node(state->lab, entry->node.name, &error) &&
@@ -52,9 +52,9 @@ static void let_go(struct lab_state *state, struct lab_entry *entry)
 void lab_state_release(struct lab_state *state)
 {
     while (state->made_count > 0)
-        let_go(state, state->made[--state->made_count]);
+        release_entry(state, state->made[--state->made_count]);
     while (state->gone_count > 0)
-        let_go(state, state->gone[--state->gone_count]);
+        release_entry(state, state->gone[--state->gone_count]);
     if (state->up)
         return;
     lab_destroy(state->lab);
@@ -71,7 +71,8 @@ void lab_state_destroy(struct lab_state *state)
     free(state);
 }
 
-/* Root's gateway is the host where that can be, also unasked. Ports work without. */
+/* Creates a node. Under root, the host becomes the gateway if possible, even if that was not
+ * requested. If this fails, an ordinary node is used, which suffices for forwarded ports. */
 static int make_node(struct lab *lab, const struct wire_lab_member *member, unsigned name_server,
                      struct lab_entry *entry, struct error *error)
 {
@@ -133,7 +134,7 @@ static unsigned number_in(const struct wire_lab_wanted *wanted, const char *name
 }
 
 int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wanted,
-                    bool (*go_on)(void *context), void *context, struct error *error)
+                    bool (*should_continue)(void *context), void *context, struct error *error)
 {
     const struct lab_options options = {.subnet = wanted->subnet,
                                         .subnet6 = wanted->subnet6,
@@ -153,14 +154,15 @@ int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wante
         state->options.subnet6[0] = '\0';
     }
     for (size_t i = 0; i < wanted->node_count && result == 0; i++) {
-        if (!go_on(context))
+        if (!should_continue(context))
             return error_set(error, -ECANCELED, "severd is shutting down");
         result =
             make_entry(state, &wanted->nodes[i], number_in(wanted, wanted->nodes[i].dns), error);
         if (result && error)
             snprintf(error->place, sizeof(error->place), "nodes[%zu]", i);
     }
-    return result == -EEXIST ? -EINVAL : result; /* twice in one list is no conflict */
+    /* A duplicate name within one request is invalid input, not a conflict. */
+    return result == -EEXIST ? -EINVAL : result;
 }
 
 const char *lab_state_check_nodes(struct lab_state *state)
@@ -244,7 +246,7 @@ int lab_state_may_join(const struct lab_state *state, const char *name, struct e
     const struct lab_entry *old = lab_state_find(state, name);
     if (!old) {
         bool counted = lab_state_find(state, LAB_GATEWAY) || strcmp(name, LAB_GATEWAY) == 0;
-        size_t gateway = counted ? 0 : 1; /* it comes with a port */
+        size_t gateway = counted ? 0 : 1; /* Reserve room for the gateway that a port would add. */
         return lab_memory_check(state->options.ring_bytes, state->count + 1 + gateway, error);
     }
     if (old->running && strcmp(name, LAB_GATEWAY) == 0 && !old->node.on_host)
@@ -271,10 +273,10 @@ int lab_state_leave(struct lab_state *state, const char *name, struct error *err
     return 0;
 }
 
-/* --- the ruleset that this means --- */
+/* --- the resulting ruleset --- */
 
-/* The lab gives the number of a node that has ended to another one only when no other is left, and
- * then its address is that node's in the ruleset until it is removed. */
+/* Rejects a new node that has the number of an exited one. The lab reuses such a number when no
+ * other is left, but the exited node keeps the address in the ruleset until it is removed. */
 static int check_number(const struct lab_state *state, const struct lab_entry *made,
                         struct error *error)
 {
@@ -289,8 +291,8 @@ static int check_number(const struct lab_state *state, const struct lab_entry *m
     return 0;
 }
 
-/* What was made joins, in the order in which it was. */
-static void admit(struct lab_state *state)
+/* Appends the new nodes to the list in their order of creation. */
+static void list_new_entries(struct lab_state *state)
 {
     for (size_t i = 0; i < state->made_count; i++) {
         state->made[i]->serial = ++state->serials;
@@ -303,7 +305,7 @@ int lab_state_edit(struct lab_state *state, const struct ruleset *current, struc
                    struct error *error)
 {
     int result = 0;
-    admit(state);
+    list_new_entries(state);
     ruleset_copy(next, current);
     for (size_t i = 0; i < state->count && result == 0; i++) {
         struct lab_entry *entry = state->entries[i];
@@ -366,8 +368,8 @@ struct packet_port_spec *lab_state_fill(const struct lab_state *state,
     return specs;
 }
 
-/* Takes the entry out of the list. */
-static void dismiss(struct lab_state *state, size_t index)
+/* Removes the entry from the list, and queues it for lab_state_release. */
+static void unlist_entry(struct lab_state *state, size_t index)
 {
     struct lab_entry *entry = state->entries[index];
     lab_state_forget_ports(state, entry->node.name);
@@ -382,7 +384,7 @@ void lab_state_commit(struct lab_state *state)
     for (size_t i = state->count; i-- > 0;) {
         state->entries[i]->joining = false;
         if (state->entries[i]->leaving)
-            dismiss(state, i);
+            unlist_entry(state, i);
     }
     if (!state->up) {
         state->user_namespace = lab_in_user_namespace(state->lab);
@@ -401,11 +403,11 @@ void lab_state_abandon(struct lab_state *state)
     for (size_t i = state->count; i-- > 0;) {
         state->entries[i]->leaving = false;
         if (state->entries[i]->joining)
-            dismiss(state, i);
+            unlist_entry(state, i);
     }
 }
 
-/* --- what happens unasked --- */
+/* --- unexpected exits --- */
 
 void lab_state_end_node(struct lab_state *state, const char *name, char *text, size_t size)
 {
@@ -429,21 +431,21 @@ void lab_state_end_node(struct lab_state *state, const char *name, char *text, s
              "severctl lab up");
 }
 
-/* What is left of a node; its entry stays. */
-static void bury(struct lab_state *state, struct lab_entry *entry)
+/* Queues the sockets of an exited node for lab_state_release. Its entry stays in the list. */
+static void retire_port(struct lab_state *state, struct lab_entry *entry)
 {
     struct lab_entry *remains = memory_allocate_zeroed(1, sizeof(*remains));
     remains->port = entry->port;
-    remains->node.diagnosis = entry->node.diagnosis;
+    remains->node.sock_diag_fd = entry->node.sock_diag_fd;
     state->gone[state->gone_count++] = remains;
     entry->lost = packet_port_lost(entry->port);
     entry->port = NULL;
-    entry->node.diagnosis = -1;
+    entry->node.sock_diag_fd = -1;
 }
 
-void lab_state_bury(struct lab_state *state)
+void lab_state_retire_ports(struct lab_state *state)
 {
     for (size_t i = 0; i < state->count; i++)
         if (!state->entries[i]->running && state->entries[i]->port)
-            bury(state, state->entries[i]);
+            retire_port(state, state->entries[i]);
 }

@@ -31,27 +31,28 @@
 
 struct lab_state;
 
-/* Without a lab. */
+/* Creates a state that has no lab yet. */
 struct lab_state *lab_state_create(void);
 
 /* --- for the lab's thread --- */
 
-/* Ends the lab. No worker may be on a publication with its ports. */
+/* Destroys the lab. No worker may still use a publication that has its ports. */
 void lab_state_destroy(struct lab_state *state);
-/* Makes the lab with its nodes; go_on: asked before each. After a failure: lab_state_release. */
+/* Creates the lab and its nodes. `should_continue` is called before each node, and can cancel the
+ * operation. Call lab_state_release after a failure. */
 int lab_state_start(struct lab_state *state, const struct wire_lab_wanted *wanted,
-                    bool (*go_on)(void *context), void *context, struct error *error);
-/* Makes one more node; as lab_state_start. */
+                    bool (*should_continue)(void *context), void *context, struct error *error);
+/* Creates one more node. Call lab_state_release after a failure. */
 int lab_state_make(struct lab_state *state, const struct wire_lab_member *member,
                    struct error *error);
 /* Frees the nodes that never became active or are no longer active, and the lab if it is not up. */
 void lab_state_release(struct lab_state *state);
-/* port->listen becomes the address really bound. The gateway must be there (LAB_GATEWAY). -EINVAL,
- * -EADDRINUSE, ... */
+/* Opens a forwarded port, and sets port->listen to the bound address. The node LAB_GATEWAY must
+ * exist. Returns 0 or -errno, such as -EINVAL or -EADDRINUSE. */
 int lab_state_open_port(struct lab_state *state, struct wire_lab_port *port, struct error *error);
 int lab_state_close_port(struct lab_state *state, const struct wire_lab_port *port,
                          struct error *error);
-/* lab_check and lab_poll_fd; NULL and -1 without a lab. */
+/* These call lab_check and lab_poll_fd. They return NULL and -1 if there is no lab. */
 const char *lab_state_check_nodes(struct lab_state *state);
 int lab_state_poll_fd(const struct lab_state *state);
 
@@ -59,43 +60,44 @@ int lab_state_poll_fd(const struct lab_state *state);
 
 bool lab_state_is_up(const struct lab_state *state);
 size_t lab_state_node_count(const struct lab_state *state);
-/* One that is leaving is not. */
+/* Returns whether the lab has this node and it is not leaving. */
 bool lab_state_has(const struct lab_state *state, const char *name);
 bool lab_state_is_running(const struct lab_state *state, const char *name);
 
-/* Whether a lab, such a node, such a port can be made, and one be closed: -EEXIST, -ENOENT without
- * a lab, -EINVAL, -E2BIG. */
+/* These check whether a lab can start, a node can join, and a port can be opened or closed. They
+ * return 0, -EEXIST, -EINVAL, -E2BIG, or -ENOENT if the lab or port does not exist. */
 int lab_state_may_start(const struct lab_state *state, struct error *error);
 int lab_state_may_join(const struct lab_state *state, const char *name, struct error *error);
-int lab_state_may_lead(const struct lab_state *state, const struct wire_lab_port *port,
-                       struct error *error);
+int lab_state_may_forward(const struct lab_state *state, const struct wire_lab_port *port,
+                          struct error *error);
 int lab_state_may_close(const struct lab_state *state, const char *listen, struct error *error);
 
-/* First step. That node leaves; NULL: all do, and the lab ends. -ENOENT. */
+/* Step 1 marks the node as leaving. If `name` is NULL, all nodes leave and the lab ends. Returns 0
+ * or -ENOENT. */
 int lab_state_leave(struct lab_state *state, const char *name, struct error *error);
 
-/* Second step: *next is a copy of current with what was made and without what leaves. On failure
- * there is nothing to free. */
+/* Step 2 copies `current` to *next, adds the joining nodes and removes the leaving ones. On
+ * failure, there is nothing to free. */
 int lab_state_edit(struct lab_state *state, const struct ruleset *current, struct ruleset *next,
                    struct error *error);
 
-/* Third step, and part of any change: has `ruleset` the lab's nodes, with their addresses? -EINVAL.
- */
+/* Checks that the ruleset has the lab's nodes and their addresses. This is part of step 3 and of
+ * every other ruleset change. Returns 0 or -EINVAL. */
 int lab_state_check(const struct lab_state *state, const struct ruleset *ruleset,
                     struct error *error);
-/* Sets each worker's table of ports in a publication of `plan`. Returns what the tables point into:
- * to be freed when no worker is on it; NULL without a lab. */
+/* Sets each worker's table of ports in a publication of `plan`. Returns the storage for the tables,
+ * or NULL if there is no lab. Free it once no worker uses the publication. */
 struct packet_port_spec *lab_state_fill(const struct lab_state *state,
                                         const struct fault_plan *plan, unsigned workers,
                                         struct publication *publication);
 
-/* Last step. */
+/* Step 4 completes the change or rolls it back. */
 void lab_state_commit(struct lab_state *state);
 void lab_state_abandon(struct lab_state *state);
 
 /* Fills in the rest of the port that has this `listen`, if there is one. */
-void lab_state_recall_port(const struct lab_state *state, struct wire_lab_port *port);
-void lab_state_note_port(struct lab_state *state, const struct wire_lab_port *port);
+void lab_state_look_up_port(const struct lab_state *state, struct wire_lab_port *port);
+void lab_state_record_port(struct lab_state *state, const struct wire_lab_port *port);
 void lab_state_forget_port(struct lab_state *state, const char *listen);
 
 void lab_state_describe(const struct lab_state *state, struct wire_lab *lab);
@@ -104,11 +106,11 @@ int lab_state_describe_node(const struct lab_state *state, const char *name,
 
 /* Marks the node that lab_state_check_nodes reported ("" for all) as not running, and disconnects
  * its host ports. `text` says what happened. The next lab_state_fill omits its port, and
- * lab_state_bury releases it once the workers have that publication. */
+ * lab_state_retire_ports releases it once the workers have that publication. */
 void lab_state_end_node(struct lab_state *state, const char *name, char *text, size_t size);
-void lab_state_bury(struct lab_state *state);
+void lab_state_retire_ports(struct lab_state *state);
 
-/* Notes the TCP connections of all nodes, as the kernel has them now. */
+/* Adds the current TCP connections of all nodes to the table. */
 int lab_state_connections(const struct lab_state *state, struct lab_connections *table,
                           struct error *error);
 

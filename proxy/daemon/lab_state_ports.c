@@ -8,11 +8,12 @@
 
 #include "proxy/base/address.h"
 
-int lab_state_may_lead(const struct lab_state *state, const struct wire_lab_port *port,
-                       struct error *error)
+int lab_state_may_forward(const struct lab_state *state, const struct wire_lab_port *port,
+                          struct error *error)
 {
     const char *name = port->node;
-    bool inward = !port->out[0]; /* else its node is the gateway, which comes with it */
+    /* An outbound port's node is the gateway, which is created on demand. */
+    bool inward = !port->out[0];
     if (!state->up)
         return lab_state_no_lab(error);
     const struct lab_entry *entry = lab_state_find(state, name);
@@ -87,14 +88,14 @@ int lab_state_may_close(const struct lab_state *state, const char *listen, struc
     return 0;
 }
 
-void lab_state_recall_port(const struct lab_state *state, struct wire_lab_port *port)
+void lab_state_look_up_port(const struct lab_state *state, struct wire_lab_port *port)
 {
     size_t i = find_port(state, port->listen);
     if (i < state->port_count)
         *port = state->ports[i];
 }
 
-void lab_state_note_port(struct lab_state *state, const struct wire_lab_port *port)
+void lab_state_record_port(struct lab_state *state, const struct wire_lab_port *port)
 {
     state->ports[state->port_count++] = *port;
 }

@@ -79,7 +79,7 @@ static bool note_connection(void *context, const struct sock_diag_socket *connec
         find_by_address(dump->state, &connection->local) != dump->entry)
         return true; /* This connection belongs to the host. */
     const struct lab_entry *to = find_by_address(dump->state, &connection->remote);
-    lab_connections_note(dump->table, dump->entry->node.name, to ? to->node.name : "", connection);
+    lab_connections_add(dump->table, dump->entry->node.name, to ? to->node.name : "", connection);
     return true;
 }
 
@@ -89,9 +89,9 @@ int lab_state_connections(const struct lab_state *state, struct lab_connections 
     int result = state->up ? 0 : lab_state_no_lab(error);
     for (size_t i = 0; i < state->count && result == 0; i++) {
         struct dump dump = {state, state->entries[i], table};
-        if (dump.entry->running && dump.entry->node.diagnosis >= 0)
+        if (dump.entry->running && dump.entry->node.sock_diag_fd >= 0)
             result =
-                lab_connections_list(dump.entry->node.diagnosis, note_connection, &dump, error);
+                lab_connections_list(dump.entry->node.sock_diag_fd, note_connection, &dump, error);
     }
     return result;
 }

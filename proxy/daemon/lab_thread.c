@@ -16,7 +16,7 @@
 #include "proxy/base/text.h"
 
 struct task {
-    lab_thread_function function; /* NULL: none */
+    lab_thread_function function; /* NULL if there is no task */
     void *context;
 };
 
@@ -24,13 +24,13 @@ struct lab_thread {
     pthread_t thread;
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    int wake_fd; /* to this thread */
-    int call_fd; /* to the control thread */
+    int wake_fd; /* an eventfd that wakes this thread */
+    int call_fd; /* an eventfd that wakes the control thread */
     struct task work, call;
-    _Atomic bool waits; /* there is a call */
-    bool running;       /* some work */
-    bool settling, ending;
-    struct task watched; /* the thread's own, as the next */
+    _Atomic bool has_call;
+    bool running; /* A work item is running. */
+    bool stopping, ending;
+    struct task watched; /* Only this thread uses `watched` and `watched_fd`. */
     int watched_fd;
 };
 
@@ -46,13 +46,14 @@ static void drain(int fd)
     eventfd_read(fd, &count);
 }
 
-/* The next work; false when the thread ends. ready: the watched descriptor is readable. */
-static bool take(struct lab_thread *thread, bool ready, struct task *work)
+/* Takes the next work item, if any. `ready` means that the watched descriptor is readable. Returns
+ * false when the thread should exit. */
+static bool take_work(struct lab_thread *thread, bool ready, struct task *work)
 {
     pthread_mutex_lock(&thread->lock);
     *work = thread->work;
     thread->work.function = NULL;
-    if (thread->settling)
+    if (thread->stopping)
         thread->watched_fd = -1;
     else if (!work->function && ready)
         *work = thread->watched;
@@ -79,7 +80,7 @@ static void *thread_main(void *context)
                                   {.fd = thread->watched_fd, .events = POLLIN}};
         poll(polled, 2, -1);
         drain(thread->wake_fd);
-        if (!take(thread, polled[1].revents != 0, &work))
+        if (!take_work(thread, polled[1].revents != 0, &work))
             return NULL;
         if (work.function) {
             work.function(work.context);
@@ -131,15 +132,15 @@ int lab_thread_fd(const struct lab_thread *thread)
     return thread->call_fd;
 }
 
-bool lab_thread_waits(const struct lab_thread *thread)
+bool lab_thread_has_call(const struct lab_thread *thread)
 {
-    return atomic_load(&thread->waits);
+    return atomic_load(&thread->has_call);
 }
 
 bool lab_thread_serve(struct lab_thread *thread)
 {
     drain(thread->call_fd);
-    if (!lab_thread_waits(thread))
+    if (!lab_thread_has_call(thread))
         return false;
     pthread_mutex_lock(&thread->lock);
     struct task call = thread->call;
@@ -147,16 +148,16 @@ bool lab_thread_serve(struct lab_thread *thread)
     call.function(call.context);
     pthread_mutex_lock(&thread->lock);
     thread->call.function = NULL;
-    atomic_store(&thread->waits, false);
+    atomic_store(&thread->has_call, false);
     pthread_cond_broadcast(&thread->changed);
     pthread_mutex_unlock(&thread->lock);
     return true;
 }
 
-void lab_thread_settle(struct lab_thread *thread)
+void lab_thread_stop(struct lab_thread *thread)
 {
     pthread_mutex_lock(&thread->lock);
-    thread->settling = true;
+    thread->stopping = true;
     thread->work.function = NULL;
     pthread_cond_broadcast(&thread->changed);
     while (thread->running)
@@ -168,7 +169,7 @@ void lab_thread_destroy(struct lab_thread *thread, lab_thread_function last, voi
 {
     if (!thread)
         return;
-    lab_thread_settle(thread);
+    lab_thread_stop(thread);
     pthread_mutex_lock(&thread->lock);
     thread->work = (struct task){last, context};
     thread->ending = true;
@@ -178,35 +179,35 @@ void lab_thread_destroy(struct lab_thread *thread, lab_thread_function last, voi
     while (thread->work.function || thread->running)
         pthread_cond_wait(&thread->changed, &thread->lock);
     pthread_mutex_unlock(&thread->lock);
-    wake(thread->wake_fd); /* it may wait again */
+    wake(thread->wake_fd); /* The thread may be back in poll. */
     pthread_join(thread->thread, NULL);
     free_thread(thread);
 }
 
-bool lab_thread_ask(struct lab_thread *thread, lab_thread_function call, void *context)
+bool lab_thread_call(struct lab_thread *thread, lab_thread_function call, void *context)
 {
     pthread_mutex_lock(&thread->lock);
-    bool wanted = !thread->settling;
+    bool wanted = !thread->stopping;
     if (wanted) {
         thread->call = (struct task){call, context};
-        atomic_store(&thread->waits, true);
+        atomic_store(&thread->has_call, true);
         wake(thread->call_fd);
     }
-    while (thread->call.function && !thread->settling)
+    while (thread->call.function && !thread->stopping)
         pthread_cond_wait(&thread->changed, &thread->lock);
     bool taken = wanted && !thread->call.function;
     thread->call.function = NULL;
-    atomic_store(&thread->waits, false);
+    atomic_store(&thread->has_call, false);
     pthread_mutex_unlock(&thread->lock);
     return taken;
 }
 
-bool lab_thread_goes_on(struct lab_thread *thread)
+bool lab_thread_is_active(struct lab_thread *thread)
 {
     pthread_mutex_lock(&thread->lock);
-    bool goes_on = !thread->settling;
+    bool active = !thread->stopping;
     pthread_mutex_unlock(&thread->lock);
-    return goes_on;
+    return active;
 }
 
 void lab_thread_watch(struct lab_thread *thread, int fd, lab_thread_function work, void *context)

@@ -18,30 +18,30 @@ struct lab_thread;
 typedef void (*lab_thread_function)(void *context);
 
 int lab_thread_create(struct lab_thread **thread, struct error *error);
-/* Settles, runs the last work, and ends the thread when that is done. NULL is fine. */
+/* Calls lab_thread_stop, runs `last` on the thread, and joins the thread. Accepts NULL. */
 void lab_thread_destroy(struct lab_thread *thread, lab_thread_function last, void *context);
 
 /* --- for the control thread --- */
 
-/* One at a time: the work begun before must have asked for its last call. */
+/* Starts a work item. The previous one must have requested its last call. */
 void lab_thread_begin(struct lab_thread *thread, lab_thread_function work, void *context);
-/* Readable when a call is wanted, the same as long as the thread is there. */
+/* Returns a descriptor that is readable while a call is pending. The descriptor never changes. */
 int lab_thread_fd(const struct lab_thread *thread);
-/* Whether a call is wanted; costs nothing. */
-bool lab_thread_waits(const struct lab_thread *thread);
-/* Runs the call that is wanted, if one is: true. */
+/* Returns whether a call is pending, without a lock or a system call. */
+bool lab_thread_has_call(const struct lab_thread *thread);
+/* Runs the pending call. Returns false if there is none. */
 bool lab_thread_serve(struct lab_thread *thread);
-/* No call is taken any more, and no work begun; returns when what runs has ended. */
-void lab_thread_settle(struct lab_thread *thread);
+/* Refuses further calls and work items, and waits for the running work item to finish. */
+void lab_thread_stop(struct lab_thread *thread);
 
-/* --- for the work --- */
+/* --- for work items --- */
 
-/* Has the control thread run the call, and waits for that. False: it was not run, for severd ends.
- */
-bool lab_thread_ask(struct lab_thread *thread, lab_thread_function call, void *context);
-/* Whether severd does not end: work that takes long looks now and then. */
-bool lab_thread_goes_on(struct lab_thread *thread);
-/* Runs `work` whenever the descriptor is readable between works; -1: watches nothing. */
+/* Runs `call` on the control thread and waits for it. Returns false without running it if severd is
+ * shutting down. */
+bool lab_thread_call(struct lab_thread *thread, lab_thread_function call, void *context);
+/* Returns false once severd is shutting down. Long work items should check this regularly. */
+bool lab_thread_is_active(struct lab_thread *thread);
+/* Runs `work` whenever `fd` is readable and the thread is idle. Pass -1 to stop watching. */
 void lab_thread_watch(struct lab_thread *thread, int fd, lab_thread_function work, void *context);
 
 #endif

@@ -39,8 +39,7 @@ struct daemon {
     struct directory directory;
     char clock_library[PATH_MAX];
     struct ruleset ruleset;
-    size_t
-        file_routes; /* of the ruleset: the ruleset file's, the configuration's come after them */
+    size_t file_routes; /* the number of routes from --ruleset, which precede those of --config */
     char token[WIRE_TOKEN_MAX];
     int fds[OPTIONS_LISTENS_MAX];
     struct address bound[OPTIONS_LISTENS_MAX];
@@ -76,7 +75,8 @@ static void set_signals(void)
     sigemptyset(&signals);
     sigaddset(&signals, SIGINT);
     sigaddset(&signals, SIGTERM);
-    /* Its terminal is gone: no clock must stay shifted. Under nohup it stays ignored. */
+    /* A hangup causes a clean shutdown, so that no clock stays skewed. Under nohup, the signal
+     * remains ignored. */
     if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
         sigaddset(&signals, SIGHUP);
     pthread_sigmask(SIG_BLOCK, &signals, NULL);
@@ -101,11 +101,11 @@ static int load_ruleset(struct daemon *daemon, struct error *error)
     if (daemon->options.seed_given)
         daemon->ruleset.seed = daemon->options.seed;
     else if (!has_seed && getrandom(&daemon->ruleset.seed, sizeof(daemon->ruleset.seed), 0) > 0)
-        daemon->ruleset.seed &= 0x7fffffff; /* people type it */
+        daemon->ruleset.seed &= 0x7fffffff; /* Keep the seed short enough to type. */
     return 0;
 }
 
-/* Puts the file before the place of an error about the whole ruleset. */
+/* Adds the name of the responsible file to the location of an error in the combined ruleset. */
 static void blame_files(const struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;
@@ -121,7 +121,7 @@ static void blame_files(const struct daemon *daemon, struct error *error)
     }
 }
 
-/* Over the network nobody drives severd who has not been let in. */
+/* Chooses the API token. By default, an API that other machines can reach requires one. */
 static int choose_token(struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;
@@ -129,7 +129,8 @@ static int choose_token(struct daemon *daemon, struct error *error)
     int result = options->no_token
                      ? 0
                      : token_choose(options->token_file, needed, daemon->token, &made, error);
-    wire_token_forget(); /* for the processes of a lab, whose nodes can read their environment */
+    /* The lab's processes must not inherit the token, because nodes can read their environment. */
+    wire_token_forget();
     if (options->no_token)
         return 0;
     if (!result && made)
@@ -260,7 +261,8 @@ int main(int argc, char **argv)
         log_error("LOG_LEVEL is '%.32s', but must be one of panic, fatal, error, warn, info, "
                   "debug, trace, disabled",
                   getenv("LOG_LEVEL"));
-    json_set_alloc_funcs(memory_allocate, free); /* A response is never left incomplete. */
+    /* This allocator aborts on failure, so a response is never left incomplete. */
+    json_set_alloc_funcs(memory_allocate, free);
     raise_file_limit();
     kernel_let_libc_fall_back();
     clock_program_find_library(daemon.clock_library, sizeof(daemon.clock_library));

@@ -16,40 +16,41 @@ enum options_action { OPTIONS_RUN, OPTIONS_HELP, OPTIONS_VERSION, OPTIONS_HEALTH
 
 struct options {
     enum options_action action;
-    const char *listens[OPTIONS_LISTENS_MAX]; /* the default when none was given */
+    const char *listens[OPTIONS_LISTENS_MAX]; /* the given addresses, or the default address */
     size_t listen_count;
-    /* The --host and --port of toxiproxy-server as an address; "": neither was given. */
+    /* This joins toxiproxy-server's --host and --port. It is empty if neither was given. */
     char host_port[OPTIONS_ADDRESS_MAX];
-    const char *ruleset;    /* file; NULL: none */
-    const char *config;     /* file of proxies, as toxiproxy-server reads it; NULL: none */
-    const char *token_file; /* NULL: none */
-    bool no_token;          /* nobody needs one, wherever the API listens */
+    const char *ruleset;    /* the path of the ruleset file, or NULL */
+    const char *config;     /* the path of a toxiproxy-server configuration, or NULL */
+    const char *token_file; /* the path of the token file, or NULL */
+    bool no_token;          /* No token is required on any address. */
     bool proxy_metrics, runtime_metrics;
     bool is_toxiproxy;         /* started under the name of toxiproxy-server */
-    const char *run_directory; /* NULL: make one and remove it at the end */
+    const char *run_directory; /* NULL for a temporary directory */
     unsigned workers;
-    uint64_t memory_bytes; /* for bytes in flight, each worker; 0: the default */
-    bool stall_only;       /* no socket filters: a cut on a TCP route is a stall */
+    uint64_t memory_bytes; /* each worker's limit for data in flight, or 0 for the default */
+    bool stall_only;       /* Socket filters are off, so a cut only stalls a TCP route. */
     bool cluster_member;
-    const char *adopt_by; /* NULL: what works here */
+    const char *adopt_by; /* the adoption method, or NULL to choose automatically */
     const char *node;     /* This is the argument of --kubernetes, or NULL. */
     uint64_t seed;
     bool seed_given;
     bool die_with_parent;
-    pid_t parent; /* who that is; 0: not said */
+    pid_t parent; /* the argument of --die-with-parent, or 0 */
     int ready_fd; /* This is 0 if --ready-fd was not given. */
     enum log_level log_level;
     bool log_level_given;
 };
 
-/* Strings point into argv. Long options may have one dash, as toxiproxy-server's do. cores: the
- * default of --workers. -EINVAL with the option as place. */
+/* Parses the arguments. The resulting strings point into argv. Long options may have one dash, as
+ * in toxiproxy-server. `cores` is the default for --workers. Returns 0, or -EINVAL with the option
+ * as the error's location. */
 int options_parse(int argc, char **argv, unsigned cores, struct options *options,
                   struct error *error);
 /* Takes a level in the form of toxiproxy-server's LOG_LEVEL ("panic" to "trace", "disabled"),
  * unless --log-level was given. `text` may be NULL. Returns false if it is not a valid level. */
 bool options_take_log_level(struct options *options, const char *text);
-void options_print_help(void); /* on standard output */
+void options_print_help(void);
 void options_print_version(const struct options *options);
 
 #endif

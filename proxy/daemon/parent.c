@@ -12,7 +12,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-static bool is_stranger(pid_t parent)
+static bool is_in_other_session(pid_t parent)
 {
     pid_t session = getsid(0);
     return session != getpid() && getsid(parent) != session;
@@ -23,7 +23,7 @@ int parent_follow(pid_t starter, struct error *error)
     if (prctl(PR_SET_PDEATHSIG, SIGTERM))
         return error_set_at(error, -errno, "--die-with-parent", "prctl failed");
     pid_t parent = getppid(); /* Its exit is signalled from here on. */
-    if (parent == 0 || (starter ? parent == starter : !is_stranger(parent)))
+    if (parent == 0 || (starter ? parent == starter : !is_in_other_session(parent)))
         return 0;
     return error_set_at(error, -ESRCH, "--die-with-parent",
                         "the process that started severd has already exited");

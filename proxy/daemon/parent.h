@@ -6,8 +6,8 @@
 
 #include "proxy/base/error.h"
 
-/* SIGTERM comes when the parent ends. starter: who that is, 0 when nobody has said it. -ESRCH when
- * it has ended already. */
+/* Requests SIGTERM when the parent exits. `starter` is the expected parent, or 0 if it is unknown.
+ * Returns -ESRCH if the parent has already exited. */
 int parent_follow(pid_t starter, struct error *error);
 
 #endif

@@ -13,7 +13,8 @@ static int compare_faults(const void *a, const void *b)
     return strcmp((*fault_a)->name, (*fault_b)->name);
 }
 
-/* The current faults by name: a ruleset may have thousands. Caller frees. */
+/* Returns pointers to the faults, sorted by name for binary search, because a ruleset may have
+ * thousands. The caller frees the array. */
 static const struct ruleset_fault **sort_faults(const struct ruleset *ruleset)
 {
     const struct ruleset_fault **sorted =
@@ -30,8 +31,8 @@ static void stamp(char *set_by, int64_t *set_at_ns, const char *by, int64_t at_n
     *set_at_ns = at_ns;
 }
 
-/* old: of the same thing, which has not changed; NULL: there is none. An end that is there already
- * stays. */
+/* Sets the expiry time of a timed rule, unless it already has one. `old` is the rule's previous
+ * span if the rule is unchanged, and NULL otherwise. */
 static void fill_end(struct ruleset_span *span, const struct ruleset_span *old)
 {
     if (!span->for_ns)

@@ -4,9 +4,9 @@
 
 #include "proxy/fault/ruleset.h"
 
-/* Partitions and faults of `next` that are in `current` unchanged keep its set_by and set_at_ns;
- * the others get `by` (cut to the field) and now_ns, whatever they had. So does the end of what is
- * set for a time, but that one which is in `next` already stays. */
+/* Overwrites set_by and set_at_ns of every partition and fault in `next`. Unchanged ones get their
+ * values from `current`, and the others get `by` (truncated to fit) and now_ns. Expiry times are
+ * carried over or computed in the same way, unless `next` already has them. */
 void provenance_fill(struct ruleset *next, const struct ruleset *current, const char *by,
                      int64_t now_ns);
 

@@ -18,38 +18,39 @@
 #include "proxy/io/socket.h"
 
 _Static_assert((int)ROUTE_SLOTS_MAX >= (int)RULESET_ROUTES_MAX, "every route has a listener slot");
-_Static_assert((int)ROUTE_NODE_SLOTS >= (int)RULESET_NODES_MAX + 1, "every node, and none");
-_Static_assert(ROUTE_NO_NODE == FAULT_NO_NODE, "one word for no node");
+_Static_assert((int)ROUTE_NODE_SLOTS >= (int)RULESET_NODES_MAX + 1,
+               "every node and FAULT_NO_NODE need a slot");
+_Static_assert(ROUTE_NO_NODE == FAULT_NO_NODE, "the two constants must be equal");
 
 struct socket_set {
     unsigned users;
     struct address bound;
-    char text[ADDRESS_TEXT_MAX]; /* bound, as it is compared thousands of times */
+    char text[ADDRESS_TEXT_MAX]; /* `bound` as text, cached for frequent comparisons */
     struct socket_file file;
     size_t count; /* 1, or the number of workers */
     int fds[WORKERS_MAX];
-    _Atomic uint32_t ordinals[ROUTE_NODE_SLOTS]; /* when spread */
+    _Atomic uint32_t ordinals[ROUTE_NODE_SLOTS]; /* These are used only by spread routes. */
 };
 
 struct entry {
     struct ruleset_route route;
     struct socket_set *sockets; /* NULL until bound or shared */
     char upstream_name[ADDRESS_NAME_MAX];
-    struct route_spec spec; /* its fd: filled for each worker */
+    struct route_spec spec; /* Its fd is filled in separately for each worker. */
 };
 
 struct routes {
     struct entry *entries[ROUTE_SLOTS_MAX];
-    size_t slot_end; /* above the highest slot in use */
+    size_t slot_end; /* one more than the highest slot in use */
     struct route_source *sources;
     size_t source_count;
-    uint64_t sources_serial, serials; /* serials: the last one given out */
-    struct route_spec *specs;         /* what the tables point into */
+    uint64_t sources_serial, serials; /* `serials` is the last route serial assigned. */
+    struct route_spec *specs;         /* the storage for the workers' route tables */
     struct publication publication;
 };
 
-/* Whether `route` listens on the sockets of `entry`: written alike, or as the address really bound.
- */
+/* Returns whether `route` can use the sockets of `entry`. Its address may match either the
+ * configured or the bound one. */
 static bool same_socket(const struct entry *entry, const struct ruleset_route *route)
 {
     return entry->route.protocol == route->protocol && entry->route.spread == route->spread &&
@@ -57,7 +58,8 @@ static bool same_socket(const struct entry *entry, const struct ruleset_route *r
             (entry->sockets && strcmp(entry->sockets->text, route->listen) == 0));
 }
 
-/* Open connections follow a route that gets a node at an end where it had none. */
+/* Returns whether open connections survive this change to one end of a route. They do if the node
+ * is the same, or if that end had no node before. */
 static bool keeps_end(const char *old_name, uint16_t old_slot, const char *name, uint16_t slot)
 {
     return old_name[0] == '\0' || (strcmp(old_name, name) == 0 && old_slot == slot);
@@ -107,7 +109,8 @@ static int bind_one(const struct entry *entry, const struct address *address, st
     return socket_listen(address, spread, bound, error);
 }
 
-/* The first socket chooses the port if that is free to choose; the others share it. */
+/* Binds the route's sockets. With port 0, the first socket gets a free port and the others share
+ * it. */
 static int entry_bind(struct entry *entry, unsigned workers, struct error *error)
 {
     struct address address;
@@ -135,7 +138,7 @@ static int entry_bind(struct entry *entry, unsigned workers, struct error *error
     return 0;
 }
 
-/* An entry by one of the texts that say where it listens. */
+/* Maps a configured or bound listening address to its entry. */
 struct listening {
     const char *text;
     const struct entry *entry;
@@ -146,7 +149,7 @@ static int compare_listening(const void *a, const void *b)
     return strcmp(((const struct listening *)a)->text, ((const struct listening *)b)->text);
 }
 
-/* The entries by where they listen, as written and as bound, sorted. Caller frees. */
+/* Returns a sorted index of the entries by configured and by bound address. The caller frees it. */
 static struct listening *list_listening(const struct routes *routes, size_t *count)
 {
     struct listening *list = memory_allocate_zeroed(2 * ROUTE_SLOTS_MAX, sizeof(*list));
@@ -167,8 +170,8 @@ static size_t find_listening(const struct listening *list, size_t count, const c
     return SORTED_SEARCH(at, 0, count, strcmp(list[at].text, text) < 0);
 }
 
-/* Shares the sockets of a current route that listens on the same address and has no other user,
- * which is one that goes. list: of the current routes. */
+/* Takes over the sockets of a route that is being removed and has the same address. Such sockets
+ * have only one user. `list` is the index of the current routes. */
 static bool entry_inherit(struct entry *entry, const struct listening *list, size_t count)
 {
     const char *text = entry->route.listen;
@@ -191,7 +194,7 @@ static void fail_at(struct error *error, size_t index, const char *field)
         snprintf(error->place, sizeof(error->place), "%s", place);
 }
 
-/* old: may know it already, from the same text. */
+/* Parses the upstream address, or copies it from `old` if the text is unchanged. */
 static int parse_upstream(struct entry *entry, const struct entry *old, struct error *error)
 {
     struct route_spec *spec = &entry->spec;
@@ -210,7 +213,8 @@ static int parse_upstream(struct entry *entry, const struct entry *old, struct e
     return result;
 }
 
-/* An entry without sockets yet, unless the current one of the slot goes on. */
+/* Adds the route's entry. It has no sockets yet, unless it can share those of the current entry in
+ * its slot. */
 static int add_entry(struct routes *next, const struct ruleset_route *route, size_t index,
                      const struct fault_plan *plan, const struct routes *current,
                      struct error *error)
@@ -239,14 +243,15 @@ static int add_entry(struct routes *next, const struct ruleset_route *route, siz
     }
     if (old && same_socket(old, route))
         entry->sockets = sockets_share(old->sockets);
-    bool goes_on = old && same_route(old, route) &&
-                   keeps_end(old->route.from, old->spec.from, route->from, entry->spec.from) &&
-                   keeps_end(old->route.to, old->spec.to, route->to, entry->spec.to);
-    entry->spec.serial = goes_on ? old->spec.serial : ++next->serials;
+    bool keeps_connections =
+        old && same_route(old, route) &&
+        keeps_end(old->route.from, old->spec.from, route->from, entry->spec.from) &&
+        keeps_end(old->route.to, old->spec.to, route->to, entry->spec.to);
+    entry->spec.serial = keeps_connections ? old->spec.serial : ++next->serials;
     return 0;
 }
 
-/* Puts in front of the error where the source of this index is written; returns code. */
+/* Sets the error's location to the node address with this source index, and returns `code`. */
 static int fail_at_source(const struct ruleset *ruleset, size_t index, int code,
                           struct error *error)
 {
@@ -259,7 +264,8 @@ static int fail_at_source(const struct ruleset *ruleset, size_t index, int code,
     return code;
 }
 
-/* One address, one node, however it is spelt: ruleset_check compares texts only. */
+/* Rejects duplicate node addresses in different notations, which ruleset_check misses because it
+ * compares only text. */
 static int check_sources(const struct routes *next, const struct ruleset *ruleset,
                          struct error *error)
 {
@@ -296,7 +302,7 @@ static int add_sources(struct routes *next, const struct ruleset *ruleset,
     return same ? 0 : check_sources(next, ruleset, error);
 }
 
-/* The tables: for each worker its stream routes, then its datagram routes. */
+/* Builds each worker's tables of stream routes and datagram routes. */
 static void fill_publication(struct routes *next, const struct fault_plan *plan, unsigned workers,
                              size_t count)
 {
@@ -327,7 +333,7 @@ static void fill_publication(struct routes *next, const struct fault_plan *plan,
     assert(used == count);
 }
 
-/* Sockets for the entries that have none yet. */
+/* Binds or inherits sockets for the entries that have none yet. */
 static int bind_entries(struct routes *next, const struct ruleset *ruleset,
                         const struct fault_plan *plan, const struct routes *current,
                         unsigned workers, struct error *error)

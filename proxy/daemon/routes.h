@@ -13,20 +13,20 @@
 #include "proxy/fault/plan.h"
 #include "proxy/fault/ruleset.h"
 
-struct routes; /* everything that listens under one ruleset, with its publication */
+struct routes; /* the listeners of one ruleset, and their publication */
 
-/* Routes of `ruleset`, whose plan is `plan`; sockets that `current` (NULL: none) has and that stay
- * are shared with it. The plan and its matches are borrowed. *current is not changed. Errors have
- * the place "routes[i].listen" or such; -EADDRINUSE, -EADDRNOTAVAIL, -EACCES, -EINVAL, -ENOENT. */
+/* Prepares the routes of `ruleset`. Sockets that are still needed are shared with `current`, which
+ * may be NULL and is not changed. `plan` and `matches` are borrowed. Returns 0, -EADDRINUSE,
+ * -EADDRNOTAVAIL, -EACCES, -EINVAL or -ENOENT, with a location such as "routes[i].listen". */
 int routes_prepare(const struct ruleset *ruleset, const struct fault_plan *plan,
                    const struct match_set *matches, unsigned workers, const struct routes *current,
                    struct routes **routes, struct error *error);
-/* Without ports of a lab, and captures. */
+/* Returns the publication, which has no lab ports or captures. */
 const struct publication *routes_publication(const struct routes *routes);
-/* Closes what no other `struct routes` has. NULL is fine. */
+/* Frees the routes, and closes the sockets that are not shared. Accepts NULL. */
 void routes_destroy(struct routes *routes);
 
-/* The address that the route in this slot of the plan listens on, NULL when there is none. */
+/* Returns the bound address of the route in this slot of the plan, or NULL. */
 const struct address *routes_listening(const struct routes *routes, uint16_t slot);
 
 #endif

@@ -29,23 +29,23 @@ struct worker {
     struct datagram_plane *datagram;
     struct packet_plane *packet;
     struct fault_counters *counters;
-    uint64_t taken;     /* sequence of the publication that it is on */
-    atomic_bool called; /* and has not answered yet */
+    uint64_t taken;     /* the sequence number of the publication in use */
+    atomic_bool pinged; /* A liveness check is waiting for the worker's next turn. */
 };
 
 struct workers {
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    const struct publication *publication; /* with its sequence; written before `offered` */
-    _Atomic uint64_t offered;              /* sequence of the newest publication */
-    unsigned missing;                      /* workers that are not on it yet; under lock */
-    unsigned unsettled;                    /* workers that have not settled on it; under lock */
-    uint64_t completed;                    /* sequence that all are on; under lock */
-    uint64_t settled;                      /* sequence that all have settled on; under lock */
+    const struct publication *publication; /* This is written before `offered`. */
+    _Atomic uint64_t offered;              /* the newest publication's sequence number */
+    unsigned missing;                      /* workers that have not applied it (under lock) */
+    unsigned unsettled;                    /* workers that have not settled (under lock) */
+    uint64_t completed;                    /* the last sequence that all applied (under lock) */
+    uint64_t settled;                      /* the last sequence that all settled (under lock) */
     atomic_bool stopping;
     struct workers_options options;
-    struct descriptors descriptors;        /* of all workers' connections and sessions */
-    struct fault_connections *connections; /* of labs and adopted nodes */
+    struct descriptors descriptors;        /* the descriptor budget that all workers share */
+    struct fault_connections *connections; /* the connections of lab and adopted nodes */
     unsigned count;
     struct worker list[];
 };
@@ -64,7 +64,7 @@ static void worker_turn_start(void *context)
 {
     struct worker *worker = context;
     struct workers *workers = worker->workers;
-    atomic_store_explicit(&worker->called, false, memory_order_relaxed);
+    atomic_store_explicit(&worker->pinged, false, memory_order_relaxed);
     if (atomic_load(&workers->stopping)) {
         loop_stop(worker->loop);
         return;
@@ -94,9 +94,9 @@ static void worker_turn_start(void *context)
 static void *worker_main(void *context)
 {
     struct worker *worker = context;
-    slice_shorten(); /* where it can't be, it is later on busy cores: not wrong */
+    slice_shorten(); /* A failure only makes the worker wake later on busy cores. */
     int result = loop_run(worker->loop);
-    if (result) { /* epoll itself has failed: nothing can go on, and hanging would be worse */
+    if (result) { /* epoll itself has failed, and aborting is better than hanging. */
         log_error("worker %u: event loop: %s", worker->index, strerror(-result));
         abort();
     }
@@ -225,11 +225,11 @@ void workers_publish(struct workers *workers, const struct publication *publicat
     pthread_mutex_unlock(&workers->lock);
 }
 
-bool workers_call_roll(struct workers *workers)
+bool workers_check_liveness(struct workers *workers)
 {
     bool all = true;
     for (unsigned i = 0; i < workers->count; i++) {
-        all &= !atomic_exchange(&workers->list[i].called, true);
+        all &= !atomic_exchange(&workers->list[i].pinged, true);
         loop_wake(workers->list[i].loop);
     }
     return all;

@@ -37,51 +37,53 @@
 #include "proxy/packet/packet.h"
 
 enum { WORKERS_MAX = 64 };
-#define WORKERS_POOL_BYTES (UINT64_C(1) << 30) /* the default of each worker */
+#define WORKERS_POOL_BYTES (UINT64_C(1) << 30) /* the default limit per worker */
 
-/* What one worker serves. */
+/* Holds one worker's routes and ports. */
 struct publication_share {
     struct route_table stream, datagram;
-    struct packet_table packet; /* all ports of the lab, those that it reads marked */
+    struct packet_table packet; /* all lab ports, with a mark on those that this worker reads */
 };
 
 struct publication {
     const struct fault_plan *plan;
-    const struct match_set *matches;              /* of the plan's faults; NULL: none has one */
-    struct capture_set *captures;                 /* NULL: none */
-    struct publication_share shares[WORKERS_MAX]; /* as many as there are workers */
+    const struct match_set *matches;              /* the faults' match programs, or NULL */
+    struct capture_set *captures;                 /* the active captures, or NULL */
+    struct publication_share shares[WORKERS_MAX]; /* one for each worker */
 };
 
 struct workers;
 
 struct workers_options {
-    unsigned count;              /* 1..WORKERS_MAX */
-    uint64_t pool_bytes;         /* for bytes in flight, each; address space until it is used. 0:
-                                    WORKERS_POOL_BYTES */
+    unsigned count; /* 1..WORKERS_MAX */
+    /* This limits each worker's data in flight, and 0 selects WORKERS_POOL_BYTES. Only address
+     * space is reserved until the memory is used. */
+    uint64_t pool_bytes;
     bool filters;                /* as in stream_options */
-    struct fault_states *states; /* borrowed, shared by all */
+    struct fault_states *states; /* the fault states that all workers share (borrowed) */
 };
 
-/* Starts the threads. -ENOMEM, -EAGAIN. */
+/* Starts the threads. Returns 0 or -errno, such as -ENOMEM or -EAGAIN. */
 int workers_create(const struct workers_options *options, const struct publication *first,
                    struct workers **workers, struct error *error);
-/* Ends the threads, with RST on every connection. NULL is fine. */
+/* Stops the threads and resets every connection. Accepts NULL. */
 void workers_destroy(struct workers *workers);
 
-/* Returns when every worker is on it, and has settled (stream_plane_settle). The control thread's
- * alone. The publication before it may be freed afterwards; this one must stay until the next call
- * has returned, or workers_destroy. */
+/* Returns when every worker has applied the publication and settled (stream_plane_settle). Only the
+ * control thread may call this. The previous publication can then be freed. This one must stay
+ * valid until the next call or workers_destroy has returned. */
 void workers_publish(struct workers *workers, const struct publication *publication);
 
-/* Whether each has taken a turn since the last call; wakes them for the next. */
-bool workers_call_roll(struct workers *workers);
+/* Returns whether every worker's loop has run since the last call, and wakes the workers for the
+ * next check. */
+bool workers_check_liveness(struct workers *workers);
 
 unsigned workers_count(const struct workers *workers);
 const struct fault_counters *workers_counters(const struct workers *workers, unsigned index);
 
 struct workers_totals {
     uint64_t connections_open, connections_total, sessions_open, sessions_total;
-    uint64_t buffer_bytes; /* taken from the pools */
+    uint64_t buffer_bytes; /* the memory in use in all pools */
     struct loop_lateness lateness;
 };
 void workers_get_totals(const struct workers *workers, struct workers_totals *totals);

@@ -50,7 +50,8 @@ void advice_observe(struct advice_facts *facts)
     observe_capabilities(facts);
     facts->seccomp_blocks = prctl(PR_GET_SECCOMP) != 0 && child_call(0, probe_seccomp, NULL) != 0;
     if (!*kernel_file_read("/proc/self/attr/apparmor/current", line, sizeof(line)))
-        kernel_file_read("/proc/self/attr/current", line, sizeof(line)); /* before Linux 5.8 */
+        /* Linux before 5.8 has only this path. */
+        kernel_file_read("/proc/self/attr/current", line, sizeof(line));
     const char *mode = strstr(line, " (enforce)");
     if (mode)
         snprintf(facts->apparmor_profile, sizeof(facts->apparmor_profile), "%.*s",
@@ -93,7 +94,7 @@ static void list_obstacles(const struct advice_facts *facts, struct text *causes
     } needed[] = {{ADVICE_CAPABILITY(SYS_ADMIN), "SYS_ADMIN"},
                   {ADVICE_CAPABILITY(NET_ADMIN), "NET_ADMIN"},
                   {ADVICE_CAPABILITY(NET_RAW), "NET_RAW"}};
-    /* For an ordinary user, what counts is what root would have in the same place. */
+    /* For an ordinary user, consider the capabilities that root would have in this environment. */
     bool ordinary = !facts->root && !is_administrator(facts);
     uint64_t available = ordinary ? facts->bounding : facts->effective;
     for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++) {

@@ -43,14 +43,14 @@
 
 #define INNER_NAME "eth0"
 #define ROUTER "169.254.0.1"
-#define CARRIER_NS (5 * NS_PER_S) /* a working kernel needs far less, however busy the machine */
+#define CARRIER_NS (5 * NS_PER_S) /* Even a busy machine needs far less time. */
 enum {
-    OUTER_INDEX = 1000, /* and the node's number */
+    OUTER_INDEX = 1000, /* An outer device's index is this plus the node's number. */
     ROUTER_METRIC = 65535,
     NOTIFICATIONS_MAX = 64 /* The supervisor reads this many in one turn. */
 };
 
-/* libnl has error numbers of its own. */
+/* Sets the error from a libnl error code, and returns the matching -errno. */
 static int fail(int code, const char *what, struct error *error)
 {
     static const int codes[][2] = {
@@ -66,7 +66,7 @@ static int fail(int code, const char *what, struct error *error)
     return error_set(error, result, "%s: %s", what, nl_geterror(code));
 }
 
-/* In the namespace that the process is in now. NULL when there is none. */
+/* Opens a netlink socket in the current network namespace. Returns NULL on failure. */
 static struct nl_sock *connect_socket(struct error *error)
 {
     struct nl_sock *socket = nl_socket_alloc();
@@ -78,8 +78,8 @@ static struct nl_sock *connect_socket(struct error *error)
     return NULL;
 }
 
-/* Whether the kernel has IPv6, and new namespaces have it. Where they have it switched off it is
- * switched on for the lab, if that is allowed. */
+/* Returns whether new namespaces can use IPv6. If it is disabled by default, this tries to enable
+ * it for the lab. */
 static bool find_ipv6(void)
 {
     const char *path = "/proc/sys/net/ipv6/conf/default/disable_ipv6";
@@ -97,7 +97,8 @@ int devices_open(struct devices *devices, struct error *error)
     if (!devices->socket)
         return error->code;
     devices->ipv6 = find_ipv6();
-    kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1"); /* of outer ends */
+    /* The outer ends must not use IPv6. */
+    kernel_file_write("/proc/sys/net/ipv6/conf/default/disable_ipv6", "1");
     return 0;
 }
 
@@ -139,13 +140,13 @@ static struct rtnl_link *describe_pair(const struct device_spec *spec, pid_t pid
     rtnl_link_set_mtu(peer, spec->mtu);
     set_mac(peer, spec->mac, spec->mac[2]);
     rtnl_link_set_ns_pid(peer, pid);
-    rtnl_link_put(peer); /* the pair keeps it */
+    rtnl_link_put(peer); /* The pair holds its own reference. */
     return link;
 }
 
-/* The kernel makes no IPv6 address of its own; no effect where it knows no IPv6. Apart from
- * set_up, which must not fail with it. */
-static void keep_bare(struct nl_sock *socket, int index)
+/* Stops the kernel from generating IPv6 addresses for the device. This is separate from set_up,
+ * because it fails harmlessly on a kernel without IPv6. */
+static void disable_address_generation(struct nl_sock *socket, int index)
 {
     struct rtnl_link *link = rtnl_link_alloc(), *change = rtnl_link_alloc();
     if (link && change) {
@@ -200,7 +201,7 @@ int devices_create(struct devices *devices, const struct device_spec *spec, pid_
     if (result)
         return fail(result, "cannot create a veth pair", error);
     *index = outer_index(spec);
-    keep_bare(devices->socket, *index);
+    disable_address_generation(devices->socket, *index);
     result = set_up(devices->socket, *index);
     if (result == 0)
         return 0;
@@ -260,7 +261,7 @@ static int add_addresses(struct nl_sock *socket, int index, const struct device_
     return 0;
 }
 
-/* RFC 4291, appendix A: from the MAC. */
+/* Adds the link-local address that derives from the MAC address (RFC 4291, appendix A). */
 static int add_link_local(struct nl_sock *socket, int index, const unsigned char mac[6])
 {
     const uint8_t host[16] = {0xfe,       0x80,   0,      0,    0,    0,      0,      0,
@@ -268,7 +269,7 @@ static int add_link_local(struct nl_sock *socket, int index, const unsigned char
     return add_address(socket, index, AF_INET6, host, sizeof(host), 64);
 }
 
-/* Out of the device, whatever the destination's network: straight, or by a router. */
+/* Adds a route through the device. It goes via `router`, or is on-link if that is NULL. */
 static int add_route(struct nl_sock *socket, int index, const char *destination,
                      struct nl_addr *router)
 {
@@ -284,7 +285,7 @@ static int add_route(struct nl_sock *socket, int index, const char *destination,
             rtnl_route_set_priority(route, ROUTER_METRIC);
         }
         rtnl_route_add_nexthop(route, hop);
-        hop = NULL; /* the route's */
+        hop = NULL; /* The route owns it now. */
         rtnl_route_set_dst(route, network);
         rtnl_route_set_scope(route, router ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK);
         result = rtnl_route_add(socket, route, NLM_F_CREATE);
@@ -334,8 +335,8 @@ static int add_routes(struct nl_sock *socket, int index)
     return result ? result : add_default_route(socket, index);
 }
 
-/* A device among the host's leads nowhere that the host knows already. */
-static int check_ways(const struct device_spec *spec, int index, struct error *error)
+/* Checks that the subnets of a device in the host's namespace overlap none of the host's routes. */
+static int check_overlap(const struct device_spec *spec, int index, struct error *error)
 {
     return spec->host_name[0] ? overlap_check(spec, index, error) : 0;
 }
@@ -347,12 +348,13 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
     bool ipv6 = spec->address_count > 1, on_host = spec->host_name[0];
     if (index == 0)
         return error_set(error, -errno, "device %s: %s", inner_name(spec), strerror(errno));
-    if ((result = check_ways(spec, index, error)))
+    if ((result = check_overlap(spec, index, error)))
         return result;
     if (!on_host && (result = set_up(socket, (int)if_nametoindex("lo"))))
         return fail(result, "cannot bring up lo", error);
-    keep_bare(socket, index);
-    offloads_limit(inner_name(spec)); /* where that fails such packets are lost, and counted */
+    disable_address_generation(socket, index);
+    /* If this fails, unsupported GSO packets are lost and counted. */
+    offloads_limit(inner_name(spec));
     if ((result = set_up(socket, index)) || (result = await_carrier(socket, index)))
         return fail(result, "cannot bring up the node's device", error);
     if (ipv6 && (result = add_link_local(socket, index, spec->mac)))
@@ -361,11 +363,11 @@ static int configure_here(struct nl_sock *socket, const struct device_spec *spec
         return fail(result, "addresses", error);
     if (!on_host && (result = add_routes(socket, index)))
         return fail(result, "routes", error);
-    return check_ways(spec, index, error); /* again: not all who make routes take the lock */
+    /* Check again, because other programs add routes without taking the lock. */
+    return check_overlap(spec, index, error);
 }
 
-/* ping(1) without privilege: for all groups, or for the one that there is in this user namespace.
- */
+/* Allows unprivileged ping for all groups, or else for the only group in this user namespace. */
 static void allow_ping(void)
 {
     char range[32];
@@ -394,19 +396,20 @@ static int open_watch(struct device_watch *watch, struct error *error)
     return 0;
 }
 
-static int configure_inside(const struct device_spec *spec, int *diagnosis,
+static int configure_inside(const struct device_spec *spec, int *sock_diag_fd,
                             struct device_watch *watch, struct error *error)
 {
     struct nl_sock *socket_route = connect_socket(error);
     if (!socket_route)
         return error->code;
-    *diagnosis = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    int result = *diagnosis < 0 ? error_set(error, -errno, "cannot open a sock_diag socket: %s",
-                                            strerror(errno))
-                                : 0;
+    *sock_diag_fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    int result = *sock_diag_fd < 0 ? error_set(error, -errno, "cannot open a sock_diag socket: %s",
+                                               strerror(errno))
+                                   : 0;
     if (result == 0) {
         set_device_sysctl(spec, "accept_ra", "0");
-        /* The kernel reports its groups at once: later they would pass for what a cut has met. */
+        /* Send MLD reports immediately. Later ones would be counted as traffic that a partition
+         * dropped. */
         set_device_sysctl(spec, "mldv2_unsolicited_report_interval", "1");
         set_device_sysctl(spec, "disable_ipv6", spec->address_count < 2 ? "1" : "0");
         if (!spec->host_name[0])
@@ -418,27 +421,27 @@ static int configure_inside(const struct device_spec *spec, int *diagnosis,
     }
     if (result == 0 && !spec->host_name[0])
         result = open_watch(watch, error);
-    if (result && *diagnosis >= 0) {
-        close(*diagnosis);
-        *diagnosis = -1;
+    if (result && *sock_diag_fd >= 0) {
+        close(*sock_diag_fd);
+        *sock_diag_fd = -1;
     }
     nl_socket_free(socket_route);
     return result;
 }
 
 int devices_configure(struct devices *devices, const struct device_spec *spec, int pidfd,
-                      int *diagnosis, struct device_watch *watch, struct error *error)
+                      int *sock_diag_fd, struct device_watch *watch, struct error *error)
 {
     if (setns(pidfd, CLONE_NEWNET))
         return error_set(error, -errno, "cannot access the node's network namespace: %s",
                          strerror(errno));
-    int result = configure_inside(spec, diagnosis, watch, error);
+    int result = configure_inside(spec, sock_diag_fd, watch, error);
     if (setns(devices->namespace, CLONE_NEWNET))
         abort();
     if (result || (result = await_carrier(devices->socket, outer_index(spec))) == 0)
         return result;
-    close(*diagnosis);
-    *diagnosis = -1;
+    close(*sock_diag_fd);
+    *sock_diag_fd = -1;
     return fail(result, "the outer device is not running", error);
 }
 
@@ -506,7 +509,8 @@ int devices_listen(struct devices *devices, const struct device_spec *spec, int 
     if (fd < 0)
         return fd;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
-    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on)); /* IPv6's may be a moment late */
+    /* The IPv6 address may not be ready yet. */
+    setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on));
     if (setsockopt(fd, SOL_SOCKET, SO_BINDTODEVICE, name, (socklen_t)strlen(name)) == 0 &&
         bind(fd, (const struct sockaddr *)&address->storage, address->length) == 0 &&
         listen(fd, SOMAXCONN) == 0)

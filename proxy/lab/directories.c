@@ -14,9 +14,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-enum { SHARED_MAX = DIRECTORIES_BYTES_MAX / 2 }; /* a name, and the end of its line */
+enum { SHARED_MAX = DIRECTORIES_BYTES_MAX / 2 }; /* A line takes at least two bytes. */
 
-/* The next path of a list, which moves on; false at its end. */
+/* Copies the next path and advances *list. Returns false at the end of the list. */
 static bool next_path(const char **list, char path[PATH_MAX])
 {
     size_t length = strcspn(*list, "\n");

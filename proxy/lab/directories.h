@@ -6,14 +6,14 @@
 
 enum { DIRECTORIES_BYTES_MAX = 4096 };
 
-/* Lists have one absolute path a line. */
+/* Each list has one absolute path per line. */
 struct directories {
     char own[DIRECTORIES_BYTES_MAX];
-    char shared
-        [DIRECTORIES_BYTES_MAX]; /* the machine's, also where they lie in one of a node's own */
+    char shared[DIRECTORIES_BYTES_MAX]; /* These stay shared, even inside a private directory. */
 };
 
-/* -ENOENT, -ENOTDIR, -EINVAL for one without which a node can't be (place "private"). */
+/* Validates the private directories. Returns 0, -ENOENT, -ENOTDIR, or -EINVAL for a relative path
+ * or a directory whose contents a node needs. The error's location is "private". */
 int directories_check(const struct directories *directories, struct error *error);
 /* Call this in a node's mount namespace. Each directory gets the host's mode and, for root, its
  * owner. /run gets empty copies of the host's subdirectories, because services expect them. */

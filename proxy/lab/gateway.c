@@ -40,7 +40,7 @@ struct gateway {
     unsigned current;
 };
 
-/* The next table is the current one without `slot`, and with `added` when there is one. */
+/* Activates a copy of the route table without `slot`, and with `added` unless that is NULL. */
 static void change_table(struct gateway *gateway, uint16_t slot, const struct route_spec *added)
 {
     const struct route_table *old = &gateway->tables[gateway->current];
@@ -99,7 +99,7 @@ static void on_request(struct loop_watch *watch, uint32_t events)
     else if (result == 0)
         serve(gateway, &request, fd, &reply);
     else
-        _exit(EXIT_SUCCESS); /* severd has gone, or the port's node */
+        _exit(EXIT_SUCCESS); /* severd has exited or has removed the gateway. */
     if (message_send(gateway->socket, &reply, sizeof(reply), NULL, 0))
         _exit(EXIT_FAILURE);
 }
@@ -139,7 +139,7 @@ _Noreturn void gateway_main(const char *name, int socket)
     gateway->socket = STDERR_FILENO + 1;
     struct gateway_reply ready = {.result = gateway_open(gateway)};
     if (ready.result == 0)
-        ready.result = view_disarm();
+        ready.result = view_drop_capabilities();
     if (ready.result)
         error_set(&ready.error, ready.result, "cannot set up the gateway: %s",
                   strerror(-ready.result));
@@ -153,7 +153,7 @@ _Noreturn void gateway_main(const char *name, int socket)
 static _Noreturn void enter_and_clone(const struct node_init *node_init, int socket)
 {
     struct gateway_reply refused = {0};
-    unshare(CLONE_FS); /* as in lab_entry_enter */
+    unshare(CLONE_FS); /* Entering a mount namespace requires unshared file system attributes. */
     if (setns(node_init->pidfd,
               CLONE_NEWNET | CLONE_NEWPID | CLONE_NEWNS | CLONE_NEWUTS | CLONE_NEWIPC))
         refused.result = error_set(&refused.error, -errno,

@@ -15,9 +15,10 @@
 enum { GATEWAY_SLOTS = LAB_PORTS_MAX * LAB_NODE_ADDRESSES };
 
 struct gateway_request {
-    bool add;                /* else: remove */
-    uint16_t slot;           /* below GATEWAY_SLOTS, the caller's choice */
-    struct address upstream; /* add; with it comes the listening socket */
+    bool add;      /* true to add a port, false to remove it */
+    uint16_t slot; /* The caller chooses this, below GATEWAY_SLOTS. */
+    /* This is used to add a port. The message then also carries the listening socket. */
+    struct address upstream;
 };
 
 struct gateway_reply {
@@ -29,8 +30,8 @@ struct gateway_reply {
  * SIGCHLD. On *socket, the gateway first reports whether it is ready (gateway_reply), and then
  * serves one request at a time. It exits when all other ends of that socket are closed. */
 int gateway_start(const struct node_init *node_init, int *socket, struct error *error);
-/* The calling process becomes one where it is, by that name, with the other end of such a
- * socket. */
+/* Runs a gateway in the calling process and its current namespaces. `name` becomes the process
+ * name, and requests arrive on `socket`. */
 _Noreturn void gateway_main(const char *name, int socket);
 
 #endif

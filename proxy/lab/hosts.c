@@ -20,7 +20,7 @@
 #define STAGE "/proc"
 enum { SWITCH_BYTES_MAX = 65536 };
 
-/* The line that says where host names are looked up. NULL when there is none. */
+/* Returns the "hosts:" line of an nsswitch.conf, or NULL. */
 static const char *find_hosts_line(const char *text)
 {
     while (text && strncmp(text, "hosts:", 6) != 0) {
@@ -49,7 +49,8 @@ bool hosts_fix_switch(const char *text, struct text *fixed)
     return true;
 }
 
-/* A file of the tmpfs over one of the host's. Returns it, open. */
+/* Creates a file in the tmpfs and mounts it read-only over `target`. Returns a writable descriptor,
+ * or -errno. */
 static int mount_file(const char *staged, const char *target, struct error *error)
 {
     int fd = open(staged, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
@@ -57,7 +58,7 @@ static int mount_file(const char *staged, const char *target, struct error *erro
         return error_set(error, -errno, "cannot create a file in memory: %s", strerror(errno));
     const unsigned long read_only =
         MS_REMOUNT | MS_BIND | MS_RDONLY | MS_NOSUID | MS_NODEV | MS_NOEXEC;
-    int result = fchmod(fd, 0644) /* whatever the umask */ ||
+    int result = fchmod(fd, 0644) /* Override the umask. */ ||
                          mount(staged, target, NULL, MS_BIND, NULL) ||
                          mount(NULL, target, NULL, read_only, NULL)
                      ? -errno
@@ -90,7 +91,7 @@ static int mount_switch(bool always, struct error *error)
     struct text fixed = {0};
     int result = 0, fd = open(HOSTS_SWITCH, O_RDONLY | O_CLOEXEC);
     if (fd < 0)
-        return 0; /* the default of the C library is fine */
+        return 0; /* Without the file, the C library's default is suitable. */
     ssize_t length = read(fd, text, sizeof(text) - 1);
     close(fd);
     text[length > 0 ? length : 0] = '\0';

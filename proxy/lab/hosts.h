@@ -11,18 +11,18 @@
 
 #define HOSTS_SWITCH "/etc/nsswitch.conf"
 
-/* In a mount namespace of the calling process's own, from which nothing propagates. *fd: the file,
- * to write to. */
+/* Mounts the hosts file, and sets *fd to a writable descriptor of it. The caller must be in its own
+ * mount namespace, from which mounts do not propagate. */
 int hosts_mount(int *fd, struct error *error);
 /* Makes the programs in the caller's mount namespace send their lookups to this name server. */
 int hosts_use_name_server(const struct address *server, struct error *error);
-/* Appends a copy of the text of an nsswitch.conf in which host names are looked up in files first;
- * false when that is so already, or nothing is said about it. */
+/* Appends to `fixed` a copy of an nsswitch.conf that looks up host names in files first. Returns
+ * false and appends nothing if `text` already does so or has no "hosts:" line. */
 bool hosts_fix_switch(const char *text, struct text *fixed);
-/* The lines that every hosts file has; the line of one address. */
+/* These append the standard localhost lines, and the line for one address. */
 void hosts_append_local(struct text *text);
 void hosts_append(struct text *text, const struct address *address, const char *name);
-/* Replaces the content. A reader meanwhile may see lines of both. */
+/* Replaces the file's content. A concurrent reader may see both old and new lines. */
 int hosts_write(int fd, const struct text *text, struct error *error);
 
 #endif

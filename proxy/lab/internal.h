@@ -1,4 +1,4 @@
-/* Declares severd's side of a lab, which lab.c, ask.c, ports.c and spawn.c share. */
+/* Declares severd's side of a lab, which lab.c, request.c, ports.c and spawn.c share. */
 #ifndef SEVER_LAB_INTERNAL_H
 #define SEVER_LAB_INTERNAL_H
 
@@ -7,7 +7,7 @@
 #include "proxy/lab/supervisor.h"
 
 struct lab_member {
-    bool used; /* else: name is who had the number before, "" for nobody */
+    bool used; /* If this is false, `name` is the number's previous owner, or "". */
     char name[LAB_NAME_MAX];
     uint64_t serial;
     bool on_host;
@@ -18,12 +18,12 @@ struct lab_port {
     bool used;
     char node[LAB_NAME_MAX];
     struct address bound;
-    uint16_t out; /* in place of bound: the gateway's port that leads out */
+    uint16_t out; /* An outbound port has this port of the gateway instead of `bound`. */
 };
 
 struct lab_supervisor {
     pid_t pid;
-    int pidfd, control, notes; /* -1: not there */
+    int pidfd, control, notes; /* Each is -1 when it is closed. */
 };
 
 struct lab {
@@ -32,37 +32,37 @@ struct lab {
     bool lost; /* The supervisor has ended or does not respond, as lab_check reports. */
     bool loss_reported;
     int poll;                     /* Watches supervisor.notes, gateway and outlet.control. */
-    int gateway;                  /* socket to its process; -1: there is none */
-    struct lab_supervisor outlet; /* gateway.h; from the first port that leads out */
+    int gateway;                  /* the socket to the gateway's process, or -1 */
+    struct lab_supervisor outlet; /* The first outbound port starts this process (gateway.h). */
     struct subnet subnets[LAB_NODE_ADDRESSES];
     size_t subnet_count;
     uint32_t mtu;
     uint64_t ring_bytes;
     uint64_t serials;
-    unsigned numbers;                         /* 1 to this */
-    struct lab_member members[LAB_NODES_MAX]; /* the node of number k is at k - 1 */
-    struct lab_port ports[LAB_PORTS_MAX];     /* by slot */
-    char ended[LAB_NAME_MAX];                 /* what lab_check said last */
+    unsigned numbers;                         /* the highest usable node number */
+    struct lab_member members[LAB_NODES_MAX]; /* Node number k has the index k - 1. */
+    struct lab_port ports[LAB_PORTS_MAX];     /* indexed by slot */
+    char ended[LAB_NAME_MAX];                 /* the name that lab_check last returned */
 };
 
 /* Starts the supervisor, which then waits for its first request. */
 int lab_supervisor_spawn(struct lab_supervisor *supervisor, struct error *error);
-/* Whether somebody has stopped it: it does not even run. */
+/* Returns whether a signal or a debugger has stopped the supervisor. */
 bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor);
-/* Closes its sockets, and waits until it is gone, with all that it has started. */
+/* Closes the supervisor's sockets, and waits until it and its descendants have exited. */
 void lab_supervisor_end(struct lab_supervisor *supervisor);
 
-/* NULL when there is none. */
+/* Returns the member with this name, or NULL. */
 struct lab_member *lab_find_member(struct lab *lab, const char *name);
 /* Sends a request to the supervisor and receives the response. `fds` has room for fd_count. A
  * supervisor that does not respond is killed, and the lab is lost. */
-int lab_ask(struct lab *lab, const struct supervisor_request *request,
-            struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
-/* The node has gone: so have the ports that lead to it, or all when it was the gateway. */
+int lab_request(struct lab *lab, const struct supervisor_request *request,
+                struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error);
+/* Removes the forwarded ports of a node that is gone, or all ports if it was the gateway. */
 void lab_ports_forget_node(struct lab *lab, const char *name);
-/* Whether a process that relays for ports has ended. */
+/* Returns whether the gateway's process or the outlet has exited. */
 bool lab_ports_have_ended(const struct lab *lab);
-/* Waits on more, or on less. */
+/* Adds `fd` to the epoll set of lab_poll_fd. */
 int lab_watch(struct lab *lab, int fd, struct error *error);
 
 #endif

@@ -22,7 +22,7 @@ static int take_subnet(struct lab *lab, const char *text, int family, const char
     return result;
 }
 
-/* How many numbers there are: addresses, and no more than nodes. */
+/* Returns how many nodes fit into every subnet, up to LAB_NODES_MAX. */
 static unsigned count_numbers(const struct lab *lab)
 {
     struct address address;
@@ -76,7 +76,7 @@ static int start(struct lab *lab, const struct lab_options *options, struct erro
     if (result == 0)
         result = lab_watch(lab, lab->supervisor.notes, error);
     if (result == 0)
-        result = lab_ask(lab, &request, &reply, NULL, 0, error);
+        result = lab_request(lab, &request, &reply, NULL, 0, error);
     if (result)
         return result;
     lab->user_namespace = reply.user_namespace;
@@ -132,7 +132,7 @@ bool lab_has_ipv6(const struct lab *lab)
     return lab->subnet_count > 1;
 }
 
-/* What every hosts file has already. */
+/* Returns whether the name is one of the standard names for loopback. */
 static bool is_reserved(const char *name)
 {
     static const char *const reserved[] = {"localhost", "ip6-localhost", "ip6-loopback"};
@@ -142,7 +142,8 @@ static bool is_reserved(const char *name)
     return false;
 }
 
-/* RFC 1123, and the underscore; not what reads as an address. */
+/* Accepts RFC 1123 host names, and also underscores. A name needs a letter, so that it does not
+ * look like an address. */
 static int check_name(const char *name, struct error *error)
 {
     static const char fine[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
@@ -161,9 +162,9 @@ static int check_name(const char *name, struct error *error)
     return 0;
 }
 
-/* The number that the name had before, if it is free; else the smallest that no node has ever had,
- * so that what somebody still knows of one (its ARP entry, a client's address) meets no other; and
- * when there is none, the smallest that is free. 0: none is. */
+/* Returns the number that this name had before, if it is free. The next choice is the smallest
+ * number that was never used, so that stale ARP entries and clients do not reach the wrong node.
+ * The last choice is the smallest free number. Returns 0 if all are taken. */
 static unsigned choose_number(const struct lab *lab, const char *name)
 {
     unsigned unknown = 0, free_one = 0;
@@ -208,7 +209,7 @@ static void fill_node(struct lab_node *node, const struct supervisor_request *re
                               .pid = reply->pid,
                               .on_host = request->on_host,
                               .address_count = device->address_count,
-                              .diagnosis = fds[PACKET_RINGS]};
+                              .sock_diag_fd = fds[PACKET_RINGS]};
     snprintf(node->name, sizeof(node->name), "%s", request->name);
     memcpy(node->mac, device->mac, sizeof(node->mac));
     memcpy(node->addresses, device->addresses, sizeof(node->addresses));
@@ -238,10 +239,11 @@ static int add_node(struct lab *lab, const char *name, bool on_host, unsigned na
     memcpy(device->mac, mac, sizeof(mac));
     snprintf(request.name, sizeof(request.name), "%s", name);
     request.serial = ++lab->serials;
-    if ((result = lab_ask(lab, &request, &reply, fds, SUPERVISOR_NODE_FDS, error))) {
-        if (result == -EMFILE && !lab->lost) { /* it is there, but nobody can hold it */
+    if ((result = lab_request(lab, &request, &reply, fds, SUPERVISOR_NODE_FDS, error))) {
+        /* The node exists, but its sockets could not be received. */
+        if (result == -EMFILE && !lab->lost) {
             request.verb = SUPERVISOR_REMOVE;
-            lab_ask(lab, &request, &reply, NULL, 0, NULL);
+            lab_request(lab, &request, &reply, NULL, 0, NULL);
         }
         return result;
     }
@@ -278,7 +280,7 @@ int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error)
 static void forget_member(struct lab *lab, struct lab_member *member)
 {
     lab_ports_forget_node(lab, member->name);
-    member->used = false; /* its name stays: so its number is known again */
+    member->used = false; /* The name is kept, so that the node can get its number back. */
 }
 
 int lab_remove_node(struct lab *lab, const char *name, struct error *error)
@@ -289,7 +291,7 @@ int lab_remove_node(struct lab *lab, const char *name, struct error *error)
     if (!member)
         return error_set_at(error, -ENOENT, "name", "the lab has no node '%.100s'", name);
     snprintf(request.name, sizeof(request.name), "%s", name);
-    int result = lab_ask(lab, &request, &reply, NULL, 0, error);
+    int result = lab_request(lab, &request, &reply, NULL, 0, error);
     if (result == 0)
         forget_member(lab, member);
     return result;
@@ -306,13 +308,13 @@ static const char *set_ended(struct lab *lab, const char *name)
     return lab->ended;
 }
 
-/* A gateway without its process is no gateway: the node goes with it. */
+/* Removes the gateway node if one of its relay processes has exited, and then returns its name. */
 static const char *check_gateway(struct lab *lab)
 {
     if (!lab_ports_have_ended(lab))
         return NULL;
     if (lab_remove_node(lab, LAB_GATEWAY, NULL))
-        return NULL; /* the lab is lost */
+        return NULL; /* The supervisor has failed too. */
     return set_ended(lab, LAB_GATEWAY);
 }
 
@@ -324,7 +326,7 @@ const char *lab_check(struct lab *lab)
                                                    0, 0)) == 0) {
         struct lab_member *member = lab_find_member(lab, note.name);
         if (!member || member->serial != note.serial)
-            continue; /* removed meanwhile */
+            continue; /* The node has already been removed. */
         forget_member(lab, member);
         return set_ended(lab, note.name);
     }

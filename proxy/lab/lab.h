@@ -40,46 +40,47 @@ enum { LAB_NAME_MAX = 64, LAB_NODES_MAX = 128, LAB_PORTS_MAX = 64, LAB_NODE_ADDR
 enum { LAB_MTU_MIN = 576, LAB_MTU_MIN_IPV6 = 1280, LAB_MTU_MAX = 65535 };
 
 struct lab_options {
-    const char *subnet;  /* IPv4 network "10.77.0.0/24", the k-th node has its k-th host address */
-    const char *subnet6; /* IPv6 network "fd77::/64"; "": none */
-    bool subnet6_optional;           /* none where the machine has no IPv6, or it is switched off */
-    uint32_t mtu;                    /* LAB_MTU_MIN (with IPv6 LAB_MTU_MIN_IPV6) .. LAB_MTU_MAX */
-    uint64_t ring_bytes;             /* of each node's port; 0: the default */
-    const char *private_directories; /* each node has its own, empty; one a line; NULL: none */
-    const char *shared_directories;  /* the machine's, though they lie in such a one */
+    /* This is an IPv4 subnet such as "10.77.0.0/24". Node k gets its k-th host address. */
+    const char *subnet;
+    const char *subnet6;   /* an IPv6 subnet such as "fd77::/64", or "" for none */
+    bool subnet6_optional; /* subnet6 is ignored if IPv6 is missing or disabled. */
+    uint32_t mtu;          /* LAB_MTU_MIN (with IPv6 LAB_MTU_MIN_IPV6) .. LAB_MTU_MAX */
+    uint64_t ring_bytes;   /* the ring size of each node's port, or 0 for the default */
+    /* Each node gets its own empty copy of these. There is one per line, and the list may be
+     * NULL. */
+    const char *private_directories;
+    const char *shared_directories; /* These stay shared, even inside a private directory. */
 };
 
-/* What the node is, once it is there. */
+/* Describes a node that has been created. */
 struct lab_node {
     char name[LAB_NAME_MAX];
-    unsigned number; /* 1, 2, ...: of its addresses; kept when others go */
+    unsigned number; /* This starts at 1, determines the addresses, and never changes. */
     pid_t pid;       /* This is the node init's PID in this process's namespace. */
     unsigned char mac[6];
-    struct address addresses[LAB_NODE_ADDRESSES]; /* port 0 */
+    struct address addresses[LAB_NODE_ADDRESSES]; /* Their port is 0. */
     size_t address_count;
     bool on_host;              /* see lab_add_host */
-    int sockets[PACKET_RINGS]; /* of packet_sockets_open; the caller's from now on */
-    int diagnosis;             /* a NETLINK_SOCK_DIAG socket of its namespace; the caller's */
+    int sockets[PACKET_RINGS]; /* The caller owns these sockets from packet_sockets_open. */
+    int sock_diag_fd;          /* The caller owns this NETLINK_SOCK_DIAG socket of the node. */
 };
 
 struct lab;
 
-/* Starts the supervisor, which takes some milliseconds. Returns -EPERM with advice if the kernel
- * allows no namespaces, and -EINVAL with a place such as "subnet" for invalid options. */
+/* Starts the supervisor, which takes a few milliseconds. Returns -EPERM with advice if the kernel
+ * allows no namespaces, and -EINVAL with a location such as "subnet" for invalid options. */
 int lab_create(const struct lab_options *options, struct lab **lab, struct error *error);
-/* Ends all that runs in it; returns when it is gone. A process that was started from outside stays
- * a zombie until its parent has waited for it; that is not waited for longer than 5 s. NULL is
- * fine. */
+/* Kills all processes in the lab, and waits until it is gone. A process that entered from outside
+ * remains a zombie until its parent reaps it, and this waits at most 5 s for that. Accepts NULL. */
 void lab_destroy(struct lab *lab);
 /* These return the supervisor's PID, and whether it runs in a user namespace. */
 pid_t lab_supervisor(const struct lab *lab);
 bool lab_in_user_namespace(const struct lab *lab);
-/* Whether its nodes have IPv6 addresses, too. */
 bool lab_has_ipv6(const struct lab *lab);
 
-/* -EEXIST, -ENOSPC (no address left), -EINVAL for a name that is no host name, or means loopback.
- * The number is the one that a node of that name had before, if it is free, else the smallest that
- * no node has had, and when there is no such one the smallest that is free. */
+/* Creates a node. It gets the number that its name had before if that is free, or else the smallest
+ * that was never used, or else the smallest free one. Returns -EEXIST, -ENOSPC if no address is
+ * left, or -EINVAL if the name is not a valid host name or is reserved for loopback. */
 int lab_add_node(struct lab *lab, const char *name, struct lab_node *node, struct error *error);
 /* Works like lab_add_node, but the node's resolver asks the node with the number `name_server`,
  * which need not exist yet. With 0, the node keeps the host's /etc/resolv.conf. */
@@ -87,25 +88,28 @@ int lab_add_node_with_dns(struct lab *lab, const char *name, unsigned name_serve
                           struct lab_node *node, struct error *error);
 /* Returns the number of the node with this name, or 0 if there is none. */
 unsigned lab_node_number(struct lab *lab, const char *name);
-/* Kills what runs in it; its device is gone, and so are its name, its number, and ports that lead
- * to it (all ports, when it is the gateway). Zombies: as in lab_destroy, 2 s. -ENOENT. */
+/* Kills the node's processes, and removes its device, its name and its forwarded ports. Removing
+ * the gateway removes all ports. Waits at most 2 s for zombies (see lab_destroy). Returns -ENOENT
+ * if there is no such node. */
 int lab_remove_node(struct lab *lab, const char *name, struct error *error);
 
-/* A host port that leads to a node's: what connects to `listen` on the host reaches port `port` of
- * the node as a connection from the gateway, a node of the lab by the name of LAB_GATEWAY, which is
- * there from the first such port on; lab_add_host or lab_add_node must have made it. bound: where
- * it listens. TCP. -EADDRINUSE, ... with place "listen". */
+/* Forwarded connections pass through the node with this name. Create it with lab_add_host or
+ * lab_add_node before adding a port. */
 #define LAB_GATEWAY "gateway"
 /* Works like lab_add_node, for a gateway that is the host itself. Its device is in the host's
  * network, where the node's processes also run, and host and lab reach each other by address.
  * Returns -EINVAL unless severd is root, and -EADDRINUSE, naming free subnets, if the host has
  * another route to the lab's. */
 int lab_add_host(struct lab *lab, struct lab_node *node, struct error *error);
+/* Forwards TCP connections from `listen` on the host to `port` of the node, which sees them come
+ * from the gateway. Sets *bound to the listening address. Errors of the listener, such as
+ * -EADDRINUSE, have the location "listen". */
 int lab_add_port(struct lab *lab, const struct address *listen, const char *node, uint16_t port,
                  struct address *bound, struct error *error);
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error);
-/* The other way: what connects to that port of the gateway reaches `service`, an IP address, from
- * the host, marked as relayed (io/socket.h). -EADDRINUSE with place "port", -EINVAL with "out". */
+/* Forwards connections to the gateway's `port` to `service`, which must be an IP address. They are
+ * made from the host, and are marked as relayed (io/socket.h). Returns -EADDRINUSE with the
+ * location "port", or -EINVAL with the location "out". */
 int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *service,
                      struct error *error);
 int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error);

@@ -8,7 +8,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/wait.h"
 
-/* One control message, aligned. */
+/* This union is a correctly aligned buffer for one control message. */
 union control {
     struct cmsghdr header;
     char bytes[CMSG_SPACE(MESSAGE_FDS_MAX * sizeof(int))];
@@ -22,7 +22,7 @@ int message_pair(int fds[2])
 int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t fd_count)
 {
     union control control = {0};
-    union { /* iovec's pointer is not const */
+    union { /* This casts away const for the iovec. */
         const void *given;
         void *taken;
     } base = {bytes};
@@ -45,15 +45,15 @@ int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t 
     return sent == (ssize_t)size ? 0 : -EPROTO;
 }
 
-/* What came takes the place of fds; what there is no place for is closed. */
+/* Stores the received descriptors in `fds`, and closes those that do not fit. */
 static void take_fds(struct msghdr *message, int *fds, size_t fd_count)
 {
     for (struct cmsghdr *header = CMSG_FIRSTHDR(message); header;
          header = CMSG_NXTHDR(message, header)) {
         if (header->cmsg_level != SOL_SOCKET || header->cmsg_type != SCM_RIGHTS)
             continue;
-        size_t came = (header->cmsg_len - CMSG_LEN(0)) / sizeof(int);
-        for (size_t i = 0; i < came; i++) {
+        size_t received = (header->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+        for (size_t i = 0; i < received; i++) {
             int fd;
             memcpy(&fd, CMSG_DATA(header) + i * sizeof(int), sizeof(fd));
             if (i < fd_count)

@@ -8,18 +8,21 @@
 
 enum { MESSAGE_FDS_MAX = 4 };
 
-/* Both close on exec. 0 or -errno. */
+/* Creates a socket pair with close-on-exec set. Returns 0 or -errno. */
 int message_pair(int fds[2]);
-/* Never waits: -EAGAIN when the other end has not read for long. -EPIPE when it is gone. */
+/* Sends a message without blocking. Returns -EAGAIN if the peer's queue is full, and -EPIPE if the
+ * peer has closed its socket. */
 int message_send(int fd, const void *bytes, size_t size, const int *fds, size_t fd_count);
-/* Waits for one message of exactly `size` bytes, until the monotonic deadline (0: does not wait).
- * fds: room for fd_count descriptors, -1 where none came; the caller's to close, and close on exec.
- * 0, -EPIPE at the other end's end, -ETIMEDOUT, -EPROTO for another size, -EMFILE when the message
- * came and this process has no descriptors left for what was with it. */
+/* Waits until the monotonic deadline for a message of exactly `size` bytes. With a deadline of 0,
+ * it does not wait. `fds` receives up to fd_count close-on-exec descriptors, which the caller owns,
+ * and its unused entries become -1.
+ *
+ * Returns 0, -ETIMEDOUT, -EPIPE if the peer has closed its socket, -EPROTO for a wrong size, or
+ * -EMFILE if the message arrived but this process could not accept its descriptors. */
 int message_receive(int fd, void *bytes, size_t size, int *fds, size_t fd_count,
                     uint64_t deadline_ns);
 
-/* Closes all that are not -1, and makes them -1. */
+/* Closes each descriptor that is not -1, and sets it to -1. */
 void message_close_fds(int *fds, size_t fd_count);
 
 #endif

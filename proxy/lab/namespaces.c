@@ -18,8 +18,8 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
                      advice);
 }
 
-/* An id map may be written without privilege when it is one's own id alone, and nobody can leave a
- * group by it. */
+/* Maps the caller's IDs to themselves. This needs no privileges if only its own IDs are mapped and
+ * setgroups is denied. */
 static int map_ids(unsigned uid, unsigned gid)
 {
     char map[64];
@@ -60,7 +60,7 @@ int namespaces_enter(bool *user_namespace, struct error *error)
         /* Without this check the lab would start, and adding its first node would fail. */
         return refuse(&facts, -EPERM, "network devices", error);
     }
-    /* What is unmounted outside later goes here, too: a lab holds no disk. */
+    /* Unmounts on the host propagate into the lab, so that it never keeps a disk busy. */
     if (mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL))
         return refuse(&facts, -errno, "private mounts", error);
     return 0;

@@ -6,10 +6,9 @@
 
 #include "proxy/base/error.h"
 
-/* Takes the calling process, which has one thread, into network and mount namespaces of its own;
- * where that is not allowed, into a user namespace first, in which it has the ids that it had
- * outside. Nothing that is mounted afterwards is seen outside. -EPERM, -ENOSPC, ... with what to do
- * about it. */
+/* Moves the single-threaded caller into new network and mount namespaces. If it lacks the
+ * privileges, it first enters a user namespace in which it keeps its IDs. Later mounts are not
+ * visible outside. Returns 0, or -errno such as -EPERM or -ENOSPC with advice in the message. */
 int namespaces_enter(bool *user_namespace, struct error *error);
 
 #endif

@@ -24,7 +24,7 @@
 #define END_NS (2 * NS_PER_S)
 
 /* Closes all the supervisor's descriptors except `socket`, which becomes descriptor 3. */
-static int leave_descriptors(int socket)
+static int close_inherited_descriptors(int socket)
 {
     int null = open("/dev/null", O_RDWR);
     if (null < 0 || dup2(socket, STDERR_FILENO + 1) < 0)
@@ -34,8 +34,8 @@ static int leave_descriptors(int socket)
     return kernel_close_from(STDERR_FILENO + 2);
 }
 
-static int settle(const char *name, const struct directories *directories,
-                  const struct address *name_server, struct error *error)
+static int set_up_node(const char *name, const struct directories *directories,
+                       const struct address *name_server, struct error *error)
 {
     if (sethostname(name, strlen(name)))
         return error_set(error, -errno, "cannot set the host name: %s", strerror(errno));
@@ -50,13 +50,13 @@ static int settle(const char *name, const struct directories *directories,
         result = directories_make(directories, error);
     if (result == 0 && name_server->length)
         result = hosts_use_name_server(name_server, error);
-    if (result == 0 && (result = view_disarm()))
+    if (result == 0 && (result = view_drop_capabilities()))
         error_set(error, result, "capabilities: %s", strerror(-result));
     return result;
 }
 
-static _Noreturn void hold(const char *name, const struct directories *directories,
-                           const struct address *name_server, int socket)
+static _Noreturn void init_main(const char *name, const struct directories *directories,
+                                const struct address *name_server, int socket)
 {
     struct sigaction automatic = {.sa_handler = SIG_IGN};
     struct error error = {0};
@@ -64,11 +64,11 @@ static _Noreturn void hold(const char *name, const struct directories *directori
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     snprintf(title, sizeof(title), "lab-%s", name);
     prctl(PR_SET_NAME, title);
-    sigaction(SIGCHLD, &automatic, NULL); /* the kernel reaps what ends, orphans included */
-    if (leave_descriptors(socket))
+    sigaction(SIGCHLD, &automatic, NULL); /* The kernel then reaps children and orphans. */
+    if (close_inherited_descriptors(socket))
         _exit(EXIT_FAILURE);
     socket = STDERR_FILENO + 1;
-    int result = settle(name, directories, name_server, &error);
+    int result = set_up_node(name, directories, name_server, &error);
     if (message_send(socket, &error, sizeof(error), NULL, 0) || result)
         _exit(EXIT_FAILURE);
     while (read(socket, &byte, 1) < 0 && errno == EINTR)
@@ -104,7 +104,7 @@ int node_init_start(const char *name, const struct directories *directories,
     if (pid == 0 && network >= 0 && setns(network, CLONE_NEWNET))
         _exit(EXIT_FAILURE);
     if (pid == 0)
-        hold(name, directories, name_server, pair[1]);
+        init_main(name, directories, name_server, pair[1]);
     close(pair[1]);
     if (pid < 0) {
         close(pair[0]);

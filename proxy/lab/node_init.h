@@ -12,7 +12,7 @@
 struct node_init {
     pid_t pid;
     int pidfd;
-    int socket; /* that it holds the other end of: it dies when this closes */
+    int socket; /* The init process exits when this socket is closed. */
 };
 
 /* Starts a child in new PID, network, mount, UTS and IPC namespaces, with the host name `name`, the
@@ -23,11 +23,11 @@ struct node_init {
 int node_init_start(const char *name, const struct directories *directories,
                     const struct address *name_server, int network, struct node_init *node_init,
                     struct error *error);
-/* SIGKILL: every process of the node dies with it. */
+/* Sends SIGKILL to the init process, which kills every process in the node. */
 void node_init_kill(const struct node_init *node_init);
-/* Waits until it and all of its node's processes are gone, but not longer than until the monotonic
- * deadline: a process that was started from outside stays, dead, until its parent has waited for
- * it, and that parent may be waiting for this. Then it is only forgotten. */
+/* Waits until all the node's processes are gone or the monotonic deadline has passed, and closes
+ * the descriptors. The deadline is needed because a process that entered from outside remains a
+ * zombie until its parent reaps it, and that parent may be waiting for the caller. */
 void node_init_reap(struct node_init *node_init, uint64_t deadline_ns);
 
 #endif

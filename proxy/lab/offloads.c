@@ -26,15 +26,15 @@
 
 enum { FEATURES_MAX = 256, WORD_BITS = 32, WORDS = FEATURES_MAX / WORD_BITS };
 
-/* Whether a feature of a device, by the name that `ethtool -k` has for it, makes packets that a
- * virtio-net header can't describe. */
-static bool is_beyond_header(const char *feature, bool has_udp_gso)
+/* Returns whether a device feature, named as in `ethtool -k`, produces packets that a virtio-net
+ * header cannot describe. */
+static bool is_unsupported(const char *feature, bool has_udp_gso)
 {
     static const char end[] = "-segmentation";
-    static const char *const beyond[] = {"tx-gso-partial", "tx-gso-list", "tx-checksum-sctp"};
+    static const char *const unsupported[] = {"tx-gso-partial", "tx-gso-list", "tx-checksum-sctp"};
     size_t length = strlen(feature), tail = sizeof(end) - 1;
-    for (size_t i = 0; i < sizeof(beyond) / sizeof(beyond[0]); i++)
-        if (strcmp(feature, beyond[i]) == 0)
+    for (size_t i = 0; i < sizeof(unsupported) / sizeof(unsupported[0]); i++)
+        if (strcmp(feature, unsupported[i]) == 0)
             return true;
     if (strncmp(feature, "tx-", 3) != 0 || length < tail ||
         strcmp(feature + length - tail, end) != 0)
@@ -44,21 +44,21 @@ static bool is_beyond_header(const char *feature, bool has_udp_gso)
     return strncmp(feature, "tx-tcp", 6) != 0;
 }
 
-static int ask(int fd, const char *device, void *query)
+static int call_ethtool(int fd, const char *device, void *query)
 {
     struct ifreq request = {.ifr_data = query};
     snprintf(request.ifr_name, sizeof(request.ifr_name), "%s", device);
-    return ioctl(fd, SIOCETHTOOL, &request) < 0 ? -errno : 0; /* above 0: what was refused */
+    /* A positive result only reports features that could not be changed. */
+    return ioctl(fd, SIOCETHTOOL, &request) < 0 ? -errno : 0;
 }
 
-/* How many features there are. */
 static int count_features(int fd, const char *device, uint32_t *count)
 {
     union {
         struct ethtool_sset_info info;
         unsigned char room[sizeof(struct ethtool_sset_info) + sizeof(uint32_t)];
     } sets = {.info = {.cmd = ETHTOOL_GSSET_INFO, .sset_mask = UINT64_C(1) << ETH_SS_FEATURES}};
-    int result = ask(fd, device, &sets);
+    int result = call_ethtool(fd, device, &sets);
     if (result)
         return result;
     *count = sets.info.sset_mask ? sets.info.data[0] : 0;
@@ -72,7 +72,7 @@ static int read_names(int fd, const char *device, uint32_t count, char names[][E
         return -ENOMEM;
     *strings = (struct ethtool_gstrings){
         .cmd = ETHTOOL_GSTRINGS, .string_set = ETH_SS_FEATURES, .len = count};
-    int result = ask(fd, device, strings);
+    int result = call_ethtool(fd, device, strings);
     for (uint32_t i = 0; i < count && result == 0; i++)
         snprintf(names[i], ETH_GSTRING_LEN, "%s", (char *)strings->data + i * ETH_GSTRING_LEN);
     free(strings);
@@ -95,9 +95,9 @@ static int limit_features(int fd, const char *device, uint32_t count)
     off.head.cmd = ETHTOOL_SFEATURES;
     off.head.size = (count + WORD_BITS - 1) / WORD_BITS;
     for (uint32_t i = 0; i < count; i++)
-        if (is_beyond_header(names[i], has_udp_gso))
+        if (is_unsupported(names[i], has_udp_gso))
             off.head.features[i / WORD_BITS].valid |= UINT32_C(1) << i % WORD_BITS;
-    return ask(fd, device, &off);
+    return call_ethtool(fd, device, &off);
 }
 
 int offloads_limit(const char *device)

@@ -18,15 +18,16 @@
 #define LOCK_NS (5 * NS_PER_S)
 enum { NETWORK_MAX = 64 };
 
-struct ways {
+struct routing {
     struct nl_cache *routes;
     int own; /* the index of the device whose routes don't count */
 };
 
-/* Private networks that are offered: each number of a range between two texts. */
+/* These private subnets are suggested to the user. Each candidate consists of a prefix, a number
+ * from a range, and a suffix. */
 static const struct offer {
     int family;
-    const char *before, *behind;
+    const char *prefix, *suffix;
     unsigned first, last;
 } offers[] = {
     {AF_INET, "10.", ".0.0/24", 78, 255},    {AF_INET, "172.30.", ".0/24", 77, 255},
@@ -40,18 +41,18 @@ static int device_of(struct rtnl_route *route)
     return hop ? rtnl_route_nh_get_ifindex(hop) : 0;
 }
 
-/* *found: a route into the network, or around it; NULL: none. False when that can't be known. */
-static bool find_way(const struct ways *ways, const char *text, struct rtnl_route **found)
+/* Sets *found to a route that overlaps the subnet, or to NULL. Returns false if libnl fails. */
+static bool find_overlap(const struct routing *routing, const char *text, struct rtnl_route **found)
 {
     struct nl_addr *network;
     *found = NULL;
     if (nl_addr_parse(text, strchr(text, ':') ? AF_INET6 : AF_INET, &network))
         return false;
-    for (struct nl_object *at = nl_cache_get_first(ways->routes); at && !*found;
+    for (struct nl_object *at = nl_cache_get_first(routing->routes); at && !*found;
          at = nl_cache_get_next(at)) {
         struct rtnl_route *route = (struct rtnl_route *)(void *)at;
         struct nl_addr *to = rtnl_route_get_dst(route);
-        if (to && nl_addr_get_prefixlen(to) > 0 && device_of(route) != ways->own &&
+        if (to && nl_addr_get_prefixlen(to) > 0 && device_of(route) != routing->own &&
             nl_addr_cmp_prefix(network, to) == 0)
             *found = route;
     }
@@ -59,35 +60,36 @@ static bool find_way(const struct ways *ways, const char *text, struct rtnl_rout
     return true;
 }
 
-static bool find_free(const struct ways *ways, int family, char network[NETWORK_MAX])
+static bool find_free(const struct routing *routing, int family, char network[NETWORK_MAX])
 {
     struct rtnl_route *route;
     for (size_t i = 0; i < sizeof(offers) / sizeof(offers[0]); i++) {
         for (unsigned k = offers[i].first; offers[i].family == family && k <= offers[i].last; k++) {
-            snprintf(network, NETWORK_MAX, "%s%u%s", offers[i].before, k, offers[i].behind);
-            if (find_way(ways, network, &route) && !route)
+            snprintf(network, NETWORK_MAX, "%s%u%s", offers[i].prefix, k, offers[i].suffix);
+            if (find_overlap(routing, network, &route) && !route)
                 return true;
         }
     }
     return false;
 }
 
-static void advise(const struct ways *ways, bool ipv6, char *advice, size_t size)
+static void advise(const struct routing *routing, bool ipv6, char *advice, size_t size)
 {
     char subnet[NETWORK_MAX], subnet6[NETWORK_MAX];
-    if (!find_free(ways, AF_INET, subnet))
+    if (!find_free(routing, AF_INET, subnet))
         snprintf(advice, size, "a --subnet that 'ip route' does not list");
-    else if (ipv6 && find_free(ways, AF_INET6, subnet6))
+    else if (ipv6 && find_free(routing, AF_INET6, subnet6))
         snprintf(advice, size, "free addresses: --subnet %s,%s", subnet, subnet6);
     else
         snprintf(advice, size, "free addresses: --subnet %s --subnet6 none", subnet);
 }
 
-static int refuse(const struct ways *ways, struct rtnl_route *route, bool ipv6, struct error *error)
+static int refuse(const struct routing *routing, struct rtnl_route *route, bool ipv6,
+                  struct error *error)
 {
     char to[NETWORK_MAX], device[IF_NAMESIZE], advice[3 * NETWORK_MAX];
     bool named = if_indextoname((unsigned)device_of(route), device) != NULL;
-    advise(ways, ipv6, advice, sizeof(advice));
+    advise(routing, ipv6, advice, sizeof(advice));
     return error_set(
         error, -EADDRINUSE,
         "the host already has a route to the lab's addresses (%s%s%s): create the lab with %s",
@@ -95,7 +97,7 @@ static int refuse(const struct ways *ways, struct rtnl_route *route, bool ipv6, 
         named ? device : "", advice);
 }
 
-static int check_networks(const struct ways *ways, const struct device_spec *spec,
+static int check_networks(const struct routing *routing, const struct device_spec *spec,
                           struct error *error)
 {
     for (size_t a = 0; a < spec->address_count; a++) {
@@ -103,30 +105,31 @@ static int check_networks(const struct ways *ways, const struct device_spec *spe
         struct rtnl_route *route;
         snprintf(network, sizeof(network), "%s/%u", address_format_host(&spec->addresses[a], host),
                  spec->prefixes[a]);
-        if (!find_way(ways, network, &route))
+        if (!find_overlap(routing, network, &route))
             return error_set(error, -EIO, "out of memory while checking the host's routes");
         if (route)
-            return refuse(ways, route, spec->address_count > 1, error);
+            return refuse(routing, route, spec->address_count > 1, error);
     }
     return 0;
 }
 
 int overlap_check(const struct device_spec *spec, int index, struct error *error)
 {
-    struct ways ways = {.own = index};
+    struct routing routing = {.own = index};
     struct nl_sock *socket = nl_socket_alloc();
     int result = socket ? nl_connect(socket, NETLINK_ROUTE) : -NLE_NOMEM;
     if (result == 0)
-        result = rtnl_route_alloc_cache(socket, AF_UNSPEC, 0, &ways.routes);
+        result = rtnl_route_alloc_cache(socket, AF_UNSPEC, 0, &routing.routes);
     nl_socket_free(socket);
     if (result)
         return error_set(error, -EIO, "cannot read the host's routes: %s", nl_geterror(result));
-    result = check_networks(&ways, spec, error);
-    nl_cache_free(ways.routes);
+    result = check_networks(&routing, spec, error);
+    nl_cache_free(routing.routes);
     return result;
 }
 
-/* An abstract name is of one network namespace, as routes are, and goes with its process. */
+/* The lock is an abstract socket name. Like routes, it is local to a network namespace, and it is
+ * released when its process exits. */
 int overlap_lock(void)
 {
     static const struct sockaddr_un name = {.sun_family = AF_UNIX,

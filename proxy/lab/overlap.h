@@ -6,14 +6,15 @@
 #include "proxy/base/error.h"
 #include "proxy/lab/devices.h"
 
-/* -EADDRINUSE, with networks that are free, when some address of the device's networks leads
- * elsewhere: by a route, other than a default one, that is not the device's own (index). -EIO when
- * that can't be known. */
+/* Returns -EADDRINUSE and suggests free subnets if an existing route overlaps the device's subnets.
+ * Default routes and those of the device itself (`index`) are ignored. Returns -EIO if the routes
+ * cannot be read. */
 int overlap_check(const struct device_spec *spec, int index, struct error *error);
 
-/* Waits until no other lab is between its check and its routes, so that one of two has the network.
- * Returns a descriptor to close afterwards. Any user could hold this lock, so it is -1 after 5 s:
- * then only a second check keeps two labs apart, and both may fail it. */
+/* Takes a lock to hold while checking and adding routes, so that only one of two competing labs
+ * gets a subnet. Returns a descriptor, which releases the lock when it is closed. Any user could
+ * hold the lock, so this gives up and returns -1 after 5 s. Only a second check then keeps two labs
+ * apart, and both may fail it. */
 int overlap_lock(void);
 
 #endif

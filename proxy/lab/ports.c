@@ -15,13 +15,13 @@
 
 #define RESPONSE_NS (10 * NS_PER_S)
 
-static int take_reply(int relay, struct error *error)
+static int receive_reply(int relay, struct error *error)
 {
     struct gateway_reply reply;
     int result =
         message_receive(relay, &reply, sizeof(reply), NULL, 0, monotonic_now_ns() + RESPONSE_NS);
     if (result) {
-        shutdown(relay, SHUT_RDWR); /* lab_check takes it for ended */
+        shutdown(relay, SHUT_RDWR); /* lab_check will treat the relay as exited. */
         return error_set(error, -EIO, "the lab's gateway does not respond: %s", strerror(-result));
     }
     if (reply.result && error)
@@ -37,10 +37,10 @@ static int open_gateway(struct lab *lab, struct error *error)
         return 0;
     if (!lab_find_member(lab, LAB_GATEWAY))
         return error_set(error, -ENOENT, "the lab has no node '%s'", LAB_GATEWAY);
-    int result = lab_ask(lab, &request, &reply, &lab->gateway, SUPERVISOR_GATEWAY_FDS, error);
+    int result = lab_request(lab, &request, &reply, &lab->gateway, SUPERVISOR_GATEWAY_FDS, error);
     if (result)
         return result;
-    result = take_reply(lab->gateway, error);
+    result = receive_reply(lab->gateway, error);
     if (result == 0)
         result = lab_watch(lab, lab->gateway, error);
     if (result)
@@ -54,7 +54,8 @@ static void close_outlet(struct lab *lab)
     lab->outlet = (struct lab_supervisor){.pidfd = -1, .control = -1, .notes = -1};
 }
 
-/* The outlet is not the supervisor's child, which could not return to the host's network. */
+/* severd starts the outlet itself, because a child of the supervisor could not return to the host's
+ * network namespace. */
 static int open_outlet(struct lab *lab, struct error *error)
 {
     struct supervisor_request request = {.verb = SUPERVISOR_OUTLET};
@@ -65,7 +66,7 @@ static int open_outlet(struct lab *lab, struct error *error)
         (result = message_send(lab->outlet.control, &request, sizeof(request), NULL, 0)))
         error_set(error, result, "the lab's gateway has exited: %s", strerror(-result));
     if (result == 0)
-        result = take_reply(lab->outlet.control, error);
+        result = receive_reply(lab->outlet.control, error);
     if (result == 0)
         result = lab_watch(lab, lab->outlet.control, error);
     if (result)
@@ -73,13 +74,12 @@ static int open_outlet(struct lab *lab, struct error *error)
     return result;
 }
 
-static int ask_gateway(int relay, const struct gateway_request *request, int fd,
-                       struct error *error)
+static int call_relay(int relay, const struct gateway_request *request, int fd, struct error *error)
 {
     int result = message_send(relay, request, sizeof(*request), fd >= 0 ? &fd : NULL, fd >= 0);
     if (result)
         return error_set(error, -EIO, "the lab's gateway has exited: %s", strerror(-result));
-    return take_reply(relay, error);
+    return receive_reply(relay, error);
 }
 
 static uint16_t find_free(const struct lab *lab)
@@ -110,7 +110,7 @@ int lab_add_port(struct lab *lab, const struct address *listen, const char *node
     }
     request.upstream = member->addresses[0];
     address_set_port(&request.upstream, port);
-    result = ask_gateway(lab->gateway, &request, fd, error);
+    result = call_relay(lab->gateway, &request, fd, error);
     close(fd);
     if (result)
         return result;
@@ -124,7 +124,7 @@ static int remove_slot(struct lab *lab, unsigned slot, struct error *error)
 {
     struct gateway_request request = {.slot = (uint16_t)slot};
     lab->ports[slot].used = false;
-    return ask_gateway(lab->gateway, &request, -1, error);
+    return call_relay(lab->gateway, &request, -1, error);
 }
 
 int lab_remove_port(struct lab *lab, const struct address *bound, struct error *error)
@@ -140,9 +140,9 @@ int lab_remove_port(struct lab *lab, const struct address *bound, struct error *
                         address_format(bound, text));
 }
 
-/* --- ports that lead out --- */
+/* --- outbound ports --- */
 
-/* LAB_PORTS_MAX: there is none. */
+/* Returns the slot of the outbound port, or LAB_PORTS_MAX if there is none. */
 static uint16_t find_out(const struct lab *lab, uint16_t port)
 {
     uint16_t slot = 0;
@@ -156,10 +156,10 @@ static uint16_t outlet_slot(uint16_t slot, size_t address)
     return (uint16_t)(address * LAB_PORTS_MAX + slot);
 }
 
-/* On one address of the gateway. Where that is the host, a service that listens on all addresses
- * has the port there already, and needs no relay. */
-static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t address,
-                    uint16_t slot, const struct address *service, struct error *error)
+/* Forwards the port on one address of the gateway. If the gateway is the host, a service that
+ * listens on all addresses is already reachable there and needs no relay. */
+static int forward_out(struct lab *lab, const struct lab_member *gateway, size_t address,
+                       uint16_t slot, const struct address *service, struct error *error)
 {
     struct supervisor_request listen = {
         .verb = SUPERVISOR_LISTEN, .name = LAB_GATEWAY, .listen = gateway->addresses[address]};
@@ -169,7 +169,7 @@ static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t ad
     uint16_t port = lab->ports[slot].out;
     int fd;
     address_set_port(&listen.listen, port);
-    int result = lab_ask(lab, &listen, &reply, &fd, 1, error);
+    int result = lab_request(lab, &listen, &reply, &fd, 1, error);
     if (result == -EADDRINUSE && gateway->on_host && address_is_loopback(service) &&
         address_port(service) == port)
         return 0;
@@ -179,7 +179,7 @@ static int lead_out(struct lab *lab, const struct lab_member *gateway, size_t ad
                             port);
     if (result)
         return result;
-    result = ask_gateway(lab->outlet.control, &relay, fd, error);
+    result = call_relay(lab->outlet.control, &relay, fd, error);
     close(fd);
     return result;
 }
@@ -192,7 +192,8 @@ static int check_out(const struct lab *lab, const struct lab_member *gateway, ui
             error, -EADDRINUSE, "port",
             "%s:%u is already forwarded: remove it with severctl lab port remove first",
             LAB_GATEWAY, port);
-    /* The other end of a unix socket would take the node for severd's user. */
+    /* Unix sockets are rejected, because the service would see severd's credentials for the
+     * node. */
     if (address_port(service) == 0)
         return error_set_at(error, -EINVAL, "out",
                             "a service must be an IP address and a port, such as 127.0.0.1:5432");
@@ -218,7 +219,7 @@ int lab_add_port_out(struct lab *lab, uint16_t port, const struct address *servi
         return result;
     lab->ports[slot] = (struct lab_port){.used = true, .node = LAB_GATEWAY, .out = port};
     for (size_t a = 0; a < lab->subnet_count && result == 0; a++)
-        result = lead_out(lab, gateway, a, slot, service, error);
+        result = forward_out(lab, gateway, a, slot, service, error);
     if (result)
         lab_remove_port_out(lab, port, NULL);
     return result;
@@ -233,12 +234,12 @@ int lab_remove_port_out(struct lab *lab, uint16_t port, struct error *error)
     lab->ports[slot].used = false;
     for (size_t a = 0; a < lab->subnet_count && result == 0; a++) {
         struct gateway_request request = {.slot = outlet_slot(slot, a)};
-        result = ask_gateway(lab->outlet.control, &request, -1, error);
+        result = call_relay(lab->outlet.control, &request, -1, error);
     }
     return result;
 }
 
-/* --- ends --- */
+/* --- cleanup --- */
 
 static bool has_ended(int relay)
 {

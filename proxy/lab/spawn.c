@@ -88,7 +88,7 @@ bool lab_supervisor_is_stopped(const struct lab_supervisor *supervisor)
     char path[64], text[256];
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)supervisor->pid);
     kernel_file_read(path, text, sizeof(text));
-    const char *state = strrchr(text, ')'); /* behind the program's name */
+    const char *state = strrchr(text, ')'); /* The state follows the program's name. */
     return state && (strncmp(state, ") T", 3) == 0 || strncmp(state, ") t", 3) == 0);
 }
 
@@ -104,14 +104,16 @@ static void await_end(int pidfd)
 void lab_supervisor_end(struct lab_supervisor *supervisor)
 {
     if (supervisor->control >= 0)
-        shutdown(supervisor->control, SHUT_RDWR); /* whoever else may hold it open */
+        /* This signals EOF even if another process has a copy of the socket. */
+        shutdown(supervisor->control, SHUT_RDWR);
     message_close_fds(&supervisor->control, 1);
     message_close_fds(&supervisor->notes, 1);
     if (supervisor->pid <= 0)
         return;
     if (!lab_supervisor_is_stopped(supervisor))
         await_end(supervisor->pidfd);
-    kill(supervisor->pid, SIGKILL); /* no effect on one that has ended: its pid is still its own */
+    /* This is safe after an exit, because the PID is not reused before waitpid. */
+    kill(supervisor->pid, SIGKILL);
     while (waitpid(supervisor->pid, NULL, 0) < 0 && errno == EINTR)
         ;
     message_close_fds(&supervisor->pidfd, 1);

@@ -8,7 +8,7 @@
 
 #include "proxy/base/units.h"
 
-/* What no host of a subnet has, as prefixes. */
+/* Describes an address range that nodes cannot use. */
 struct reserved {
     int family;
     unsigned prefix;

@@ -8,17 +8,17 @@
 #include "proxy/base/error.h"
 
 struct subnet {
-    int family;          /* AF_INET or AF_INET6; 0: none */
-    unsigned prefix;     /* length */
-    uint8_t network[16]; /* in network order, from the first byte on */
+    int family;          /* AF_INET, AF_INET6, or 0 if unset */
+    unsigned prefix;     /* the prefix length in bits */
+    uint8_t network[16]; /* This is in network byte order. IPv4 uses the first four bytes. */
 };
 
-/* "10.77.0.0/24": the network's first address and its length, 8 to 30; "fd77::/64": 16 to 126.
- * Networks that hosts can't have (loopback, multicast, link-local, ...) are refused. -EINVAL with
- * what to write instead. */
+/* Parses a subnet such as "10.77.0.0/24" or "fd77::/64". The host bits must be zero, and the prefix
+ * length must be 8 to 30 for IPv4 or 16 to 126 for IPv6. Reserved ranges such as loopback,
+ * multicast and link-local are rejected. Returns 0, or -EINVAL with advice. */
 int subnet_parse(const char *text, int family, struct subnet *subnet, struct error *error);
-/* The k-th host address (k from 1), port 0. -ENOSPC when the network ends before; the last address
- * of an IPv4 network is its broadcast address. */
+/* Computes the k-th host address, counting from 1, with port 0. Returns -ENOSPC if the subnet is
+ * too small. The IPv4 broadcast address is never used. */
 int subnet_address(const struct subnet *subnet, unsigned k, struct address *address);
 
 #endif

@@ -26,7 +26,7 @@
 #include "proxy/lab/node_init.h"
 #include "proxy/lab/view.h"
 
-/* How long it waits for dead processes of a node that is removed; of all when the lab ends. */
+/* These limit the wait for zombie processes when a node is removed and when the lab ends. */
 #define REMOVE_NS (2 * NS_PER_S)
 #define END_NS (5 * NS_PER_S)
 
@@ -35,14 +35,14 @@ struct node {
     uint64_t serial;
     struct device_spec device;
     struct node_init node_init;
-    int index; /* of the outer device */
+    int index; /* the outer device's index */
     struct device_watch watch;
 };
 
 struct supervisor {
     struct devices devices;
-    int hosts;        /* the file; -1 before SUPERVISOR_START */
-    int host_network; /* -1: it can't be entered */
+    int hosts;        /* the hosts file, or -1 before SUPERVISOR_START */
+    int host_network; /* the host's network namespace, or -1 if it cannot be entered */
     struct directories directories;
     struct node nodes[LAB_NODES_MAX];
     size_t node_count;
@@ -73,7 +73,7 @@ static int start(struct supervisor *supervisor, const struct directories *direct
     supervisor->directories = *directories;
     supervisor->host_network = open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
     int result = namespaces_enter(&reply->user_namespace, error);
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* a new user namespace had cleared it */
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* Entering a user namespace clears this setting. */
     if (reply->user_namespace)
         message_close_fds(&supervisor->host_network, 1);
     if (result || (result = hosts_mount(&supervisor->hosts, error)) ||
@@ -83,10 +83,10 @@ static int start(struct supervisor *supervisor, const struct directories *direct
     return write_hosts(supervisor, error);
 }
 
-/* Creates the device, sockets and settings of a node whose init runs. `fds` gets
- * SUPERVISOR_NODE_FDS. */
-static int equip(struct supervisor *supervisor, struct node *node, uint64_t ring_bytes, int *fds,
-                 struct error *error)
+/* Creates the device, sockets and settings of a node whose init is running. `fds` receives
+ * SUPERVISOR_NODE_FDS descriptors. */
+static int set_up_network(struct supervisor *supervisor, struct node *node, uint64_t ring_bytes,
+                          int *fds, struct error *error)
 {
     int result = devices_create(&supervisor->devices, &node->device, node->node_init.pid,
                                 &node->index, error);
@@ -104,7 +104,7 @@ static int equip(struct supervisor *supervisor, struct node *node, uint64_t ring
     return result;
 }
 
-/* network: that the node is to be in, -1: one of its own. */
+/* Adds a node in the network namespace `network`, or in a new one if that is -1. */
 static int add_to(struct supervisor *supervisor, const struct supervisor_request *request,
                   int network, struct supervisor_reply *reply, int *fds)
 {
@@ -118,7 +118,7 @@ static int add_to(struct supervisor *supervisor, const struct supervisor_request
                                  network, &node->node_init, error);
     if (result)
         return result;
-    result = equip(supervisor, node, request->ring_bytes, fds, error);
+    result = set_up_network(supervisor, node, request->ring_bytes, fds, error);
     if (result == 0) {
         supervisor->node_count++;
         result = write_hosts(supervisor, error);
@@ -157,7 +157,8 @@ static struct node *find_node(struct supervisor *supervisor, const char *name)
     return NULL;
 }
 
-/* Its device goes at once: sockets that are still open somewhere would keep the namespace. */
+/* Removes a node. Its device is deleted explicitly, because an open socket elsewhere could keep the
+ * namespace alive. */
 static void drop(struct supervisor *supervisor, struct node *node)
 {
     close_if_open(node->watch.fd);
@@ -167,7 +168,7 @@ static void drop(struct supervisor *supervisor, struct node *node)
     size_t after = (size_t)(&supervisor->nodes[supervisor->node_count] - (node + 1));
     memmove(node, node + 1, after * sizeof(*node));
     supervisor->node_count--;
-    write_hosts(supervisor, NULL); /* it only shrinks */
+    write_hosts(supervisor, NULL); /* The file only shrinks, so it cannot run out of space. */
 }
 
 static int open_gateway(struct supervisor *supervisor, const char *name, int *fd,
@@ -217,7 +218,7 @@ static int serve(struct supervisor *supervisor, const struct supervisor_request 
     return error_set(&reply->error, -EPROTO, "unknown request");
 }
 
-/* False: severd has gone. */
+/* Serves one request. Returns false if severd has gone. */
 static bool take_request(struct supervisor *supervisor)
 {
     struct supervisor_request request;
@@ -247,7 +248,7 @@ static bool report_end(struct supervisor *supervisor, struct node *node)
     return message_send(SUPERVISOR_NOTES_FD, &note, sizeof(note), NULL, 0) == 0;
 }
 
-/* One turn; false: the lab ends. */
+/* Runs one iteration of the event loop. Returns false when the lab should end. */
 static bool turn(struct supervisor *supervisor)
 {
     struct pollfd polled[2 * LAB_NODES_MAX + 1];
@@ -266,7 +267,8 @@ static bool turn(struct supervisor *supervisor)
             devices_restore(&supervisor->devices, &node->device, node->node_init.pidfd,
                             &node->watch);
     }
-    for (size_t i = count; i-- > 0;) /* from the end: drop moves those behind */
+    /* Iterate backwards, because removing a node moves the later ones. */
+    for (size_t i = count; i-- > 0;)
         if (polled[i].revents && !report_end(supervisor, &supervisor->nodes[i]))
             return false;
     return polled[count].revents == 0 || take_request(supervisor);
@@ -278,7 +280,9 @@ static void end_all(struct supervisor *supervisor)
     for (size_t i = 0; i < supervisor->node_count; i++)
         node_init_kill(&supervisor->nodes[i].node_init);
     for (size_t i = 0; i < supervisor->node_count; i++) {
-        if (supervisor->nodes[i].device.host_name[0]) /* others may go a moment later */
+        /* The host's device must be gone on exit. The others can disappear with their
+         * namespaces. */
+        if (supervisor->nodes[i].device.host_name[0])
             devices_delete(&supervisor->devices, supervisor->nodes[i].index);
         node_init_reap(&supervisor->nodes[i].node_init, deadline_ns);
     }
@@ -288,7 +292,7 @@ static void set_process(void)
 {
     static const int ignored[] = {
         SIGINT,  SIGTERM, SIGHUP,  SIGQUIT,
-        SIGPIPE, SIGTSTP, SIGUSR1, SIGCHLD /* children are reaped by the kernel */};
+        SIGPIPE, SIGTSTP, SIGUSR1, SIGCHLD /* Ignoring this makes the kernel reap children. */};
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigset_t none;
     for (size_t i = 0; i < sizeof(ignored) / sizeof(ignored[0]); i++)

@@ -21,11 +21,11 @@ enum { SUPERVISOR_CONTROL_FD = 3, SUPERVISOR_NOTES_FD = 4 };
 
 enum supervisor_verb {
     SUPERVISOR_START,   /* This first request sets the directories and enters the namespaces. */
-    SUPERVISOR_ADD,     /* a node: name, serial, device, ring_bytes */
-    SUPERVISOR_REMOVE,  /* a node: name; no effect when it is gone */
-    SUPERVISOR_GATEWAY, /* starts the gateway's process in the node of that name */
-    SUPERVISOR_LISTEN,  /* on an address of a node: name, listen */
-    SUPERVISOR_OUTLET,  /* Replaces START, and makes the process a gateway where it is. */
+    SUPERVISOR_ADD,     /* Adds a node from name, serial, device and ring_bytes. */
+    SUPERVISOR_REMOVE,  /* Removes the named node, if it still exists. */
+    SUPERVISOR_GATEWAY, /* Starts the gateway's process in the named node. */
+    SUPERVISOR_LISTEN,  /* Opens a socket that listens on `listen` in the named node. */
+    SUPERVISOR_OUTLET,  /* This is sent instead of START, and makes the process an outlet. */
 };
 
 struct supervisor_request {
@@ -34,26 +34,26 @@ struct supervisor_request {
     uint64_t serial;
     struct device_spec device;
     uint64_t ring_bytes;
-    bool on_host; /* ADD: in the host's own network */
+    bool on_host; /* ADD puts the node into the host's network namespace. */
     struct address listen;
     struct address name_server; /* ADD may set this. */
     struct directories directories;
 };
 
-/* A response to SUPERVISOR_ADD carries the port's sockets and then the diagnosis socket. One to
+/* A response to SUPERVISOR_ADD carries the port's sockets and then the sock_diag socket. One to
  * SUPERVISOR_GATEWAY carries the gateway's socket (gateway.h), and one to SUPERVISOR_LISTEN the
  * listening socket. */
 enum { SUPERVISOR_NODE_FDS = PACKET_RINGS + 1, SUPERVISOR_GATEWAY_FDS = 1 };
 
 struct supervisor_reply {
-    int result; /* 0 or -errno, with error */
+    int result; /* 0, or -errno with details in `error` */
     struct error error;
     pid_t pid;           /* For ADD, this is the node init. */
-    bool user_namespace; /* START, and whether nodes can have IPv6 addresses */
+    bool user_namespace; /* START sets this and `ipv6`. */
     bool ipv6;
 };
 
-struct supervisor_note { /* a node has ended unasked */
+struct supervisor_note { /* This reports that a node has exited unexpectedly. */
     char name[LAB_NAME_MAX];
     uint64_t serial;
 };

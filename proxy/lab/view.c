@@ -10,11 +10,11 @@
 
 #include <linux/capability.h>
 
-/* glibc asks it before it reads any file. */
+/* glibc queries nscd before it reads /etc/hosts. */
 #define NSCD_DIRECTORY "/var/run/nscd"
 #define DEVICES_DIRECTORY "/sys/class/net"
 
-enum { NOTHING = MS_NOSUID | MS_NODEV | MS_NOEXEC };
+enum { RESTRICTED = MS_NOSUID | MS_NODEV | MS_NOEXEC };
 
 static int fail(const char *what, const char *path, struct error *error)
 {
@@ -24,12 +24,13 @@ static int fail(const char *what, const char *path, struct error *error)
 
 static int make_read_only(const char *path, struct error *error)
 {
-    if (mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | NOTHING, NULL))
+    if (mount(NULL, path, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | RESTRICTED, NULL))
         return fail("a read-only mount", path, error);
     return 0;
 }
 
-/* Each mount has its own flags: control groups, tracing and the like are mounts below /sys. */
+/* Makes /sys read-only. The mounts below it, such as cgroups and tracing, have their own flags and
+ * are remounted one by one. */
 static int limit_sys(struct error *error)
 {
     struct mntent entry;
@@ -47,7 +48,7 @@ static int limit_sys(struct error *error)
 
 int view_limit(struct error *error)
 {
-    if (mount("tmpfs", NSCD_DIRECTORY, "tmpfs", MS_RDONLY | NOTHING, "size=4k,mode=755") &&
+    if (mount("tmpfs", NSCD_DIRECTORY, "tmpfs", MS_RDONLY | RESTRICTED, "size=4k,mode=755") &&
         errno != ENOENT)
         return fail("an empty mount", NSCD_DIRECTORY, error);
     return limit_sys(error);
@@ -82,8 +83,9 @@ int view_limit_proc(struct error *error)
 int view_show_devices(struct error *error)
 {
     static const char *const directories[] = {"/sys/devices/virtual/net", DEVICES_DIRECTORY};
-    if (mount("sysfs", DEVICES_DIRECTORY, "sysfs", MS_RDONLY | NOTHING, NULL))
-        return 0; /* profiles refuse it with various codes, and a lab does without */
+    if (mount("sysfs", DEVICES_DIRECTORY, "sysfs", MS_RDONLY | RESTRICTED, NULL))
+        /* Security profiles refuse this with various errors, and a lab works without it. */
+        return 0;
     for (size_t i = 0; i < sizeof(directories) / sizeof(directories[0]); i++) {
         char own[64];
         snprintf(own, sizeof(own), DEVICES_DIRECTORY "%s", directories[i] + strlen("/sys"));
@@ -93,7 +95,7 @@ int view_show_devices(struct error *error)
     return 0;
 }
 
-int view_disarm(void)
+int view_drop_capabilities(void)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
     struct __user_cap_data_struct none[2] = {{0}};

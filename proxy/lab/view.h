@@ -9,15 +9,16 @@
 /* Call this in the supervisor's mount namespace, which the nodes copy. It makes everything in /sys
  * read-only, and hides the host's nscd. */
 int view_limit(struct error *error);
-/* In a node's own, with its own /proc: what of it is the whole kernel's is read-only, /proc/sys but
- * for the settings of the node's namespaces among it. */
+/* Call this in a node's mount namespace, after mounting its /proc. It makes the machine-wide parts
+ * of /proc read-only. The sysctls of the node's own namespaces stay writable. */
 int view_limit_proc(struct error *error);
-/* There too: /sys/class/net has the node's devices. Where the kernel allows no new sysfs, as in a
- * container that covers parts of its own, it keeps the host's. */
+/* Call this in a node's mount namespace. It makes /sys/class/net list the node's devices. The
+ * host's remain listed if the kernel refuses a new sysfs, as in a container that hides parts of
+ * it. */
 int view_show_devices(struct error *error);
 
-/* The calling process gives up all capabilities: a program in its node could get hold of it. 0 or
- * -errno. */
-int view_disarm(void);
+/* Drops all capabilities of the calling process, because a program in its node could take control
+ * of it. Returns 0 or -errno. */
+int view_drop_capabilities(void);
 
 #endif

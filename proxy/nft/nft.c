@@ -11,8 +11,8 @@
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
 
-enum { MESSAGE_BYTES = 16384, TABLE_ATTRIBUTE = 1 /* in every kind of message */ };
-enum { TYPE_ETHERNET = 9, TYPE_DEVICE = 20 }; /* by which nft(8) shows keys */
+enum { MESSAGE_BYTES = 16384, TABLE_ATTRIBUTE = 1 /* the same in every kind of message */ };
+enum { TYPE_ETHERNET = 9, TYPE_DEVICE = 20 }; /* nft(8) uses these types to display keys. */
 
 static void end_message(struct nft *nft)
 {
@@ -49,14 +49,14 @@ int nft_commit(struct nft *nft, int fd)
     struct {
         struct nlmsghdr header;
         struct nlmsgerr body;
-    } answer;
+    } response;
     begin_message(nft, NFNL_MSG_BATCH_END, 0);
     end_message(nft);
     int result = send(fd, nft->batch.data, nft->batch.length, 0) < 0 ? -errno : 0;
     text_free(&nft->batch);
-    while (recv(fd, &answer, sizeof(answer), MSG_DONTWAIT) == sizeof(answer))
-        if (result == 0 && answer.header.nlmsg_type == NLMSG_ERROR)
-            result = answer.body.error;
+    while (recv(fd, &response, sizeof(response), MSG_DONTWAIT) == sizeof(response))
+        if (result == 0 && response.header.nlmsg_type == NLMSG_ERROR)
+            result = response.body.error;
     return result;
 }
 
@@ -110,7 +110,8 @@ void nft_add_set(struct nft *nft, const char *name, uint32_t key_bytes, uint64_t
 {
     begin(nft, NFT_MSG_NEWSET, NLM_F_CREATE);
     nla_put_string(nft->message, NFTA_SET_NAME, name);
-    put_number(nft, NFTA_SET_ID, (uint32_t)nft->batch.length); /* any that no other has */
+    /* The ID only has to be unique within the batch. */
+    put_number(nft, NFTA_SET_ID, (uint32_t)nft->batch.length);
     put_number(nft, NFTA_SET_KEY_TYPE, key_bytes == sizeof(uint32_t) ? TYPE_DEVICE : TYPE_ETHERNET);
     put_number(nft, NFTA_SET_KEY_LEN, key_bytes);
     if (timeout_ms) {
@@ -141,7 +142,7 @@ struct expression {
     struct nlattr *whole, *data;
 };
 
-/* register_type: the attribute that names its register. */
+/* Starts an expression. `register_type` is the attribute that selects its register, `which`. */
 static struct expression open_expression(struct nft *nft, const char *name, int register_type,
                                          uint32_t which)
 {

@@ -11,13 +11,14 @@
 /* The caller sets the table and its family, and leaves the rest zero. */
 struct nft {
     const char *table;
-    uint8_t family; /* NFPROTO_ */
+    uint8_t family; /* an NFPROTO_ constant */
     struct text batch;
-    struct nl_msg *message; /* the last one, which may still grow */
-    struct nlattr *list;    /* its expressions or elements */
+    struct nl_msg *message; /* the message that is being built */
+    struct nlattr *list;    /* that message's open list of expressions or elements */
 };
 
-/* All or nothing; frees what was written. 0 or -errno. fd: a NETLINK_NETFILTER socket. */
+/* Applies the batch atomically through the NETLINK_NETFILTER socket `fd`, and frees it. Returns 0
+ * or -errno. */
 int nft_commit(struct nft *nft, int fd);
 
 /* The kernel removes the first kind of table with the socket, and the second with the namespace. */
@@ -30,26 +31,27 @@ void nft_add_chain(struct nft *nft, const char *name, uint32_t hook, const char 
                    int priority);
 /* Adds a set of devices or Ethernet addresses. Rules fill a set that has a timeout. */
 void nft_add_set(struct nft *nft, const char *name, uint32_t key_bytes, uint64_t timeout_ms);
-/* It has the elements that follow, and no others. */
+/* Empties the set. The following calls of nft_element fill it again. */
 void nft_refill_set(struct nft *nft, const char *name);
 void nft_element(struct nft *nft, const void *key, size_t size);
 
-/* A rule of the expressions that follow, which share one register. */
+/* Starts a rule. The functions below append its expressions, which share one register. */
 void nft_add_rule(struct nft *nft, const char *chain);
-void nft_load_meta(struct nft *nft, uint32_t key); /* NFT_META_ */
+void nft_load_meta(struct nft *nft, uint32_t key); /* `key` is an NFT_META_ constant. */
 void nft_load_frame(struct nft *nft, uint32_t offset, uint32_t size);
 /* Loads from the network or transport header, as `base` (NFT_PAYLOAD_) says. */
 void nft_load_header(struct nft *nft, uint32_t base, uint32_t offset, uint32_t size);
 void nft_store_frame(struct nft *nft, uint32_t offset, uint32_t size);
-void nft_keep_bits(struct nft *nft, const void *mask, uint32_t size); /* of 4 bytes at most */
+void nft_keep_bits(struct nft *nft, const void *mask, uint32_t size); /* `size` is at most 4. */
 void nft_if_equal(struct nft *nft, const void *value, uint32_t size);
 void nft_if_mark(struct nft *nft, uint32_t mark, uint32_t ignored_bits);
 void nft_if_in(struct nft *nft, const char *set);
-void nft_change_set(struct nft *nft, const char *set, uint32_t operation); /* NFT_DYNSET_OP_ */
+/* `operation` is an NFT_DYNSET_OP_ constant. */
+void nft_change_set(struct nft *nft, const char *set, uint32_t operation);
 void nft_set_mark(struct nft *nft, uint32_t mark);
 void nft_forward(struct nft *nft, int device_index);
 /* Translates the source or destination (NFT_NAT_). A port of 0 keeps the packet's port. */
 void nft_translate(struct nft *nft, uint32_t type, const void *host, size_t size, uint16_t port);
-void nft_verdict(struct nft *nft, uint32_t verdict); /* NF_ */
+void nft_verdict(struct nft *nft, uint32_t verdict); /* for example NF_ACCEPT or NF_DROP */
 
 #endif

@@ -28,8 +28,8 @@ static void start_curl(void)
     curl_ready = curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-/* "http://host:port" and nothing after it but a slash; a password in front of the host is the
- * token, curl's to free (NULL: none). */
+/* Returns whether the URL is "http://host:port", optionally with a password and a final slash. The
+ * password is stored in *token, which the caller frees with curl_free. */
 static bool is_http_url(const char *url, char **token)
 {
     char *port = NULL, *path = NULL, *extra = NULL, ignored[WIRE_TOKEN_MAX];
@@ -62,7 +62,7 @@ static bool is_header_text(const char *text)
     return true;
 }
 
-/* token: "" for none. */
+/* `token` is "" if there is none. */
 static struct wire_client *make_client(CURL *curl, const char *url, bool unix_socket,
                                        const char *by, const char *token)
 {
@@ -114,7 +114,8 @@ int wire_client_create(const char *url, const char *by, struct wire_client **cli
         code = refuse_url(url, error);
     else if (!is_header_text(by))
         code = error_set(error, -EINVAL, "the caller's name must be 1 to %d bytes of text", BY_MAX);
-    else if (!token && wire_token_find(found, error) && !unix_socket) /* which rarely needs it */
+    /* An invalid token is ignored for a Unix socket, which rarely needs one. */
+    else if (!token && wire_token_find(found, error) && !unix_socket)
         code = -EINVAL;
     if (code == 0)
         code = open_curl(&curl, error);
@@ -165,7 +166,7 @@ void wire_client_set_wait(struct wire_client *client, wire_wait_fn fn, void *con
     client->wait_context = context;
 }
 
-/* curl's progress callback: not 0 ends the transfer. */
+/* This is curl's progress callback. A nonzero result aborts the transfer. */
 static int wait_on(void *context, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
 {
     struct wire_client *client = context;
@@ -287,22 +288,22 @@ int wire_client_refusal(const struct wire_client *client, long status, struct er
 }
 
 /* Parses the current response as JSON. An empty response gives NULL. */
-static int take_response(struct wire_client *client, json_t **answer, struct error *error)
+static int take_response(struct wire_client *client, json_t **response, struct error *error)
 {
     struct error why;
-    *answer = NULL;
+    *response = NULL;
     if (client->received.length == 0)
         return 0;
-    *answer = wire_parse_bounded(text_get(&client->received), client->received.length,
-                                 WIRE_RESPONSE_MAX, &why);
-    if (*answer)
+    *response = wire_parse_bounded(text_get(&client->received), client->received.length,
+                                   WIRE_RESPONSE_MAX, &why);
+    if (*response)
         return 0;
     return error_set_at(error, -EPROTO, why.place,
                         "the server at %s does not speak severd's API: %s", client->url,
                         why.message);
 }
 
-static int exchange(struct wire_client *client, json_t **answer, struct error *error)
+static int exchange(struct wire_client *client, json_t **response, struct error *error)
 {
     long status = 0;
     CURLcode result = curl_easy_perform(client->curl);
@@ -313,15 +314,15 @@ static int exchange(struct wire_client *client, json_t **answer, struct error *e
         return wire_client_refusal(client, status, error);
     json_t *json = NULL;
     int code = take_response(client, &json, error);
-    if (answer && code == 0)
-        *answer = json;
+    if (response && code == 0)
+        *response = json;
     else
         json_decref(json);
     return code;
 }
 
 static int request(struct wire_client *client, const char *method, const char *path,
-                   const char *if_match, json_t *body, json_t **answer, struct error *error)
+                   const char *if_match, json_t *body, json_t **response, struct error *error)
 {
     struct curl_slist *headers = NULL;
     int code = wire_client_prepare(client, path, &headers, error);
@@ -348,7 +349,7 @@ static int request(struct wire_client *client, const char *method, const char *p
         curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, text ? text : "");
     }
     curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, headers);
-    code = exchange(client, answer, error);
+    code = exchange(client, response, error);
     curl_easy_setopt(client->curl, CURLOPT_HTTPHEADER, NULL);
     curl_easy_setopt(client->curl, CURLOPT_POSTFIELDS, NULL);
     curl_slist_free_all(headers);
@@ -357,16 +358,16 @@ static int request(struct wire_client *client, const char *method, const char *p
 }
 
 int wire_client_request(struct wire_client *client, const char *method, const char *path,
-                        json_t *body, json_t **answer, struct error *error)
+                        json_t *body, json_t **response, struct error *error)
 {
-    return request(client, method, path, NULL, body, answer, error);
+    return request(client, method, path, NULL, body, response, error);
 }
 
 int wire_client_request_matching(struct wire_client *client, const char *method, const char *path,
-                                 uint64_t version, json_t *body, json_t **answer,
+                                 uint64_t version, json_t *body, json_t **response,
                                  struct error *error)
 {
     char if_match[32];
     snprintf(if_match, sizeof(if_match), "\"%" PRIu64 "\"", version);
-    return request(client, method, path, if_match, body, answer, error);
+    return request(client, method, path, if_match, body, response, error);
 }

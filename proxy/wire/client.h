@@ -16,28 +16,29 @@ enum { WIRE_PATH_MAX = 512 }; /* enough for a path with two names and a query */
 
 struct wire_client;
 
-/* url: "http://host:port", "http://ANY:TOKEN@host:port" or "unix:/path/to.sock". by: what to send
- * as X-Sever-By, 1 to 63 bytes of text. -EINVAL for anything else. Proxy settings of the
- * environment are not used; its token is (wire/token.h), as it is now, when the URL has none. */
+/* Creates a client for "http://host:port", "http://ANY:TOKEN@host:port" or "unix:/path/to.sock".
+ * `by` is sent as X-Sever-By, and must be 1 to 63 bytes of text. If the URL has no token, it is
+ * read from the environment now (wire/token.h). The environment's proxy settings are ignored.
+ * Returns -EINVAL for invalid arguments. */
 int wire_client_create(const char *url, const char *by, struct wire_client **client,
                        struct error *error);
-/* One more to where that one leads, with its token. 0 or -ENOMEM. */
+/* Creates another client with the same URL and token. Returns 0 or -ENOMEM. */
 int wire_client_create_second(const struct wire_client *client, struct wire_client **second,
                               struct error *error);
-void wire_client_destroy(struct wire_client *client);          /* NULL is fine */
-const char *wire_client_url(const struct wire_client *client); /* without the token */
+void wire_client_destroy(struct wire_client *client);          /* Accepts NULL. */
+const char *wire_client_url(const struct wire_client *client); /* The token is omitted. */
 
-/* Sends one request. `path` starts with "/v1", and `body` is borrowed or NULL. *answer gets a new
+/* Sends one request. `path` starts with "/v1", and `body` is borrowed or NULL. *response gets a new
  * reference, or NULL for an empty response (204); pass NULL to discard it. The exchange times out
- * after 10 s by default. Returns 0 on 2xx. An API error keeps its message and place, with -EINVAL
- * for 400, -ENOKEY for 401, -ENOENT for 404, -EEXIST for 409, -ESTALE for 412 and otherwise -EIO.
- * A transport error is -ECONNREFUSED (severd is not running), -ETIMEDOUT or -EPROTO. */
+ * after 10 s by default. Returns 0 on 2xx. An API error keeps its message and location, with
+ * -EINVAL for 400, -ENOKEY for 401, -ENOENT for 404, -EEXIST for 409, -ESTALE for 412 and otherwise
+ * -EIO. A transport error is -ECONNREFUSED (severd is not running), -ETIMEDOUT or -EPROTO. */
 int wire_client_request(struct wire_client *client, const char *method, const char *path,
-                        json_t *body, json_t **answer, struct error *error);
+                        json_t *body, json_t **response, struct error *error);
 
 /* Works like wire_client_request, and adds the header If-Match with `version`. */
 int wire_client_request_matching(struct wire_client *client, const char *method, const char *path,
-                                 uint64_t version, json_t *body, json_t **answer,
+                                 uint64_t version, json_t *body, json_t **response,
                                  struct error *error);
 
 /* Sets the timeout for the whole exchange of later requests. 0 restores the default of 10 s. */
@@ -48,17 +49,17 @@ void wire_client_set_timeout(struct wire_client *client, uint64_t timeout_ns);
 typedef bool (*wire_wait_fn)(void *context);
 void wire_client_set_wait(struct wire_client *client, wire_wait_fn fn, void *context);
 
-/* Appends "/" (unless one is there) and `segment` to a path, percent-encoded: names are free text.
- * size: of buffer, WIRE_PATH_MAX fits. What does not fit makes the buffer "", which no request
- * accepts. */
+/* Appends a percent-encoded segment to a path, with a slash if necessary. A buffer of WIRE_PATH_MAX
+ * bytes is large enough. On overflow the buffer becomes "", which every request rejects. */
 void wire_path_append(char *buffer, size_t size, const char *segment);
-/* Appends "?key=value" or "&key=value", value percent-encoded; the same otherwise. */
+/* Appends "?key=value" or "&key=value", with the same encoding and overflow behaviour. */
 void wire_path_append_query(char *buffer, size_t size, const char *key, const char *value);
 
-/* Reads GET /v1/events until the callback returns false (0) or the connection ends (-ECONNRESET),
- * or nothing, no heartbeat either, has come for 30 s (-ETIMEDOUT); other errors as
- * wire_client_request. event: the type; data: parsed, borrowed. Blocks; the callback also gets a
- * NULL event (and data) every 200 ms or so, so that it can end the wait. */
+/* Blocks and reads GET /v1/events. The callback gets each event's type and its parsed data, which
+ * is borrowed. It also gets NULL for both about every 200 ms, so that it can end the wait.
+ *
+ * Returns 0 when the callback returns false, -ECONNRESET when the connection ends, -ETIMEDOUT after
+ * 30 s without even a heartbeat, and other errors as wire_client_request does. */
 typedef bool (*wire_event_fn)(void *context, const char *event, json_t *data);
 int wire_client_events(struct wire_client *client, wire_event_fn fn, void *context,
                        struct error *error);

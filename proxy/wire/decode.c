@@ -78,7 +78,7 @@ int wire_decode_route(json_t *json, struct ruleset_route *out, struct error *err
     return 0;
 }
 
-/* Which route it is and whose can't change. */
+/* Rejects a patch that changes anything except `upstream` and `enabled`. */
 static void refuse_other_route(struct reader *reader, const struct ruleset_route *route,
                                const struct ruleset_route *patched)
 {
@@ -158,7 +158,7 @@ int wire_decode_clock(json_t *json, const char *node, struct ruleset_clock *out,
     return reader.code;
 }
 
-/* A number, or for what is above 2^63 - 1 its digits as text. */
+/* Reads the seed from a number, or from a string of digits, which values above 2^63 - 1 require. */
 static void read_seed(struct reader *reader, uint64_t *seed)
 {
     json_t *json = json_object_get(reader->object, "seed");
@@ -230,7 +230,7 @@ static int append_fault(json_t *json, struct ruleset *ruleset, struct error *err
     return code;
 }
 
-/* A clock of true time says nothing and is left out, as ruleset_set_clock does. */
+/* ruleset_set_clock omits a clock that shows true time. */
 static int append_clock(json_t *json, struct ruleset *ruleset, struct error *error)
 {
     struct ruleset_clock clock;

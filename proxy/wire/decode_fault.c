@@ -54,7 +54,7 @@ static void read_target(struct reader *reader, struct ruleset_fault *fault)
     fault->direction = (enum ruleset_direction)direction;
 }
 
-/* What may be there: what every fault has, and the rows of its type. */
+/* Lists the allowed keys: the common ones, followed by the type's parameters. */
 static void list_keys(enum ruleset_fault_type type, const char *keys[KEYS_MAX])
 {
     static const char *const common[] = {"name",      "type",      "link",
@@ -120,7 +120,7 @@ static void read_number(struct reader *reader, const struct ruleset_parameter *p
         ruleset_parameter_set(parameter, fault, value);
 }
 
-/* A loss of another model begins anew. True when it is one. */
+/* Reads the loss model. If it has changed, resets the other loss parameters and returns true. */
 static bool read_model(struct reader *reader, const struct ruleset_parameter *parameter,
                        struct ruleset_fault *fault)
 {
@@ -168,7 +168,7 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
             read_number(reader, parameter, is_new && parameter->required, fault);
         }
     }
-    /* A table that nobody would draw from is not kept by a change of the distribution. */
+    /* Changing to another distribution removes the table, which would be unused. */
     if (fault->type == RULESET_LATENCY && fault->latency.distribution != RULESET_TABLE &&
         !reader_has(reader, "table"))
         fault->latency.table[0] = '\0';
@@ -176,7 +176,7 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
         drop_other_dns_effects(reader, fault);
 }
 
-/* For which connections, from when, for which units. */
+/* Reads the keys that limit a fault to certain connections, times or packets. */
 static void read_reach(struct reader *reader, struct ruleset_fault *fault)
 {
     uint32_t toxicity_ppb = RANDOM_PPB_ONE - fault->spared_ppb;
@@ -192,7 +192,7 @@ static void read_reach(struct reader *reader, struct ruleset_fault *fault)
     fault->first_connections = (uint32_t)first;
 }
 
-/* What a fault is can't change, only how strong it is. */
+/* Rejects a patch that changes the fault's name or target. */
 static void refuse_other_identity(struct reader *reader, const struct ruleset_fault *base,
                                   const struct ruleset_fault *fault)
 {
@@ -219,7 +219,7 @@ int wire_decode_fault(json_t *json, const struct ruleset_fault *base, struct rul
     struct error ignored = {0};
     const char *keys[KEYS_MAX];
     int type = (int)fault.type;
-    /* Only the type: which keys are fine follows from it. */
+    /* The type is read first, because it determines the allowed keys. */
     struct reader reader = {.object = json, .error = error ? error : &ignored};
     if (json_is_object(json))
         reader_enum(&reader, "type", base == NULL, parse_fault_type, &type);

@@ -14,7 +14,8 @@ static int compare_links(const void *a, const void *b)
     return strcmp(one->from, other->from) ?: strcmp(one->to, other->to);
 }
 
-/* A link named twice (n1<->n2 beside n2->n1) is cut once. Keeps nothing of the order. */
+/* Sorts the links and removes duplicates, such as n2->n1 in addition to n1<->n2. Returns the new
+ * count. */
 static size_t remove_duplicates(struct ruleset_link *links, size_t count)
 {
     size_t kept = 0;
@@ -45,7 +46,8 @@ static int read_link(json_t *json, const char *place, struct ruleset_link *link,
     return code;
 }
 
-/* Two links for one that is both ways. links has room for two of each element; how many. */
+/* Reads the links and returns their number. A bidirectional link becomes two, so `links` needs room
+ * for two per element. */
 static size_t read_each(struct reader *reader, json_t *array, struct ruleset_link *links)
 {
     size_t count = 0, size = json_array_size(array);
@@ -86,7 +88,7 @@ static void read_links(struct reader *reader, struct ruleset_partition *partitio
     free(links);
 }
 
-/* The names of one group, borrowed from the JSON; caller frees the array. */
+/* Returns the names in one group, which are borrowed from the JSON. The caller frees the array. */
 static const char **read_group(struct reader *reader, json_t *array, size_t index)
 {
     char place[ERROR_PLACE_MAX];

@@ -11,8 +11,8 @@
 #include "proxy/fault/ruleset_parameters.h"
 #include "proxy/wire/codec.h"
 
-/* NULL here means text that is not UTF-8, or no memory: the caller's ruleset was not checked, or
- * nothing can go on. */
+/* jansson returns NULL only if memory has run out, or for invalid UTF-8, which ruleset_check
+ * rejects. */
 static json_t *must(json_t *json)
 {
     assert(json);
@@ -68,7 +68,7 @@ uint64_t wire_span_left_ns(const struct ruleset_span *span)
     return span->ends_ns > now_ns ? span->ends_ns - now_ns : 0;
 }
 
-/* Only of what ends by itself. */
+/* Adds the duration and the remaining time of a rule that expires. */
 static void set_span(json_t *object, const struct ruleset_span *span)
 {
     if (!span->for_ns)
@@ -101,8 +101,8 @@ static void print_json(json_t *json, struct text *out)
     json_decref(json);
 }
 
-/* Names of nodes have nothing that would be escaped. The links of a split come in runs from one
- * node. */
+/* Node names never need escaping. Consecutive links of a split often have the same source, so that
+ * prefix is reused. */
 static void print_links(const struct ruleset_partition *partition, struct text *out)
 {
     char piece[RULESET_LINK_TEXT_MAX + 8];
@@ -111,7 +111,8 @@ static void print_links(const struct ruleset_partition *partition, struct text *
         const struct ruleset_pair *link = &partition->links[i];
         if (i == 0 || link->from != partition->links[i - 1].from)
             start = (size_t)snprintf(piece, sizeof(piece), ",\"%s->", partition->ends[link->from]);
-        size_t length = strlen(partition->ends[link->to]), skipped = i == 0; /* the comma */
+        /* The first link omits the leading comma. */
+        size_t length = strlen(partition->ends[link->to]), skipped = i == 0;
         memcpy(piece + start, partition->ends[link->to], length);
         piece[start + length] = '"';
         text_append_bytes(out, piece + skipped, start + length + 1 - skipped);
@@ -252,7 +253,7 @@ json_t *wire_encode_table(const struct ruleset_table *table)
     return must(json_pack("{s:s, s:o}", "name", table->name, "values", values));
 }
 
-/* JSON integers end at 2^63 - 1: a larger seed is written as text. */
+/* jansson's integers end at 2^63 - 1, so a larger seed is written as a string. */
 static json_t *encode_seed(uint64_t seed)
 {
     char text[24];

@@ -18,8 +18,8 @@ struct event_stream {
     wire_event_fn fn;
     void *context;
     struct text line, type, data;
-    struct error error; /* what ended it, code 0 if nothing did */
-    bool stopped;       /* by the callback */
+    struct error error; /* the error that ended the stream, if its code is not 0 */
+    bool stopped;       /* The callback has returned false. */
 };
 
 static void finish_event(struct event_stream *stream)
@@ -39,7 +39,7 @@ static void finish_event(struct event_stream *stream)
     text_clear(&stream->data);
 }
 
-/* The value after "field:" and one space, or NULL when the line is another field's. */
+/* Returns the value after "field:" and an optional space, or NULL if the line has another field. */
 static const char *field_value(const char *line, const char *field)
 {
     size_t length = strlen(field);

@@ -33,7 +33,6 @@ const struct wire_lab_node *wire_lab_find_node(const struct wire_lab *lab, const
 
 READER_PARSER(node_kind)
 
-/* An unsigned number up to max. */
 static void read_number(struct reader *reader, const char *key, bool required, uint64_t max,
                         uint64_t *value)
 {
@@ -53,7 +52,7 @@ static void open_response(struct reader *reader, json_t *json, struct error *err
         reader_fail(reader, "", "expected an object, not %s", reader_type_name(json));
 }
 
-/* A text that follows from other keys: it may be left out. */
+/* Reads an optional string whose only valid value follows from other keys. */
 static void read_implied(struct reader *reader, const char *key, const char *implied, char *text,
                          size_t size)
 {
@@ -117,7 +116,7 @@ static void read_members(struct reader *reader, struct wire_lab_wanted *wanted)
     }
 }
 
-/* null is none, too. */
+/* Both null and "" disable IPv6. If the key is absent, IPv6 is optional. */
 static void read_subnet6(struct reader *reader, struct wire_lab_wanted *wanted)
 {
     const json_t *value = json_object_get(reader->object, "subnet6");
@@ -127,7 +126,8 @@ static void read_subnet6(struct reader *reader, struct wire_lab_wanted *wanted)
     reader_text(reader, "subnet6", false, wanted->subnet6, sizeof(wanted->subnet6));
 }
 
-/* Which has no control characters, so that a line is a path. */
+/* Appends a path to the list. Control characters are rejected, because newlines separate the
+ * paths. */
 static int append_directory(json_t *path, char list[WIRE_LAB_DIRECTORIES_MAX], struct error *error)
 {
     size_t used = strlen(list);
@@ -178,7 +178,7 @@ int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct err
     return reader.code;
 }
 
-static void read_way_out(struct reader *reader, struct wire_lab_port *port)
+static void read_outbound_port(struct reader *reader, struct wire_lab_port *port)
 {
     char listen[WIRE_LAB_LISTEN_MAX];
     snprintf(listen, sizeof(listen), "%s:%u", WIRE_LAB_GATEWAY, port->port);
@@ -197,7 +197,7 @@ static void read_port(struct reader *reader, struct wire_lab_port *port)
         reader_fail(reader, "port", "a port must be between 1 and %d", UINT16_MAX);
     port->port = (uint16_t)number;
     if (port->out[0])
-        read_way_out(reader, port);
+        read_outbound_port(reader, port);
 }
 
 int wire_decode_lab_port(json_t *json, struct wire_lab_port *out, struct error *error)
@@ -317,7 +317,7 @@ static json_t *count(uint64_t value)
     return must(json_integer((json_int_t)(value > INT64_MAX ? INT64_MAX : value)));
 }
 
-/* These two are for keys that are there only when they say something. */
+/* These two return NULL for a default value, which makes json_pack omit the key. */
 static json_t *true_or_none(bool value)
 {
     return value ? json_true() : NULL;
@@ -340,7 +340,7 @@ static json_t *encode_subnet6(const char *subnet6)
     return must(subnet6[0] ? json_string(subnet6) : json_null());
 }
 
-/* Nothing is said of none: a severd that knows no such key is asked for what it can do. */
+/* An empty list is omitted, so that an older severd without this key accepts the request. */
 static void encode_directories(json_t *json, const char *key, const char *list)
 {
     json_t *paths = must(json_array());

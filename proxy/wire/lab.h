@@ -22,7 +22,7 @@ enum {
     WIRE_LAB_NODES_MAX = RULESET_NODES_MAX,
     WIRE_LAB_PORTS_MAX = 64,
     WIRE_LAB_ADDRESSES_MAX = 2,
-    WIRE_LAB_ADDRESS_MAX = 64, /* an address, or a subnet, with the NUL */
+    WIRE_LAB_ADDRESS_MAX = 64, /* the size of an address or subnet, including the NUL */
     WIRE_LAB_LISTEN_MAX = 128,
     WIRE_LAB_MAC_MAX = 18,
     WIRE_LAB_CONNECTIONS_MAX = 4096,
@@ -34,59 +34,63 @@ enum {
 
 #define WIRE_LAB_GATEWAY "gateway"
 
-/* A node that is asked for. */
+/* Describes a requested node. */
 struct wire_lab_member {
     char name[RULESET_NAME_MAX];
     enum ruleset_node_kind kind;
-    bool host;                  /* the host itself, or a refusal: the client WIRE_LAB_GATEWAY */
-    char dns[RULESET_NAME_MAX]; /* This node is its name server. "" means none. */
+    bool host; /* The node must be the host itself, as the client WIRE_LAB_GATEWAY. */
+    char dns[RULESET_NAME_MAX]; /* the node to use as its name server, or "" */
 };
 
-/* PUT /v1/lab. */
+/* Holds the body of PUT /v1/lab. */
 struct wire_lab_wanted {
     struct wire_lab_member nodes[WIRE_LAB_NODES_MAX];
     size_t node_count;
-    char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX]; /* subnet6 "": no IPv6 */
-    bool subnet6_optional; /* nothing was said of it: no IPv6 where the machine has none */
+    /* An empty subnet6 disables IPv6. */
+    char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX];
+    bool subnet6_optional; /* subnet6 was not given, so IPv6 is used only if it is available. */
     uint32_t mtu;
-    uint64_t ring_bytes; /* 0: the default */
+    uint64_t ring_bytes; /* the ring size per node, or 0 for the default */
     /* These are absolute paths, one per line. They name the directories that are private to each
      * node and start empty, and the paths in them that stay shared with the host. */
     char private_directories[WIRE_LAB_DIRECTORIES_MAX],
         shared_directories[WIRE_LAB_DIRECTORIES_MAX];
 };
-/* What stands where nothing is said; without nodes. */
+/* Sets the defaults, with no nodes. */
 void wire_lab_wanted_init(struct wire_lab_wanted *wanted);
 
 struct wire_lab_node {
     char name[RULESET_NAME_MAX];
     enum ruleset_node_kind kind;
     unsigned number;
-    pid_t pid; /* for lab_entry.h */
+    pid_t pid; /* the node's init process, through which it is entered (lab_entry.h) */
     char mac[WIRE_LAB_MAC_MAX];
     char addresses[WIRE_LAB_ADDRESSES_MAX][WIRE_LAB_ADDRESS_MAX];
     size_t address_count;
-    bool running;  /* false: it has ended unasked, and with it all that ran there */
-    uint64_t lost; /* packets of its own that the kernel found no room for */
-    bool host;     /* it is the host itself */
-    char warning[ERROR_MESSAGE_MAX]; /* why root's gateway is not, and what to do; else "" */
+    bool running;  /* This is false once the node and all its processes have died. */
+    uint64_t lost; /* packets from the node that overflowed severd's receive buffers */
+    bool host;     /* The node is the host itself. */
+    /* This explains why the host could not be the gateway under root, or is "". */
+    char warning[ERROR_MESSAGE_MAX];
 };
 
-/* A port of the host that leads to a node's, or one of the gateway that leads out. */
+/* Describes a port that is forwarded from the host to a node, or from the gateway to a service. */
 struct wire_lab_port {
-    char listen[WIRE_LAB_LISTEN_MAX]; /* "127.0.0.1:12379"; asked for with port 0: any */
+    /* This is an address such as "127.0.0.1:12379". Port 0 requests any free port. */
+    char listen[WIRE_LAB_LISTEN_MAX];
     char node[RULESET_NAME_MAX];
     uint16_t port;
-    char out
-        [WIRE_LAB_LISTEN_MAX]; /* the service that it leads to, with listen "gateway:PORT"; or "" */
+    /* This is the service of an outbound port, whose `listen` is "gateway:PORT", or else "". */
+    char out[WIRE_LAB_LISTEN_MAX];
 };
 
-/* GET /v1/lab. */
+/* Holds the response to GET /v1/lab. */
 struct wire_lab {
     bool up;
     bool user_namespace;
     pid_t supervisor;
-    char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX]; /* subnet6 "": no IPv6 */
+    /* subnet6 is empty if the lab has no IPv6. */
+    char subnet[WIRE_LAB_ADDRESS_MAX], subnet6[WIRE_LAB_ADDRESS_MAX];
     uint32_t mtu;
     struct wire_lab_node nodes[WIRE_LAB_NODES_MAX];
     size_t node_count;
@@ -94,21 +98,21 @@ struct wire_lab {
     size_t port_count;
 };
 
-/* A TCP connection as one of the nodes has it. */
+/* Describes a TCP connection from the point of view of one node. */
 enum wire_lab_cut { WIRE_LAB_CUT_NONE, WIRE_LAB_CUT_OUT, WIRE_LAB_CUT_IN, WIRE_LAB_CUT_BOTH };
 struct wire_lab_connection {
     char node[RULESET_NAME_MAX];
     char local[WIRE_LAB_LISTEN_MAX], remote[WIRE_LAB_LISTEN_MAX];
-    char to[RULESET_NAME_MAX]; /* whose address the remote one is; "": no node's */
-    const char *state;         /* "established", "syn-sent", ...; static */
-    enum wire_lab_cut cut;     /* of the links between the two */
-    uint64_t retransmits;      /* of segments, ever */
+    char to[RULESET_NAME_MAX]; /* the node that owns the remote address, or "" */
+    const char *state;         /* a static string such as "established" or "syn-sent" */
+    enum wire_lab_cut cut;     /* the directions that are cut between the two nodes */
+    uint64_t retransmits;      /* the total number of retransmitted segments */
 };
 
-/* NULL when there is none; valid as long as *lab. */
+/* Returns the node with this name, which points into *lab, or NULL. */
 const struct wire_lab_node *wire_lab_find_node(const struct wire_lab *lab, const char *name);
 
-/* What is asked for. A node may be written as its name alone: then it is a member. */
+/* These convert requests. A node that is written as just its name is a member. */
 int wire_decode_lab_wanted(json_t *json, struct wire_lab_wanted *out, struct error *error);
 int wire_decode_lab_member(json_t *json, struct wire_lab_member *out, struct error *error);
 int wire_decode_lab_port(json_t *json, struct wire_lab_port *out, struct error *error);
@@ -116,7 +120,7 @@ json_t *wire_encode_lab_wanted(const struct wire_lab_wanted *wanted);
 json_t *wire_encode_lab_member(const struct wire_lab_member *member);
 json_t *wire_encode_lab_port(const struct wire_lab_port *port);
 
-/* What is answered. */
+/* These convert responses. */
 int wire_decode_lab(json_t *json, struct wire_lab *out, struct error *error);
 int wire_decode_lab_node(json_t *json, struct wire_lab_node *out, struct error *error);
 json_t *wire_encode_lab(const struct wire_lab *lab);

@@ -25,7 +25,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 
-/* 1 when this process is in the same namespace as pid, 0 when not, or -errno. */
+/* Returns 1 if this thread shares the namespace with `pid`, 0 if it does not, or -errno. */
 static int shares_namespace(pid_t pid, const char *kind)
 {
     char own_path[64], node_path[64];
@@ -64,7 +64,7 @@ static int check_process(pid_t pid, struct error *error)
     return shared ? error_set(error, -EPERM, "process %d is not in a lab node", (int)pid) : result;
 }
 
-/* A descriptor of the node's first process, or -errno. */
+/* Validates the node's init process, and returns a pidfd of it or -errno. */
 static int open_node(pid_t pid, struct error *error)
 {
     struct pollfd ended = {.fd = kernel_open_process(pid), .events = POLLIN};
@@ -141,8 +141,8 @@ int lab_entry_enter(pid_t pid, struct error *error)
 
 #define BIT(capability) (UINT64_C(1) << (capability))
 
-/* What reaches beyond a node: mounts and namespaces, devices, the kernel and its clock, files by
- * handle, which would lead past what is mounted over them. */
+/* These capabilities have effects outside a node: on mounts, namespaces, devices, the kernel and
+ * its clock. Opening files by handle would also bypass the node's mounts. */
 static const uint64_t beyond_node =
     BIT(CAP_SYS_ADMIN) | BIT(CAP_SYS_MODULE) | BIT(CAP_SYS_RAWIO) | BIT(CAP_SYS_BOOT) |
     BIT(CAP_SYS_TIME) | BIT(CAP_SYS_PACCT) | BIT(CAP_SYS_TTY_CONFIG) | BIT(CAP_SYSLOG) |
@@ -156,7 +156,7 @@ struct sets {
     uint64_t effective, permitted, inheritable;
 };
 
-/* Version 3: two words for each set. */
+/* Version 3 of the interface uses two 32-bit words for each set. */
 static int get_sets(struct sets *sets)
 {
     struct __user_cap_header_struct header = {.version = _LINUX_CAPABILITY_VERSION_3};
@@ -181,20 +181,21 @@ static int put_sets(const struct sets *sets)
     return syscall(SYS_capset, &header, words) ? -errno : 0;
 }
 
-/* What is not in `kept` no program gets back by exec, not even a set-uid one. */
+/* Reduces the bounding set to `kept`, so that not even a setuid program regains other
+ * capabilities. */
 static int bound(uint64_t kept)
 {
     for (int capability = 0; capability < 64; capability++) {
         int there = prctl(PR_CAPBSET_READ, capability, 0, 0, 0);
         if (there < 0)
-            return 0; /* the kernel knows no more */
+            return 0; /* The kernel has no further capabilities. */
         if (there && !(kept & BIT(capability)) && prctl(PR_CAPBSET_DROP, capability, 0, 0, 0))
             return -errno;
     }
     return 0;
 }
 
-/* Across exec an id other than 0 keeps what is ambient. */
+/* A user other than root keeps only ambient capabilities across exec. */
 static int make_ambient(uint64_t capabilities)
 {
     for (int capability = 0; capability < 64; capability++)

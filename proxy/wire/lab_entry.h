@@ -11,22 +11,25 @@
 
 #include "proxy/base/error.h"
 
-/* The calling process, which must have one thread, goes into the node's user namespace; no effect
- * when it is there. Files, ids, and all other namespaces stay. 0, -ESRCH, -EPERM with the reason.
- */
+/* Moves the single-threaded caller into the node's user namespace, unless it is already there. Its
+ * files, IDs and other namespaces are unchanged. Returns 0 or -errno, such as -ESRCH or -EPERM. */
 int lab_entry_join(pid_t pid, struct error *error);
-/* The calling thread's sockets are the node's from now on, as are those of threads that it starts;
- * sockets that are open stay where they were. Once per thread is not the limit: it may go on to
- * another node. After lab_entry_join. */
+/* Moves the calling thread into the node's network namespace, which the threads that it starts
+ * inherit. Open sockets stay in their namespace. A thread may call this again for another node.
+ * Call lab_entry_join first. */
 int lab_entry_use_network(pid_t pid, struct error *error);
-/* The calling process goes into all of the node's namespaces; what it forks is then in the node,
- * the first process apart (pid namespaces are for children). After lab_entry_join. */
+/* Moves the calling process into all of the node's namespaces. Only its future children enter the
+ * PID namespace. Call lab_entry_join first. */
 int lab_entry_enter(pid_t pid, struct error *error);
-/* In a child of that one, before exec. Root keeps what a server needs and what is the node's own,
- * CAP_NET_ADMIN and CAP_NET_RAW among it, and loses what reaches beyond the node; an ordinary user
- * has CAP_NET_ADMIN, CAP_NET_RAW and CAP_NET_BIND_SERVICE, over the node. privileged: all but
- * CAP_SYS_TIME, over the machine for root, over the lab for a user. Makes system calls only (fork
- * in a process with threads). 0 or -errno. */
+/* Drops capabilities. Call this before exec, in a child of the process that entered the node.
+ *
+ * Root loses the capabilities that have effects outside the node, and keeps the rest, including
+ * CAP_NET_ADMIN and CAP_NET_RAW. An ordinary user keeps those two and CAP_NET_BIND_SERVICE. With
+ * `privileged`, only CAP_SYS_TIME is dropped, so root can affect the whole machine and another user
+ * the whole lab.
+ *
+ * This makes only system calls, so it is safe after a multithreaded process forks. Returns 0 or
+ * -errno. */
 int lab_entry_limit(bool privileged);
 
 #endif

@@ -14,12 +14,12 @@
 enum wire_process_state {
     WIRE_PROCESS_RUNNING,
     WIRE_PROCESS_EXITED,
-    WIRE_PROCESS_RESTARTING, /* it has exited, and a restart waits for the supervisor */
+    WIRE_PROCESS_RESTARTING, /* It has exited, and a requested restart is pending. */
 };
 
 struct wire_process {
     enum wire_process_state state;
-    pid_t pid;   /* of a running process */
+    pid_t pid;   /* This is set only while the process runs. */
     bool leader; /* The running process claims to be the leader of its cluster. */
     /* The rest describes a process that is not running. */
     unsigned exit_status, signal;  /* signal is 0 unless a signal ended it */

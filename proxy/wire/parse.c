@@ -12,11 +12,11 @@
 #include "proxy/wire/codec.h"
 #include "proxy/wire/parse.h"
 
-/* What a text holds, counted without parsing it. */
+/* Holds the results of scanning a body without parsing it. */
 struct outline {
-    size_t containers,
-        values;      /* objects and arrays; commas, which is one less than what they part */
-    size_t too_deep; /* offset of the bracket that opens one level too many, or length */
+    size_t containers; /* the number of objects and arrays */
+    size_t values;     /* the number of commas, which approximates the number of values */
+    size_t too_deep;   /* offset of the bracket that opens one level too many, or length */
 };
 
 static struct outline outline_of(const char *body, size_t length)
@@ -75,7 +75,8 @@ static void format_place(const char *body, size_t offset, char *place, size_t si
 json_t *wire_parse_bounded(const char *body, size_t length, size_t limit, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
-    size_t mark = text_mark_length(body, length); /* a file that was sent as it is */
+    /* A body that comes from a file may begin with a byte order mark. */
+    size_t mark = text_mark_length(body, length);
     body += mark;
     length -= mark;
     if (length > limit) {

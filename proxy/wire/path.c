@@ -17,7 +17,7 @@ static bool is_dots(const char *text)
     return strcmp(text, ".") == 0 || strcmp(text, "..") == 0;
 }
 
-/* Appends the text to the buffer, or makes the buffer "". */
+/* Appends the text, or empties the buffer if it does not fit. */
 static void append(char *buffer, size_t size, const char *text, bool encoded)
 {
     size_t length = strlen(buffer);

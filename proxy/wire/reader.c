@@ -86,7 +86,8 @@ bool reader_has(const struct reader *reader, const char *key)
     return value && !json_is_null(value);
 }
 
-/* The value of key; NULL, with a failure when it is required, if there is none. */
+/* Returns the key's value, or NULL if it is absent. A missing required key is recorded as a
+ * failure. */
 static json_t *get(struct reader *reader, const char *key, bool required)
 {
     if (reader->code < 0)
@@ -132,7 +133,7 @@ void reader_text(struct reader *reader, const char *key, bool required, char *bu
         reader->code = reader_copy_text(value, key, buffer, size, reader->error);
 }
 
-/* A whole number that fits 64 bits with sign. */
+/* Reads a signed 64-bit integer, which may also be written as an exact real. */
 static bool read_integer(struct reader *reader, const char *key, json_t *json, int64_t *value)
 {
     if (json_is_integer(json)) {

@@ -19,23 +19,25 @@ struct reader {
     int code;            /* 0 or the first failure */
 };
 
-/* keys: what may be there, in the order of the message; ignored: what may be there without effect.
- * Both end with NULL. error: never NULL. */
+/* Starts reading an object, and rejects unknown keys. `keys` lists the allowed keys in the order of
+ * the error message, and `ignored` lists keys that are accepted but unused. Both end with NULL.
+ * `error` must not be NULL. */
 void reader_open(struct reader *reader, json_t *json, const char *const *keys,
                  const char *const *ignored, struct error *error);
 
-bool reader_has(const struct reader *reader, const char *key); /* there, and not null */
+/* Returns whether the key is present and not null. */
+bool reader_has(const struct reader *reader, const char *key);
 
-/* The value of a required or optional key, NULL when absent or of another type. */
+/* Returns the array, or NULL if the key is absent. A value of another type is a failure. */
 json_t *reader_array(struct reader *reader, const char *key);
 
 void reader_text(struct reader *reader, const char *key, bool required, char *buffer, size_t size);
 void reader_unsigned(struct reader *reader, const char *key, bool required, uint64_t *value);
 void reader_signed(struct reader *reader, const char *key, int64_t *value);
 void reader_bool(struct reader *reader, const char *key, bool *value);
-/* A number from 0 to 1, rounded to parts per billion. */
+/* Reads a number from 0 to 1, and rounds it to parts per billion. */
 void reader_probability(struct reader *reader, const char *key, bool required, uint32_t *ppb);
-/* parse: one of ruleset_parse_*, as an int index. */
+/* Parses the name of an enum value. READER_PARSER defines such functions. */
 typedef int (*reader_parse_fn)(const char *text, int *value, struct error *error);
 void reader_enum(struct reader *reader, const char *key, bool required, reader_parse_fn parse,
                  int *value);
@@ -43,10 +45,11 @@ void reader_enum(struct reader *reader, const char *key, bool required, reader_p
 /* Sets the failure if there is none yet. */
 void reader_fail(struct reader *reader, const char *place, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* A text outside an object (an array's element): 0 or -EINVAL at place. */
+/* Copies a string that has no key, such as an array element. Returns 0, or -EINVAL with the
+ * location `place`. */
 int reader_copy_text(json_t *json, const char *place, char *buffer, size_t size,
                      struct error *error);
-/* "text", "a number", ... for messages. */
+/* Returns the value's type for an error message, such as "a string" or "a number". */
 const char *reader_type_name(const json_t *json);
 
 /* Defines parse_NAME, which adapts ruleset_parse_NAME for reader_enum. */

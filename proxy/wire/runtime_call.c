@@ -31,8 +31,8 @@ const char *runtime_socket_path(const char *runtime)
 }
 
 /* The path has no version, because there is none that both old and new runtimes accept. */
-static int send_request(struct runtime_call *call, const char *runtime, const char *before,
-                        const char *name, const char *behind)
+static int send_request(struct runtime_call *call, const char *runtime, const char *prefix,
+                        const char *name, const char *suffix)
 {
     struct address address;
     int result = address_parse(runtime, &address, NULL);
@@ -41,7 +41,7 @@ static int send_request(struct runtime_call *call, const char *runtime, const ch
     call->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     struct text request = {0};
     text_append(&request, "%s /containers/%s%s%s HTTP/1.0\r\nHost: engine\r\n%s\r\n",
-                call->changes ? "POST" : "GET", before, name, behind,
+                call->changes ? "POST" : "GET", prefix, name, suffix,
                 call->changes ? "Content-Length: 0\r\n" : "");
     if (call->fd < 0 || connect(call->fd, (struct sockaddr *)&address.storage, address.length) ||
         send(call->fd, request.data, request.length, MSG_NOSIGNAL) < 0)
@@ -114,7 +114,7 @@ int runtime_call_begin(struct runtime_call *call, const char *runtime, const cha
 int runtime_call_search(struct runtime_call *call, const char *runtime, const char *name)
 {
     *call = new_call();
-    int result = /* {"name":["NAME"]} */
+    int result = /* The encoded filter is {"name":["NAME"]}. */
         send_request(call, runtime, "json?all=1&filters=%7B%22name%22%3A%5B%22", name, "%22%5D%7D");
     return end_if_failed(call, result, NULL);
 }
@@ -166,8 +166,8 @@ static int report_refusal(struct runtime_call *call, unsigned status, const char
                           struct error *error)
 {
     json_t *refusal = parse(body);
-    const char *said = json_string_value(json_object_get(refusal, "message"));
-    char *reason = plain_copy(said ? said : "", PLAIN_LINE);
+    const char *message = json_string_value(json_object_get(refusal, "message"));
+    char *reason = plain_copy(message ? message : "", PLAIN_LINE);
     int result =
         error_set(error, status == 404 ? -ENOENT : -EIO, "it responded with status %u%s%.200s",
                   status, reason[0] ? ": " : "", reason);
@@ -247,8 +247,8 @@ int runtime_call_wait(struct runtime_call *call, int stop, json_t **value, struc
     return result;
 }
 
-int runtime_ask(const char *runtime, const char *container, int stop, json_t **value,
-                struct error *error)
+int runtime_query(const char *runtime, const char *container, int stop, json_t **value,
+                  struct error *error)
 {
     struct runtime_call call;
     return runtime_call_begin(&call, runtime, container, error)

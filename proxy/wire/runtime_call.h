@@ -48,8 +48,8 @@ int runtime_call_continue(struct runtime_call *call, json_t **value, struct erro
 int runtime_call_wait(struct runtime_call *call, int stop, json_t **value, struct error *error);
 void runtime_call_end(struct runtime_call *call);
 /* Combines runtime_call_begin and runtime_call_wait. */
-int runtime_ask(const char *runtime, const char *container, int stop, json_t **value,
-                struct error *error);
+int runtime_query(const char *runtime, const char *container, int stop, json_t **value,
+                  struct error *error);
 
 /* Interprets call->response as a whole HTTP response. The results are those of a call. */
 int runtime_read_http(struct runtime_call *call, json_t **value, struct error *error);

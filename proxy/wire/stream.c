@@ -15,8 +15,8 @@ struct stream {
     struct wire_client *client;
     wire_bytes_fn fn;
     void *context;
-    bool stopped;      /* by the callback */
-    uint64_t heard_ns; /* when bytes last came */
+    bool stopped;         /* The callback has returned false. */
+    uint64_t received_ns; /* the time at which data last arrived */
     uint64_t silence_ns;
 };
 
@@ -25,7 +25,7 @@ static size_t receive(char *bytes, size_t size, size_t count, void *context)
     struct stream *stream = context;
     size_t length = size * count;
     long status = 0;
-    stream->heard_ns = monotonic_now_ns();
+    stream->received_ns = monotonic_now_ns();
     curl_easy_getinfo(stream->client->curl, CURLINFO_RESPONSE_CODE, &status);
     if (status == STATUS_OK)
         stream->stopped = stream->stopped || !stream->fn(stream->context, bytes, length);
@@ -34,7 +34,7 @@ static size_t receive(char *bytes, size_t size, size_t count, void *context)
     return stream->stopped ? 0 : length;
 }
 
-/* What the transfer ended with, once it has. */
+/* Returns the result of a finished transfer. */
 static int check_end(const struct stream *stream, CURLcode result, struct error *error)
 {
     long status = 0;
@@ -74,7 +74,7 @@ static int follow(struct stream *stream, CURLM *multi, struct error *error)
             if (!stream->fn(stream->context, NULL, 0))
                 return 0;
         }
-        if (stream->silence_ns && now_ns - stream->heard_ns > stream->silence_ns)
+        if (stream->silence_ns && now_ns - stream->received_ns > stream->silence_ns)
             return error_set(error, -ETIMEDOUT,
                              "severd at %s has sent nothing for %d s, not even a heartbeat: check "
                              "whether it is stopped",
@@ -88,7 +88,7 @@ int wire_client_stream(struct wire_client *client, const char *path, uint64_t si
     struct stream stream = {.client = client,
                             .fn = fn,
                             .context = context,
-                            .heard_ns = monotonic_now_ns(),
+                            .received_ns = monotonic_now_ns(),
                             .silence_ns = silence_ns};
     struct curl_slist *headers = NULL;
     int code = wire_client_prepare(client, path, &headers, error);

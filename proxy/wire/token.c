@@ -62,7 +62,8 @@ int wire_token_find(char token[WIRE_TOKEN_MAX], struct error *error)
     return path && path[0] ? wire_token_read(path, token, error) : 0;
 }
 
-/* Where the token in the URL begins, and its length; 0 when there is none. */
+/* Returns the length of the token in the URL and sets *begin to its offset. Returns 0 if there is
+ * none. */
 static size_t find_in_url(const char *url, size_t *begin)
 {
     const char *host = strstr(url, "://"), *colon = host ? strchr(host + 3, ':') : NULL;

@@ -4,25 +4,26 @@
 
 #include "proxy/base/error.h"
 
-enum { WIRE_TOKEN_MAX = 256 }; /* with the NUL */
+enum { WIRE_TOKEN_MAX = 256 }; /* including the NUL */
 
-/* A token is one line, ended or not, of 1 to 255 visible ASCII characters. -EINVAL with the place
- * given. */
+/* Validates and copies a token, which is 1 to 255 visible ASCII characters with an optional line
+ * ending. Returns 0, or -EINVAL with the location `place`. */
 int wire_token_take(const char *text, const char *place, char token[WIRE_TOKEN_MAX],
                     struct error *error);
-/* The token in a file: its first line. The place of an error is the file. */
+/* Reads a token from the first line of a file. The location of an error is the file's path. */
 int wire_token_read(const char *path, char token[WIRE_TOKEN_MAX], struct error *error);
 
-/* A random one. */
+/* Generates a random token. */
 int wire_token_make(char token[WIRE_TOKEN_MAX], struct error *error);
 
-/* What the environment says: SEVER_TOKEN, else the file that SEVER_TOKEN_FILE names, else "". */
+/* Reads the token from SEVER_TOKEN, or else from the file that SEVER_TOKEN_FILE names. The token is
+ * "" if neither is set. */
 int wire_token_find(char token[WIRE_TOKEN_MAX], struct error *error);
-/* Takes the token out of this process's environment, and out of SEVER_URL there: for what is
- * started from now on, and for who reads /proc. While there is one thread. */
+/* Erases the token from the environment, including SEVER_URL, so that neither child processes nor
+ * readers of /proc see it. Call this before starting threads. */
 void wire_token_forget(void);
-/* Overwrites the token in a URL (http://x:TOKEN@host), where it stands: the arguments of a process
- * are there for everybody to read. */
+/* Overwrites the token in a URL (http://x:TOKEN@host) in place, because all users can read a
+ * process's arguments. */
 void wire_token_hide(char *url);
 
 #endif

@@ -1,10 +1,10 @@
-/* Leases of a cable. What they do to packets is in tests/integration/test_adopt.c. */
+/* Tests the leases of a cable. tests/integration/test_adopt.c tests their effect on packets. */
 #include "tests/lib/test.h"
 
 #include "proxy/adopt/cable.h"
 
-/* Else only the first cut after the failure would be known to be none. */
-static void renewals_that_keep_failing_are_lapse_after_lapse(void **state)
+/* If only the first expiry were reported, later partitions would wrongly appear to be effective. */
+static void every_expiry_is_reported_while_renewals_keep_failing(void **state)
 {
     (void)state;
     struct hook hook = {0};
@@ -20,7 +20,7 @@ static void renewals_that_keep_failing_are_lapse_after_lapse(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(renewals_that_keep_failing_are_lapse_after_lapse),
+        cmocka_unit_test(every_expiry_is_reported_while_renewals_keep_failing),
     };
     return cmocka_run_group_tests_name("proxy/adopt/cable", tests, NULL, NULL);
 }

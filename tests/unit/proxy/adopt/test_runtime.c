@@ -1,4 +1,5 @@
-/* Which engines there are, and their answers in HTTP. None is asked. */
+/* Tests how container runtimes are found and their HTTP responses are parsed. No runtime is
+ * contacted. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -8,30 +9,30 @@
 
 static struct error error;
 
-static int read_http(const char *bytes, size_t length, json_t **answer)
+static int read_http(const char *bytes, size_t length, json_t **body)
 {
     struct runtime_call call = {0};
     text_append_bytes(&call.response, bytes, length);
-    int result = runtime_read_http(&call, answer, &error);
+    int result = runtime_read_http(&call, body, &error);
     text_free(&call.response);
     return result;
 }
 
-static void only_a_whole_answer_is_read(void **state)
+static void a_truncated_response_is_rejected(void **state)
 {
     (void)state;
     static const char whole[] =
         "HTTP/1.0 200 OK\r\nApi-Version: 1.41\r\nContent-Type: application/json\r\n\r\n"
         "{\"Pid\":24573,\"Ulimits\":[{\"Hard\":18446744073709551615}]}";
-    json_t *answer = NULL;
+    json_t *body = NULL;
     for (size_t length = 0; length < strlen(whole); length++)
-        assert_int_equal(read_http(whole, length, &answer), -EIO);
-    assert_int_equal(read_http(whole, strlen(whole), &answer), 0);
-    assert_int_equal((int)json_number_value(json_object_get(answer, "Pid")), 24573);
-    json_decref(answer);
+        assert_int_equal(read_http(whole, length, &body), -EIO);
+    assert_int_equal(read_http(whole, strlen(whole), &body), 0);
+    assert_int_equal((int)json_number_value(json_object_get(body, "Pid")), 24573);
+    json_decref(body);
 }
 
-static void all_valid_json_is_read(void **state)
+static void json_with_unusual_escapes_and_numbers_is_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -48,16 +49,16 @@ static void all_valid_json_is_read(void **state)
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char response[128];
-        json_t *answer = NULL, *right = cases[i].read ? json_loads(cases[i].read, 0, NULL) : NULL;
+        json_t *body = NULL, *right = cases[i].read ? json_loads(cases[i].read, 0, NULL) : NULL;
         snprintf(response, sizeof(response), "HTTP/1.0 200 OK\r\n\r\n%s", cases[i].given);
-        assert_int_equal(read_http(response, strlen(response), &answer), cases[i].read ? 0 : -EIO);
-        assert_true(!cases[i].read || json_equal(answer, right));
-        json_decref(answer);
+        assert_int_equal(read_http(response, strlen(response), &body), cases[i].read ? 0 : -EIO);
+        assert_true(!cases[i].read || json_equal(body, right));
+        json_decref(body);
         json_decref(right);
     }
 }
 
-static void only_404_says_that_a_container_is_gone(void **state)
+static void only_status_404_means_that_a_container_is_gone(void **state)
 {
     (void)state;
     static const struct {
@@ -72,15 +73,15 @@ static void only_404_says_that_a_container_is_gone(void **state)
         {"-ERR unknown command\r\n\r\n[]", "not HTTP", -EIO},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        json_t *answer = NULL;
-        assert_int_equal(read_http(cases[i].response, strlen(cases[i].response), &answer),
+        json_t *body = NULL;
+        assert_int_equal(read_http(cases[i].response, strlen(cases[i].response), &body),
                          cases[i].code);
         assert_non_null(strstr(error.message, cases[i].reason));
-        assert_null(answer);
+        assert_null(body);
     }
 }
 
-static void the_environment_names_engines_of_this_machine_only(void **state)
+static void remote_runtimes_in_the_environment_are_ignored(void **state)
 {
     (void)state;
     setenv("DOCKER_HOST", "unix:///one.sock", 1);
@@ -97,10 +98,10 @@ static void the_environment_names_engines_of_this_machine_only(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_whole_answer_is_read),
-        cmocka_unit_test(all_valid_json_is_read),
-        cmocka_unit_test(only_404_says_that_a_container_is_gone),
-        cmocka_unit_test(the_environment_names_engines_of_this_machine_only),
+        cmocka_unit_test(a_truncated_response_is_rejected),
+        cmocka_unit_test(json_with_unusual_escapes_and_numbers_is_accepted),
+        cmocka_unit_test(only_status_404_means_that_a_container_is_gone),
+        cmocka_unit_test(remote_runtimes_in_the_environment_are_ignored),
     };
     return cmocka_run_group_tests_name("proxy/adopt/runtime", tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* What a word means. The lists have the form of Docker 20.10 with compose, and of podman 4.3. */
+/* Tests how arguments resolve to targets. The container lists have the formats of Docker 20.10 with
+ * Compose, and of Podman 4.3. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -49,16 +50,16 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* "NODE=WHAT ...", or the reason. */
+/* Returns the targets as "NODE=WHAT ...", or the error message. */
 static const char *outcome(int result)
 {
-    static char told[1024];
+    static char buffer[1024];
     struct text text = {0};
     for (size_t i = 0; i < targets.count; i++)
         text_append(&text, "%s%s=%s", i ? " " : "", targets.list[i].node, targets.list[i].what);
-    snprintf(told, sizeof(told), "%s", result ? error.message : text_get(&text));
+    snprintf(buffer, sizeof(buffer), "%s", result ? error.message : text_get(&text));
     text_free(&text);
-    return told;
+    return buffer;
 }
 
 static const char *choose(const char *node, const char *what)
@@ -77,7 +78,7 @@ static const char *resolve(const char *word)
     return outcome(result);
 }
 
-static void a_container_goes_by_its_name_or_id(void **state)
+static void a_container_is_selected_by_name_or_id(void **state)
 {
     (void)state;
     assert_string_equal(choose("", "of_podman"), "of_podman=of_podman");
@@ -90,10 +91,11 @@ static void a_container_goes_by_its_name_or_id(void **state)
     assert_string_equal(choose("", "web/alias"), "");
     assert_string_equal(choose("", "shop-web-2"), "shop-web-2=shop-web-2");
     assert_string_equal(choose("", "shop-db-7"), "shop-db-7=shop-db-7");
-    assert_string_equal(choose("", "cache"), "cache=cache"); /* before the service */
+    /* A container takes precedence over a service of the same name. */
+    assert_string_equal(choose("", "cache"), "cache=cache");
 }
 
-static void services_and_projects_are_their_containers(void **state)
+static void services_and_projects_expand_to_their_containers(void **state)
 {
     (void)state;
     assert_string_equal(choose("", "shop"), "db=shop-db-1 web-2=shop-web-2 web-10=shop-web-10");
@@ -105,7 +107,7 @@ static void services_and_projects_are_their_containers(void **state)
     assert_string_equal(choose("", "sho"), "");
 }
 
-static void what_is_ambiguous_is_refused_with_what_to_write(void **state)
+static void ambiguous_targets_are_rejected_with_a_suggestion(void **state)
 {
     (void)state;
     assert_string_equal(choose("", "db"),
@@ -114,7 +116,7 @@ static void what_is_ambiguous_is_refused_with_what_to_write(void **state)
                         "several services cannot be one node: write n1=blog/db");
 }
 
-static void what_does_not_run_is_left_out_and_named(void **state)
+static void stopped_containers_are_skipped_and_listed(void **state)
 {
     (void)state;
     size_t last = json_array_size(list) - 1;
@@ -124,7 +126,7 @@ static void what_does_not_run_is_left_out_and_named(void **state)
     assert_string_equal(targets.idle, "blog-cache-1");
 }
 
-static void nodes_are_bounded(void **state)
+static void at_most_125_nodes_can_be_adopted(void **state)
 {
     (void)state;
     for (int i = 1; i <= 125; i++)
@@ -135,7 +137,7 @@ static void nodes_are_bounded(void **state)
     assert_string_equal(choose("", "big"), "at most 125 nodes can be adopted");
 }
 
-static void pids_and_paths_need_no_engine(void **state)
+static void pids_and_paths_need_no_container_runtime(void **state)
 {
     (void)state;
     assert_string_equal(resolve("4711"), "pid-4711=4711");
@@ -145,12 +147,13 @@ static void pids_and_paths_need_no_engine(void **state)
     assert_string_equal(resolve("/a=b/c"), "c=/a=b/c");
     assert_string_equal(resolve("n1=/a=b"), "n1=/a=b");
     assert_int_equal(targets.list[0].kind, TARGET_PATH);
-    assert_non_null(strstr(resolve("123456789012"), "DOCKER_HOST=")); /* an id */
+    /* This is too long for a PID, so it is a container ID. */
+    assert_non_null(strstr(resolve("123456789012"), "DOCKER_HOST="));
     assert_int_equal(error.code, -ENOENT);
     assert_string_equal(error.place, "123456789012");
 }
 
-static void malformed_words_are_refused(void **state)
+static void malformed_targets_are_rejected(void **state)
 {
     (void)state;
     char longest[TARGET_TEXT_MAX + 1];
@@ -164,14 +167,14 @@ static void malformed_words_are_refused(void **state)
     assert_string_equal(resolve(longest), longest);
 }
 
-/* The process of the container db, or -errno. */
+/* Returns the PID of the container db, or -errno. */
 static int read_state(const char *text)
 {
     char id[TARGET_ID_MAX];
     pid_t pid;
-    json_t *answer = memory_must(json_loads(text, JSON_DECODE_INT_AS_REAL, NULL));
-    int result = target_read_state(answer, "db", id, &pid);
-    json_decref(answer);
+    json_t *response = memory_must(json_loads(text, JSON_DECODE_INT_AS_REAL, NULL));
+    int result = target_read_state(response, "db", id, &pid);
+    json_decref(response);
     if (result)
         return result;
     assert_string_equal(id, ID);
@@ -180,7 +183,7 @@ static int read_state(const char *text)
 
 #define STATE(id, name, pid) "{\"Id\":\"" id "\",\"State\":{\"Pid\":" pid "},\"Name\":\"" name "\"}"
 
-static void a_state_is_of_the_container_that_was_asked_for(void **state)
+static void a_state_is_accepted_only_for_the_requested_container(void **state)
 {
     (void)state;
     assert_int_equal(read_state(STATE(ID, "/db", "24573")), 24573);
@@ -188,7 +191,8 @@ static void a_state_is_of_the_container_that_was_asked_for(void **state)
     assert_int_equal(read_state(STATE(ID, "/db", "0")), 0);
     assert_int_equal(read_state(STATE(ID, "/db", "-1")), 0);
     assert_int_equal(read_state(STATE(ID, "/db", "4294967297")), 0);
-    assert_int_equal(read_state(STATE(ID, "/web", "24573")), -ENOENT); /* its id begins so */
+    /* This is another container, whose ID begins with "db". */
+    assert_int_equal(read_state(STATE(ID, "/web", "24573")), -ENOENT);
     assert_int_equal(read_state(STATE("", "/db", "24573")), -ENOENT);
     assert_int_equal(read_state(STATE(ID "0", "/db", "24573")), -ENOENT);
     assert_int_equal(read_state("[]"), -ENOENT);
@@ -198,17 +202,17 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(a_container_goes_by_its_name_or_id),
-        TEST(services_and_projects_are_their_containers),
-        TEST(what_is_ambiguous_is_refused_with_what_to_write),
-        TEST(what_does_not_run_is_left_out_and_named),
-        TEST(nodes_are_bounded),
-        TEST(pids_and_paths_need_no_engine),
-        TEST(malformed_words_are_refused),
-        TEST(a_state_is_of_the_container_that_was_asked_for),
+        TEST(a_container_is_selected_by_name_or_id),
+        TEST(services_and_projects_expand_to_their_containers),
+        TEST(ambiguous_targets_are_rejected_with_a_suggestion),
+        TEST(stopped_containers_are_skipped_and_listed),
+        TEST(at_most_125_nodes_can_be_adopted),
+        TEST(pids_and_paths_need_no_container_runtime),
+        TEST(malformed_targets_are_rejected),
+        TEST(a_state_is_accepted_only_for_the_requested_container),
     };
     if (setenv("DOCKER_HOST", "none", 1) || setenv("CONTAINER_HOST", "none", 1) ||
         runtimes_find().count > 0)
-        return 1; /* those of this machine are left alone */
+        return 1; /* The tests must never contact this machine's runtimes. */
     return cmocka_run_group_tests_name("proxy/adopt/target", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What a fault is said to do, for each way in which that is less than its name promises. */
+/* Tests the description of where a fault applies, including each case in which it is limited. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -43,7 +43,7 @@ static void add_route(const char *name, enum ruleset_protocol protocol, const ch
             ruleset_add_node(&ruleset, &clients[i]);
 }
 
-/* target: a link, or the name of a route. */
+/* Checks the description of the fault on `target`, which is a link or the name of a route. */
 static void expect(struct ruleset_fault fault, const char *target, const char *wanted)
 {
     char text[APPLIED_TEXT_MAX];
@@ -60,7 +60,7 @@ static void expect(struct ruleset_fault fault, const char *target, const char *w
         .type = fault_type                                                                         \
     }
 
-static void nothing_is_reached_while_there_is_no_route(void **state)
+static void a_fault_without_a_route_applies_to_nothing(void **state)
 {
     (void)state;
     expect(A(RULESET_LATENCY), "n1->n2", "nothing: no route carries this link");
@@ -91,24 +91,25 @@ static void connections_are_refused_only_in_the_dialling_direction(void **state)
     expect(A(RULESET_LATENCY), "db->app", "all routes");
 }
 
-static void by_the_routes_that_carry_the_link(void **state)
+static void a_link_fault_depends_on_the_routes_that_carry_the_link(void **state)
 {
     (void)state;
     add_route("t", RULESET_TCP, "", "n2");
     add_route("u", RULESET_UDP, "n1", "n3");
     expect(A(RULESET_SLICER), "n1->n2", "all routes");
-    expect(A(RULESET_SLICER), "n2->n1", "all routes"); /* answers */
+    expect(A(RULESET_SLICER), "n2->n1", "all routes"); /* This link carries the responses. */
     expect(A(RULESET_SLICER), "n1->n3", "nothing: it is for streams");
     expect(A(RULESET_DUPLICATE), "n9->n2", "nothing: a stream would be corrupted by it");
     expect(A(RULESET_DUPLICATE), "n3->n1", "all routes");
     expect(A(RULESET_DUPLICATE), "n1->*", "udp routes only: a stream would be corrupted by it");
     expect(A(RULESET_SLICER), "*<->*", "tcp routes only: it is for streams");
     expect(A(RULESET_LATENCY), "n1->n4", "nothing: no route carries this link");
-    expect(A(RULESET_LATENCY), "n4->n3", "nothing: no route carries this link"); /* n1 dials */
+    /* Only n1 connects to n3. */
+    expect(A(RULESET_LATENCY), "n4->n3", "nothing: no route carries this link");
     expect(A(RULESET_LATENCY), "n4<->n2", "all routes");
 }
 
-static void on_a_route(void **state)
+static void a_route_fault_applies_to_its_route(void **state)
 {
     (void)state;
     add_route("t", RULESET_TCP, "", "");
@@ -162,7 +163,7 @@ static void unix_sockets_have_no_segments(void **state)
     expect(A(RULESET_SLICER), "n1->n2", "tcp routes only: it is for streams");
 }
 
-static void a_match_leaves_streams_alone(void **state)
+static void a_fault_with_a_match_skips_tcp_routes(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_LATENCY, .match = "udp port 53"};
@@ -172,7 +173,7 @@ static void a_match_leaves_streams_alone(void **state)
     expect(fault, "n1->n2", "udp routes only: a match is for datagrams");
 }
 
-static void what_acts_otherwise_is_noted(void **state)
+static void protocol_specific_behaviour_gets_a_note(void **state)
 {
     (void)state;
     struct ruleset_fault latency = {.type = RULESET_LATENCY, .latency = {.reorder = true}};
@@ -196,7 +197,7 @@ static enum applied_place is_in_lab(const void *context, const char *node)
     return node[0] == 'L' ? APPLIED_IN_LAB : APPLIED_ELSEWHERE;
 }
 
-static void in_a_lab(void **state)
+static void packet_faults_apply_between_lab_nodes(void **state)
 {
     (void)state;
     static const struct applied_lab some = {is_in_lab, NULL};
@@ -235,7 +236,7 @@ static bool is_refused(const void *context, const char *route)
     return strchr(context, route[0]) != NULL;
 }
 
-static void what_the_kernel_refuses_is_named(void **state)
+static void routes_with_refused_filters_are_named(void **state)
 {
     (void)state;
     char text[APPLIED_TEXT_MAX];
@@ -267,7 +268,7 @@ static enum applied_place is_adopted(const void *context, const char *node)
                             : is_in_lab(context, node);
 }
 
-static void one_end_must_be_adopted(void **state)
+static void packet_faults_outside_a_lab_need_an_adopted_node(void **state)
 {
     (void)state;
     static const struct applied_lab some = {is_adopted, NULL};
@@ -295,18 +296,18 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(nothing_is_reached_while_there_is_no_route),
+        TEST(a_fault_without_a_route_applies_to_nothing),
         TEST(a_client_without_an_address_is_never_recognized),
         TEST(connections_are_refused_only_in_the_dialling_direction),
-        TEST(by_the_routes_that_carry_the_link),
-        TEST(on_a_route),
-        TEST(what_the_kernel_refuses_is_named),
+        TEST(a_link_fault_depends_on_the_routes_that_carry_the_link),
+        TEST(a_route_fault_applies_to_its_route),
+        TEST(routes_with_refused_filters_are_named),
         TEST(loss_on_tcp_needs_filters),
         TEST(unix_sockets_have_no_segments),
-        TEST(a_match_leaves_streams_alone),
-        TEST(what_acts_otherwise_is_noted),
-        TEST(in_a_lab),
-        TEST(one_end_must_be_adopted),
+        TEST(a_fault_with_a_match_skips_tcp_routes),
+        TEST(protocol_specific_behaviour_gets_a_note),
+        TEST(packet_faults_apply_between_lab_nodes),
+        TEST(packet_faults_outside_a_lab_need_an_adopted_node),
     };
     return cmocka_run_group_tests_name("proxy/daemon/applied", tests, NULL, NULL);
 }

@@ -16,12 +16,12 @@
 #include "proxy/daemon/backend.h"
 #include "proxy/io/socket.h"
 
-#define PATIENCE_NS (20 * NS_PER_S)
+#define TIMEOUT_NS (20 * NS_PER_S)
 
 struct rig {
     struct backend *backend;
     struct api_backend api;
-    struct ruleset next; /* the test's copy, to change and hand over */
+    struct ruleset next; /* the copy that the test edits and submits */
     char directory[64];
     int upstream;
     char upstream_text[ADDRESS_TEXT_MAX];
@@ -57,7 +57,7 @@ static int close_rig(void **state)
     backend_destroy(rig.backend);
     ruleset_free(&rig.next);
     close(rig.upstream);
-    assert_int_equal(rmdir(rig.directory), 0); /* no page is left */
+    assert_int_equal(rmdir(rig.directory), 0); /* This fails if a clock page is left. */
     return 0;
 }
 
@@ -132,7 +132,7 @@ static bool listening(const char *route, struct address *address)
 static void open_pair(const char *route, int *client, int *server)
 {
     struct address address;
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
     assert_true(listening(route, &address));
     *client = socket_connect(&address, NULL, NULL);
     assert_compare(*client, >=, 0);
@@ -142,7 +142,7 @@ static void open_pair(const char *route, int *client, int *server)
 
 static ssize_t await_read(int fd, char *byte)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
     ssize_t got;
     while ((got = recv(fd, byte, 1, MSG_DONTWAIT)) < 0 && errno == EAGAIN)
         assert_compare(monotonic_now_ns(), <, deadline_ns);
@@ -157,7 +157,7 @@ static void echo(int client, int server)
     assert_int_equal(byte, 'x');
 }
 
-static void versions_go_up_by_one(void **state)
+static void each_change_increments_the_version(void **state)
 {
     (void)state;
     assert_int_equal(rig.api.current(rig.backend)->version, 1);
@@ -168,7 +168,7 @@ static void versions_go_up_by_one(void **state)
     assert_int_equal(rig.api.current(rig.backend)->version, 3);
 }
 
-static void who_and_when_are_kept(void **state)
+static void unchanged_rules_keep_their_author_and_time(void **state)
 {
     (void)state;
     start_with_route();
@@ -181,7 +181,8 @@ static void who_and_when_are_kept(void **state)
     assert_string_equal(rig.next.faults[0].set_by, "tester");
     assert_compare(set_at_ns, >=, before);
     assert_compare(set_at_ns, <=, wall_now_ns());
-    /* what stays keeps its own, even when the caller wrote nonsense there; what changes does not */
+    /* An unchanged rule keeps its author and time, even if the caller forges them. A changed rule
+     * gets new ones. */
     rig.next.partitions[0].set_at_ns = 1;
     snprintf(rig.next.partitions[0].set_by, 8, "forged");
     rig.next.faults[0].latency.delay_ns = 2;
@@ -193,8 +194,8 @@ static void who_and_when_are_kept(void **state)
     assert_string_equal(current->faults[0].set_by, "other");
 }
 
-/* For how long is counted from when it was set; a change of that alone begins anew. */
-static void what_is_set_for_a_time_has_one_end(void **state)
+/* The duration counts from when the rule was set. Changing the duration restarts it. */
+static void unchanged_timed_rules_keep_their_expiry(void **state)
 {
     (void)state;
     start_with_route();
@@ -207,7 +208,7 @@ static void what_is_set_for_a_time_has_one_end(void **state)
              late_ns = rig.next.faults[0].span.ends_ns;
     assert_compare(cut_ns, >=, before_ns + 30 * NS_PER_S);
     assert_compare(cut_ns, <=, monotonic_now_ns() + 30 * NS_PER_S);
-    /* as a document that is put back has it: without the ends */
+    /* A saved ruleset that is loaded again has no expiry times. */
     rig.next.partitions[0].span.ends_ns = rig.next.faults[0].span.ends_ns = 0;
     rig.next.faults[0].span.for_ns = 40 * NS_PER_S;
     must_change();
@@ -229,7 +230,7 @@ static void a_refused_change_changes_nothing(void **state)
     uint64_t version = rig.api.current(rig.backend)->version;
     add_node("n3");
     add_route("free", "127.0.0.1:0");
-    add_route("taken", rig.upstream_text); /* somebody listens there */
+    add_route("taken", rig.upstream_text); /* This address is in use. */
     assert_int_equal(change(&error), -EADDRINUSE);
     assert_string_equal(error.place, "routes[2].listen");
     assert_int_equal(rig.api.current(rig.backend)->version, version);
@@ -238,12 +239,12 @@ static void a_refused_change_changes_nothing(void **state)
     assert_string_equal(rig.api.clock_page(rig.backend, "n3"), "");
     snprintf(path, sizeof(path), "%s/n3.clock", rig.directory);
     assert_int_equal(access(path, F_OK), -1);
-    echo(client, server); /* the connection did not notice */
+    echo(client, server); /* The connection is unaffected. */
     close(client);
     close(server);
 }
 
-static void bad_routes_are_refused_with_their_place(void **state)
+static void invalid_routes_are_rejected_with_their_location(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -261,7 +262,7 @@ static void bad_routes_are_refused_with_their_place(void **state)
     must_change();
 }
 
-static void bad_matches_are_refused_with_their_place(void **state)
+static void invalid_matches_are_rejected_with_their_location(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -279,14 +280,14 @@ static void bad_matches_are_refused_with_their_place(void **state)
     assert_string_equal(error.place, "faults[1].match");
     snprintf(match, RULESET_MATCH_MAX, "dst port 53");
     must_change();
-    add_node("n3"); /* the program goes on */
+    add_node("n3"); /* The next plan reuses the compiled match. */
     must_change();
     assert_true(ruleset_remove_fault(&rig.next, "some"));
     must_change();
 }
 
-/* "127.0.0.1:0" and the port that came of it are one socket: connections live on. */
-static void a_route_may_be_written_with_the_port_it_got(void **state)
+/* Replacing port 0 with the bound port keeps the socket and its connections. */
+static void replacing_port_zero_with_the_bound_port_keeps_connections(void **state)
 {
     (void)state;
     char before[ADDRESS_TEXT_MAX], after[ADDRESS_TEXT_MAX];
@@ -303,7 +304,7 @@ static void a_route_may_be_written_with_the_port_it_got(void **state)
     close(server);
 }
 
-/* However an address is spelt, it says which one node dials. */
+/* An address identifies the client node, so it must be unique in any notation. */
 static void an_address_belongs_to_one_node(void **state)
 {
     (void)state;
@@ -332,7 +333,7 @@ static void an_address_belongs_to_one_node(void **state)
     }
 }
 
-static void connections_live_through_other_changes(void **state)
+static void connections_survive_unrelated_changes(void **state)
 {
     (void)state;
     int client, server;
@@ -370,7 +371,7 @@ static void a_renamed_route_keeps_its_address(void **state)
     add_route("r", address_format(&before, text));
     must_change();
     ruleset_remove_route(&rig.next, "r");
-    add_route("renamed", text); /* in one step */
+    add_route("renamed", text); /* One change removes the old name and adds the new one. */
     must_change();
     assert_false(listening("r", &after));
     assert_true(listening("renamed", &after));
@@ -390,7 +391,7 @@ static void a_unix_route_leaves_no_file(void **state)
     add_node("n2");
     snprintf(path, sizeof(path), "%s/socket", rig.directory);
     snprintf(listen, sizeof(listen), "unix:%s", path);
-    /* a file that a killed process left is in nobody's way; another kind of file is */
+    /* A stale socket file is replaced, but a regular file causes an error. */
     struct address address;
     assert_int_equal(address_parse(listen, &address, NULL), 0);
     close(socket_listen(&address, false, NULL, NULL));
@@ -410,10 +411,10 @@ static void a_unix_route_leaves_no_file(void **state)
     close(fd);
     add_route("u", listen);
     assert_int_equal(change(&error), -EADDRINUSE);
-    assert_int_equal(unlink(path), 0); /* it was left alone */
+    assert_int_equal(unlink(path), 0); /* The regular file still exists. */
 }
 
-static void counters_belong_to_names(void **state)
+static void counters_of_new_nodes_and_faults_start_at_zero(void **state)
 {
     (void)state;
     struct api_link_state link;
@@ -424,7 +425,7 @@ static void counters_belong_to_names(void **state)
     open_pair("r", &client, &server);
     for (int i = 0; i < 5; i++)
         echo(client, server);
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
     do {
         rig.api.link_state(rig.backend, "n1", "n2", &link);
         assert_compare(monotonic_now_ns(), <, deadline_ns);
@@ -433,7 +434,7 @@ static void counters_belong_to_names(void **state)
     assert_int_equal(rig.api.fault_touched(rig.backend, "l"), 5);
     close(client);
     close(server);
-    /* n2 goes, n3 may get its slot: it starts from nothing, whatever slot it gets */
+    /* A new node's counters start at zero, even if it gets the slot of a removed node. */
     for (int i = 0; i < 3; i++) {
         char name[8];
         snprintf(name, sizeof(name), "m%d", i);
@@ -487,7 +488,7 @@ static void clocks_follow_the_ruleset(void **state)
     assert_string_equal(rig.api.clock_page(rig.backend, "nobody"), "");
 }
 
-static void what_a_fault_does_is_said(void **state)
+static void fault_descriptions_follow_the_route_protocol(void **state)
 {
     (void)state;
     start_with_route();
@@ -503,7 +504,7 @@ static void what_a_fault_does_is_said(void **state)
     assert_non_null(strstr(rig.api.fault_applied(rig.backend, &latency), "all routes"));
 }
 
-static void the_status_is_filled(void **state)
+static void status_reports_workers_connections_and_timer_lateness(void **state)
 {
     (void)state;
     struct api_status status;
@@ -536,7 +537,8 @@ static int compare_times(const void *a, const void *b)
     return (*time_a > *time_b) - (*time_a < *time_b);
 }
 
-/* 100 nodes, 200 open connections: how long until a split is in force on all workers. */
+/* Measures how long a partition of 100 nodes takes to reach all workers, with 200 open
+ * connections. */
 static void a_split_of_a_hundred_nodes_is_quick(void **state)
 {
     (void)state;
@@ -588,21 +590,21 @@ static void a_split_of_a_hundred_nodes_is_quick(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(versions_go_up_by_one),
-        TEST(who_and_when_are_kept),
-        TEST(what_is_set_for_a_time_has_one_end),
+        TEST(each_change_increments_the_version),
+        TEST(unchanged_rules_keep_their_author_and_time),
+        TEST(unchanged_timed_rules_keep_their_expiry),
         TEST(a_refused_change_changes_nothing),
-        TEST(bad_routes_are_refused_with_their_place),
-        TEST(bad_matches_are_refused_with_their_place),
-        TEST(a_route_may_be_written_with_the_port_it_got),
+        TEST(invalid_routes_are_rejected_with_their_location),
+        TEST(invalid_matches_are_rejected_with_their_location),
+        TEST(replacing_port_zero_with_the_bound_port_keeps_connections),
         TEST(an_address_belongs_to_one_node),
-        TEST(connections_live_through_other_changes),
+        TEST(connections_survive_unrelated_changes),
         TEST(a_renamed_route_keeps_its_address),
         TEST(a_unix_route_leaves_no_file),
-        TEST(counters_belong_to_names),
+        TEST(counters_of_new_nodes_and_faults_start_at_zero),
         TEST(clocks_follow_the_ruleset),
-        TEST(what_a_fault_does_is_said),
-        TEST(the_status_is_filled),
+        TEST(fault_descriptions_follow_the_route_protocol),
+        TEST(status_reports_workers_connections_and_timer_lateness),
         TEST(a_split_of_a_hundred_nodes_is_quick),
     };
     return cmocka_run_group_tests_name("proxy/daemon backend", tests, NULL, NULL);

@@ -1,5 +1,5 @@
-/* The lab and the ruleset change together or not at all. With real namespaces: where a lab can't be
- * had (neither as root nor in a user namespace) the group is skipped, and says so. */
+/* Tests that the lab and the ruleset change together or not at all. The tests use real namespaces,
+ * and are skipped with a message if a lab cannot be created. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -18,12 +18,12 @@
 #include "proxy/lab/lab.h"
 #include "proxy/packet/ring.h"
 
-enum { PATIENCE_MS = 20000 };
+enum { TIMEOUT_MS = 20000 };
 
 static struct {
     struct backend *backend;
     struct api_backend api;
-    struct ruleset next; /* the test's copy, to change and hand over */
+    struct ruleset next; /* the copy that the test edits and submits */
     struct wire_lab lab;
     char directory[64];
 } rig;
@@ -55,7 +55,7 @@ static int close_rig(void **state)
     (void)state;
     backend_destroy(rig.backend);
     ruleset_free(&rig.next);
-    assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* no keeper is left */
+    assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* The supervisor has been reaped. */
     assert_int_equal(rmdir(rig.directory), 0);
     return 0;
 }
@@ -85,33 +85,33 @@ static void expect_refused(const char *wanted)
     assert_int_equal(current()->version, version);
 }
 
-/* Steps until the next event; API_LAB_NOTHING: none came. */
+/* Runs steps until the next event. Returns API_LAB_NOTHING on a timeout. */
 static enum api_lab_event await_event(char news[API_NEWS_MAX])
 {
     struct pollfd polled = {.fd = rig.api.lab.poll_fd(rig.backend), .events = POLLIN};
     enum api_lab_event event = API_LAB_STEP;
     while (event == API_LAB_STEP || event == API_LAB_NOTHING) {
-        if (poll(&polled, 1, PATIENCE_MS) != 1)
+        if (poll(&polled, 1, TIMEOUT_MS) != 1)
             return API_LAB_NOTHING;
         event = rig.api.lab.step(rig.backend, news);
     }
     return event;
 }
 
-/* Begins the change and waits for its end. News that come meanwhile are passed over. */
+/* Starts the change and waits for it to finish, ignoring notifications. */
 static int do_change(struct api_lab_change *change, struct error *error)
 {
     char news[API_NEWS_MAX];
     enum api_lab_event event;
     snprintf(change->by, sizeof(change->by), "tester");
-    struct error *told = error ? error : &change->error;
-    int result = rig.api.lab.begin(rig.backend, change, told);
+    struct error *reported = error ? error : &change->error;
+    int result = rig.api.lab.begin(rig.backend, change, reported);
     if (!result) {
         while ((event = await_event(news)) != API_LAB_ENDED)
             assert_int_equal(event, API_LAB_NEWS);
         *change = *rig.api.lab.ended(rig.backend);
         result = change->result;
-        *told = change->error;
+        *reported = change->error;
     }
     ruleset_free(&rig.next);
     ruleset_copy(&rig.next, current());
@@ -191,7 +191,7 @@ static bool has_address(const char *name, const char *address)
     return false;
 }
 
-static const struct wire_lab *look(void)
+static const struct wire_lab *get_lab(void)
 {
     rig.api.lab.get(rig.backend, &rig.lab);
     return &rig.lab;
@@ -202,16 +202,16 @@ static void nodes_of_the_lab_are_nodes_of_the_ruleset(void **state)
     (void)state;
     uint64_t version = current()->version;
     UP("n1", "n2");
-    assert_int_equal(current()->version, version + 1); /* one step */
+    assert_int_equal(current()->version, version + 1); /* Both nodes join in one change. */
     assert_int_equal(current()->node_count, 2);
     assert_true(has_address("n2", "10.77.0.2") && has_address("n2", "fd77::2"));
-    assert_true(look()->up);
+    assert_true(get_lab()->up);
     assert_compare(rig.lab.node_count, ==, 2);
     assert_true(rig.lab.nodes[0].running);
     assert_int_equal(kill(rig.lab.nodes[0].pid, 0), 0);
     down();
     assert_int_equal(current()->node_count, 0);
-    assert_false(look()->up);
+    assert_false(get_lab()->up);
 }
 
 static void a_second_lab_is_refused(void **state)
@@ -220,11 +220,11 @@ static void a_second_lab_is_refused(void **state)
     (void)state;
     UP("n1");
     assert_int_equal(try_up((const char *const[]){"x", NULL}, &error), -EEXIST);
-    assert_int_equal(look()->node_count, 1);
+    assert_int_equal(get_lab()->node_count, 1);
 }
 
-/* Another node has an address that the lab needs: nothing of the lab stays. */
-static void up_is_undone_as_a_whole(void **state)
+/* If another node has an address that the lab needs, nothing of the lab remains. */
+static void a_failed_lab_start_is_rolled_back(void **state)
 {
     struct error error = {0};
     (void)state;
@@ -234,19 +234,19 @@ static void up_is_undone_as_a_whole(void **state)
     assert_compare(try_up((const char *const[]){"n1", "n2", NULL}, &error), <, 0);
     assert_non_null(strstr(error.message, "address"));
     assert_int_equal(current()->version, version);
-    assert_false(look()->up);
+    assert_false(get_lab()->up);
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1);
     assert_int_equal(try_up((const char *const[]){"n1", "n1", NULL}, &error), -EINVAL);
     assert_string_equal(error.place, "nodes[1]");
     assert_int_equal(try_up((const char *const[]){"no name", NULL}, &error), -EINVAL);
-    assert_false(look()->up);
+    assert_false(get_lab()->up);
     UP("n1"); /* 10.77.0.1 is free */
     assert_compare(try_join("n2", &error), <, 0);
-    assert_int_equal(look()->node_count, 1);
+    assert_int_equal(get_lab()->node_count, 1);
     assert_int_equal(current()->version, version + 1);
 }
 
-static void a_node_that_was_there_is_taken_over_and_given_back(void **state)
+static void an_existing_node_gains_and_loses_only_the_lab_addresses(void **state)
 {
     (void)state;
     add_node("n1", "127.0.9.1");
@@ -260,7 +260,7 @@ static void a_node_that_was_there_is_taken_over_and_given_back(void **state)
     assert_int_equal(current()->node_count, 1);
 }
 
-static void no_change_takes_a_node_of_the_lab(void **state)
+static void a_ruleset_change_cannot_remove_a_lab_node(void **state)
 {
     (void)state;
     UP("n1", "n2");
@@ -269,13 +269,14 @@ static void no_change_takes_a_node_of_the_lab(void **state)
     ruleset_find_node(&rig.next, "n2")->address_count = 1;
     expect_refused("fd77::2");
     struct ruleset_node *node = ruleset_find_node(&rig.next, "n2");
-    snprintf(node->addresses[1], RULESET_ADDRESS_MAX, "fd77:0:0::2"); /* the same */
+    /* This is the same address in another notation. */
+    snprintf(node->addresses[1], RULESET_ADDRESS_MAX, "fd77:0:0::2");
     must_change();
     add_node("n3", "127.0.9.3");
     must_change();
 }
 
-static void what_is_on_its_links_goes_with_a_node(void **state)
+static void removing_a_node_removes_its_faults_partitions_and_clock(void **state)
 {
     struct ruleset_fault fault = {.name = "slow", .latency = {.delay_ns = 1}};
     struct ruleset_fault other = {.name = "slow too", .latency = {.delay_ns = 1}};
@@ -326,40 +327,41 @@ static void await_news(char text[API_NEWS_MAX])
     assert_int_equal(await_event(text), API_LAB_NEWS);
 }
 
-static void a_node_that_is_killed_is_told_and_can_be_removed(void **state)
+static void a_killed_node_is_reported_and_can_be_removed(void **state)
 {
     char text[API_NEWS_MAX];
     struct error error = {0};
     (void)state;
     UP("n1", "n2");
     assert_false(rig.api.lab.waits(rig.backend));
-    assert_int_equal(kill(wire_lab_find_node(look(), "n2")->pid, SIGKILL), 0);
+    assert_int_equal(kill(wire_lab_find_node(get_lab(), "n2")->pid, SIGKILL), 0);
     await_news(text);
     assert_non_null(strstr(text, "lab node n2 has exited"));
-    assert_false(wire_lab_find_node(look(), "n2")->running);
-    assert_true(wire_lab_find_node(look(), "n1")->running);
-    assert_true(has_address("n2", "10.77.0.2")); /* until it is removed */
+    assert_false(wire_lab_find_node(get_lab(), "n2")->running);
+    assert_true(wire_lab_find_node(get_lab(), "n1")->running);
+    /* The node keeps its address until it is removed. */
+    assert_true(has_address("n2", "10.77.0.2"));
     assert_int_equal(try_join("n2", &error), -EEXIST);
     assert_non_null(strstr(error.message, "severctl lab remove"));
     assert_int_equal(try_join("n3", &error), 0);
     assert_true(has_address("n3", "10.77.0.3"));
     remove_node("n2");
     assert_int_equal(try_join("n2", &error), 0);
-    assert_true(has_address("n2", "10.77.0.2")); /* as before */
-    assert_int_equal(look()->node_count, 3);
+    assert_true(has_address("n2", "10.77.0.2")); /* It gets its previous address. */
+    assert_int_equal(get_lab()->node_count, 3);
 }
 
-static void a_keeper_that_is_killed_ends_every_node(void **state)
+static void killing_the_supervisor_ends_every_node(void **state)
 {
     char text[API_NEWS_MAX];
     struct error error = {0};
     (void)state;
     UP("n1", "n2");
-    assert_int_equal(kill(look()->supervisor, SIGKILL), 0);
+    assert_int_equal(kill(get_lab()->supervisor, SIGKILL), 0);
     do
         await_news(text);
     while (!strstr(text, "supervisor"));
-    assert_true(look()->up);
+    assert_true(get_lab()->up);
     for (size_t i = 0; i < rig.lab.node_count; i++)
         assert_false(rig.lab.nodes[i].running);
     assert_int_equal(try_up((const char *const[]){"x", NULL}, &error), -EEXIST);
@@ -368,22 +370,22 @@ static void a_keeper_that_is_killed_ends_every_node(void **state)
     UP("n1");
 }
 
-/* Nothing else waits for it, and it is not waited for without end. */
-static void a_keeper_that_is_stopped_is_given_up(void **state)
+/* A stopped supervisor does not block other changes, and the request to it times out. */
+static void a_request_to_a_stopped_supervisor_times_out(void **state)
 {
     struct api_lab_change change = {.verb = API_LAB_ADD_NODE, .member = {.name = "n2"}};
     char text[API_NEWS_MAX];
     struct error error = {0};
     (void)state;
     UP("n1");
-    pid_t supervisor = look()->supervisor;
+    pid_t supervisor = get_lab()->supervisor;
     assert_int_equal(kill(supervisor, SIGSTOP), 0);
     uint64_t begin_ns = monotonic_now_ns();
     assert_int_equal(rig.api.lab.begin(rig.backend, &change, &error), 0);
     add_node("other", "127.0.9.1");
     must_change();
-    assert_compare(monotonic_now_ns() - begin_ns, <, 4 * NS_PER_S); /* it is given 5 s */
-    assert_int_equal(look()->node_count, 1);
+    assert_compare(monotonic_now_ns() - begin_ns, <, 4 * NS_PER_S); /* The timeout is 5 s. */
+    assert_int_equal(get_lab()->node_count, 1);
     assert_int_equal(await_event(text), API_LAB_ENDED);
     change = *rig.api.lab.ended(rig.backend);
     assert_int_equal(change.result, -ETIMEDOUT);
@@ -395,8 +397,8 @@ static void a_keeper_that_is_stopped_is_given_up(void **state)
     UP("n1");
 }
 
-/* Of each node it says, and of all that there are. */
-static void the_rings_of_a_lab_are_bounded(void **state)
+/* ring_bytes is given per node, but the limit applies to the total. */
+static void the_total_ring_memory_of_a_lab_is_limited(void **state)
 {
     struct api_lab_change *change = calloc(1, sizeof(*change));
     struct error error = {0};
@@ -412,14 +414,14 @@ static void the_rings_of_a_lab_are_bounded(void **state)
         assert_string_equal(error.place, "ring_bytes");
     }
     free(change);
-    assert_false(look()->up);
+    assert_false(get_lab()->up);
     assert_int_equal(lab_memory_check(all / 8, 8, &error), 0);
     assert_int_equal(lab_memory_check(all / 8, 9, &error), -EINVAL);
     assert_int_equal(lab_memory_check(PACKET_RING_BYTES, LAB_NODES_MAX, &error), 0);
 }
 
-/* A lab has room for the gateway, which comes with the first port. */
-static void rings_are_counted_with_the_gateways(void **state)
+/* Memory is reserved for the gateway, which the first forwarded port creates. */
+static void the_ring_memory_limit_includes_the_gateway(void **state)
 {
     (void)state;
     struct lab_entry n1 = {.node.name = "n1"}, other = {.node.name = "n2"};
@@ -430,7 +432,8 @@ static void rings_are_counted_with_the_gateways(void **state)
     lab->entries[0] = &n1;
     lab->entries[1] = &other;
     lab->options.ring_bytes = lab_memory_bytes() / 4;
-    assert_int_equal(lab_state_may_join(lab, "n3", &error), 0); /* three, and the gateway */
+    /* Three nodes and the gateway fit. */
+    assert_int_equal(lab_state_may_join(lab, "n3", &error), 0);
     lab->options.ring_bytes = lab_memory_bytes() / 3;
     assert_int_equal(lab_state_may_join(lab, "n3", &error), -EINVAL);
     snprintf(other.node.name, sizeof(other.node.name), LAB_GATEWAY);
@@ -438,8 +441,8 @@ static void rings_are_counted_with_the_gateways(void **state)
     free(lab);
 }
 
-/* As SIGTERM does, in the middle of a change. */
-static void severd_ends_while_a_lab_is_made(void **state)
+/* This is what happens when SIGTERM arrives in the middle of a change. */
+static void severd_can_shut_down_while_a_lab_starts(void **state)
 {
     struct api_lab_change *change = calloc(1, sizeof(*change));
     struct error error = {0};
@@ -451,10 +454,10 @@ static void severd_ends_while_a_lab_is_made(void **state)
                  change->wanted.node_count + 1);
     assert_int_equal(rig.api.lab.begin(rig.backend, change, &error), 0);
     free(change);
-    assert_false(look()->up); /* not yet; close_rig ends it */
+    assert_false(get_lab()->up); /* The lab is still starting when close_rig destroys it. */
 }
 
-static void the_first_port_brings_the_gateway(void **state)
+static void the_first_forwarded_port_creates_the_gateway(void **state)
 {
     struct wire_lab_port port = {.listen = "127.0.0.1:0", .node = "n1", .port = 9};
     struct wire_lab_port wrong = {.listen = "127.0.0.1", .node = "n1", .port = 9};
@@ -463,19 +466,19 @@ static void the_first_port_brings_the_gateway(void **state)
     UP("n1");
     assert_compare(try_port(&wrong, &error), <, 0);
     assert_string_equal(error.place, "listen");
-    assert_int_equal(current()->node_count, 1); /* it has gone again */
+    assert_int_equal(current()->node_count, 1); /* The gateway has been removed again. */
     assert_int_equal(try_port(&port, &error), 0);
     assert_int_equal(ruleset_find_node(current(), "gateway")->kind, RULESET_NODE_CLIENT);
-    assert_int_equal(look()->port_count, 1);
+    assert_int_equal(get_lab()->port_count, 1);
     assert_string_equal(rig.lab.ports[0].listen, port.listen);
     assert_int_equal(try_remove_port("127.0.0.1:1"), -ENOENT);
     assert_int_equal(try_remove_port(port.listen), 0);
-    assert_int_equal(try_port(&port, &error), 0); /* the same address is free again */
+    assert_int_equal(try_port(&port, &error), 0); /* The address is free again. */
     remove_node("n1");
-    assert_int_equal(look()->port_count, 0);
+    assert_int_equal(get_lab()->port_count, 0);
 }
 
-static void ports_end_with_their_node(void **state)
+static void forwarded_ports_close_when_their_node_exits(void **state)
 {
     struct wire_lab_port ended = {.listen = "127.0.0.1:0", .node = "n1", .port = 9};
     struct wire_lab_port other = {.listen = "127.0.0.1:0", .node = "n2", .port = 9};
@@ -485,16 +488,16 @@ static void ports_end_with_their_node(void **state)
     UP("n1", "n2");
     assert_int_equal(try_port(&ended, &error), 0);
     assert_int_equal(try_port(&other, &error), 0);
-    assert_int_equal(kill(wire_lab_find_node(look(), "n1")->pid, SIGKILL), 0);
+    assert_int_equal(kill(wire_lab_find_node(get_lab(), "n1")->pid, SIGKILL), 0);
     await_news(text);
-    assert_int_equal(look()->port_count, 1);
+    assert_int_equal(get_lab()->port_count, 1);
     assert_string_equal(rig.lab.ports[0].node, "n2");
-    assert_int_equal(try_port(&ended, &error), -EINVAL); /* to a node that has ended */
+    assert_int_equal(try_port(&ended, &error), -EINVAL); /* The target node has exited. */
     snprintf(ended.node, sizeof(ended.node), "n2");
-    assert_int_equal(try_port(&ended, &error), 0); /* its address is free */
+    assert_int_equal(try_port(&ended, &error), 0); /* The listening address is free again. */
 }
 
-static void a_gateway_that_is_killed_is_told_and_made_anew(void **state)
+static void a_killed_gateway_is_reported_and_recreated(void **state)
 {
     struct wire_lab_port port = {.listen = "127.0.0.1:0", .node = "n1", .port = 9};
     char text[API_NEWS_MAX];
@@ -502,14 +505,14 @@ static void a_gateway_that_is_killed_is_told_and_made_anew(void **state)
     (void)state;
     UP("n1");
     assert_int_equal(try_port(&port, &error), 0);
-    pid_t pid = wire_lab_find_node(look(), LAB_GATEWAY)->pid;
+    pid_t pid = wire_lab_find_node(get_lab(), LAB_GATEWAY)->pid;
     assert_int_equal(kill(pid, SIGKILL), 0);
     await_news(text);
     assert_non_null(strstr(text, "lab node gateway has exited"));
-    assert_false(wire_lab_find_node(look(), LAB_GATEWAY)->running);
+    assert_false(wire_lab_find_node(get_lab(), LAB_GATEWAY)->running);
     assert_int_equal(rig.lab.port_count, 0);
     assert_int_equal(try_port(&port, &error), 0);
-    assert_true(wire_lab_find_node(look(), LAB_GATEWAY)->running);
+    assert_true(wire_lab_find_node(get_lab(), LAB_GATEWAY)->running);
     assert_int_equal(rig.lab.port_count, 1);
 }
 
@@ -520,7 +523,7 @@ static bool can_have_labs(void)
     struct error error = {0};
     int result = lab_create(&options, &lab, &error);
     if (result)
-        printf("no lab can be had here: %s\n", error.message);
+        printf("a lab cannot be created here: %s\n", error.message);
     else
         lab_destroy(lab);
     return result == 0;
@@ -533,20 +536,20 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(nodes_of_the_lab_are_nodes_of_the_ruleset),
         TEST(a_second_lab_is_refused),
-        TEST(up_is_undone_as_a_whole),
-        TEST(a_node_that_was_there_is_taken_over_and_given_back),
-        TEST(no_change_takes_a_node_of_the_lab),
-        TEST(what_is_on_its_links_goes_with_a_node),
+        TEST(a_failed_lab_start_is_rolled_back),
+        TEST(an_existing_node_gains_and_loses_only_the_lab_addresses),
+        TEST(a_ruleset_change_cannot_remove_a_lab_node),
+        TEST(removing_a_node_removes_its_faults_partitions_and_clock),
         TEST(a_node_that_a_route_names_stays_in_the_ruleset),
-        TEST(a_node_that_is_killed_is_told_and_can_be_removed),
-        TEST(a_keeper_that_is_killed_ends_every_node),
-        TEST(a_keeper_that_is_stopped_is_given_up),
-        TEST(the_rings_of_a_lab_are_bounded),
-        cmocka_unit_test(rings_are_counted_with_the_gateways),
-        TEST(severd_ends_while_a_lab_is_made),
-        TEST(the_first_port_brings_the_gateway),
-        TEST(ports_end_with_their_node),
-        TEST(a_gateway_that_is_killed_is_told_and_made_anew),
+        TEST(a_killed_node_is_reported_and_can_be_removed),
+        TEST(killing_the_supervisor_ends_every_node),
+        TEST(a_request_to_a_stopped_supervisor_times_out),
+        TEST(the_total_ring_memory_of_a_lab_is_limited),
+        cmocka_unit_test(the_ring_memory_limit_includes_the_gateway),
+        TEST(severd_can_shut_down_while_a_lab_starts),
+        TEST(the_first_forwarded_port_creates_the_gateway),
+        TEST(forwarded_ports_close_when_their_node_exits),
+        TEST(a_killed_gateway_is_reported_and_recreated),
     };
     return can_have_labs()
                ? cmocka_run_group_tests_name("proxy/daemon/backend_lab", tests, NULL, NULL)

@@ -1,4 +1,4 @@
-/* The run directory while pages are made in it. */
+/* Tests that a symbolic link cannot redirect clock pages out of the run directory. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -16,7 +16,7 @@ static void add_node(struct ruleset *ruleset, const char *name)
     ruleset_add_node(ruleset, &node);
 }
 
-static void pages_stay_in_the_folder_that_was_opened(void **state)
+static void pages_stay_in_the_directory_that_was_opened(void **state)
 {
     (void)state;
     char top[] = "/tmp/sever-clocks-XXXXXX";
@@ -36,14 +36,14 @@ static void pages_stay_in_the_folder_that_was_opened(void **state)
     assert_int_equal(access("moved/n2.clock", F_OK), 0);
     clocks_destroy(clocks);
     assert_int_equal(unlink("run"), 0);
-    assert_int_equal(rmdir("elsewhere"), 0); /* nothing was put there */
+    assert_int_equal(rmdir("elsewhere"), 0); /* This fails if a page was created there. */
     assert_int_equal(rmdir("moved"), 0);
     assert_int_equal(chdir("/"), 0);
     assert_int_equal(rmdir(top), 0);
     ruleset_free(&ruleset);
 }
 
-static void a_link_in_place_of_the_folder_is_refused(void **state)
+static void a_symlink_as_the_run_directory_is_rejected(void **state)
 {
     (void)state;
     char top[] = "/tmp/sever-clocks-XXXXXX";
@@ -66,8 +66,8 @@ static void a_link_in_place_of_the_folder_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pages_stay_in_the_folder_that_was_opened),
-        cmocka_unit_test(a_link_in_place_of_the_folder_is_refused),
+        cmocka_unit_test(pages_stay_in_the_directory_that_was_opened),
+        cmocka_unit_test(a_symlink_as_the_run_directory_is_rejected),
     };
     return cmocka_run_group_tests_name("proxy/daemon clocks", tests, NULL, NULL);
 }

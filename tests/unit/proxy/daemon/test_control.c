@@ -26,7 +26,7 @@ static int remove_directory(void **state)
     return rmdir(directory);
 }
 
-static void listeners_are_all_or_none(void **state)
+static void either_all_listeners_open_or_none(void **state)
 {
     (void)state;
     char unix_text[128], path[100];
@@ -43,14 +43,14 @@ static void listeners_are_all_or_none(void **state)
     assert_compare(address_port(&bound[0]), >, 0);
     assert_int_equal(access(path, F_OK), 0);
     close(fds[0]);
-    close(fds[1]); /* as if it had been killed: the file stays, and is no obstacle */
+    close(fds[1]); /* This leaves a stale socket file, as a killed process would. */
     assert_int_equal(control_listen(good, 2, fds, bound, files, &error), 0);
-    /* one that is in use is not taken away */
+    /* A socket that is in use is not replaced. */
     int more[3];
     struct address more_bound[3];
     assert_int_equal(control_listen(good + 1, 1, more, more_bound, files + 2, &error), -EADDRINUSE);
     assert_int_equal(access(path, F_OK), 0);
-    /* nor is another's, that is where this one's was */
+    /* Another listener's socket at the same path is not removed. */
     assert_int_equal(unlink(path), 0);
     assert_int_equal(control_listen(good + 1, 1, more, more_bound, files + 2, &error), 0);
     control_unlink(bound, files, 2);
@@ -65,7 +65,7 @@ static void listeners_are_all_or_none(void **state)
     assert_int_equal(access(path, F_OK), -1);
 }
 
-static void who_reaches_the_listeners(void **state)
+static void only_loopback_listeners_are_private(void **state)
 {
     (void)state;
     static const struct {
@@ -86,7 +86,7 @@ static void who_reaches_the_listeners(void **state)
         assert_int_equal(control_is_private(&bound, 1), cases[i].private);
         close(fd);
     }
-    /* a label has at most 63 bytes, so that no name server is asked */
+    /* The label exceeds 63 bytes, so the lookup fails without querying a name server. */
     const char *const unknown =
         "a123456789012345678901234567890123456789012345678901234567890123456789.invalid:0";
     struct error error = {0};
@@ -125,14 +125,14 @@ static void a_ruleset_file_is_read(void **state)
     assert_int_equal(ruleset.node_count, 1);
     ruleset_free(&ruleset);
     assert_int_equal(read_ruleset("{\"seed\": 0}", &ruleset, &error), 0);
-    assert_true(has_seed); /* zero is a seed */
+    assert_true(has_seed); /* Zero is a valid seed. */
     assert_int_equal(read_ruleset("{}", &ruleset, &error), 0);
     assert_false(has_seed);
     assert_int_equal(control_read_ruleset("", &ruleset, &has_seed, &error), -ENOENT);
     assert_string_equal(error.place, "--ruleset");
 }
 
-static void a_bad_ruleset_file_names_file_and_place(void **state)
+static void a_ruleset_error_names_the_file_and_location(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0};
@@ -162,7 +162,7 @@ static int read_config(const char *content, struct ruleset *ruleset, struct erro
     return result;
 }
 
-static void a_configuration_is_read(void **state)
+static void a_toxiproxy_configuration_is_read(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0};
@@ -182,7 +182,7 @@ static void a_configuration_is_read(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_bad_configuration_names_file_and_place(void **state)
+static void a_configuration_error_names_the_file_and_location(void **state)
 {
     (void)state;
     static const struct {
@@ -213,9 +213,12 @@ static void a_bad_configuration_names_file_and_place(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(listeners_are_all_or_none), TEST(who_reaches_the_listeners),
-        TEST(a_ruleset_file_is_read),    TEST(a_bad_ruleset_file_names_file_and_place),
-        TEST(a_configuration_is_read),   TEST(a_bad_configuration_names_file_and_place),
+        TEST(either_all_listeners_open_or_none),
+        TEST(only_loopback_listeners_are_private),
+        TEST(a_ruleset_file_is_read),
+        TEST(a_ruleset_error_names_the_file_and_location),
+        TEST(a_toxiproxy_configuration_is_read),
+        TEST(a_configuration_error_names_the_file_and_location),
     };
     return cmocka_run_group_tests_name("proxy/daemon control", tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/daemon/directory.h"
 
-static void a_new_one_is_open_to_other_users(void **state)
+static void other_users_can_traverse_a_temporary_directory(void **state)
 {
     (void)state;
     struct directory directory;
@@ -27,7 +27,7 @@ static void a_new_one_is_open_to_other_users(void **state)
     assert_int_equal(access(directory.path, F_OK), -1);
 }
 
-static void a_given_one_is_absolute_and_had_by_one(void **state)
+static void a_given_directory_is_made_absolute_and_locked(void **state)
 {
     (void)state;
     char parent[] = "/tmp/sever-test-XXXXXX", here[4096];
@@ -46,7 +46,7 @@ static void a_given_one_is_absolute_and_had_by_one(void **state)
     assert_int_equal(access("run", F_OK), 0);
     directory_close(&one);
     assert_int_equal(access("run", F_OK), -1);
-    assert_int_equal(mkdir("run", 0755), 0); /* one that was there stays */
+    assert_int_equal(mkdir("run", 0755), 0); /* A directory that already existed is kept. */
     assert_int_equal(directory_open(&one, "run", &error), 0);
     directory_close(&one);
     assert_int_equal(rmdir("run"), 0);
@@ -56,7 +56,7 @@ static void a_given_one_is_absolute_and_had_by_one(void **state)
     assert_int_equal(rmdir(parent), 0);
 }
 
-static void one_that_others_can_write_to_is_refused(void **state)
+static void a_directory_that_others_can_write_to_is_rejected(void **state)
 {
     (void)state;
     char parent[] = "/tmp/sever-test-XXXXXX";
@@ -76,8 +76,8 @@ static void one_that_others_can_write_to_is_refused(void **state)
     assert_int_equal(rmdir(parent), 0);
 }
 
-/* What a killed severd leaves: a directory with a page, last changed age_s ago. */
-static void leave(char *path, const char *page, mode_t mode, time_t age_s)
+/* Creates a directory with one file, as a killed severd leaves it, last modified age_s ago. */
+static void create_leftover(char *path, const char *page, mode_t mode, time_t age_s)
 {
     char file[64];
     struct timespec changed = {.tv_sec = wall_now_ns() / (int64_t)NS_PER_S - age_s};
@@ -99,20 +99,20 @@ static void clear(const char *path, const char *page)
     assert_int_equal(rmdir(path), 0);
 }
 
-static void what_killed_ones_left_is_removed(void **state)
+static void orphaned_run_directories_are_removed(void **state)
 {
     (void)state;
     char orphan[] = "/tmp/severd-XXXXXX", young[] = "/tmp/severd-XXXXXX",
          held[] = "/tmp/severd-XXXXXX", other[] = "/tmp/severd-XXXXXX",
          given[] = "/tmp/severd-XXXXXX";
     struct directory directory;
-    leave(held, "n1.clock", 0711, 3600);
+    create_leftover(held, "n1.clock", 0711, 3600);
     int lock = open(held, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(flock(lock, LOCK_EX | LOCK_NB), 0);
-    leave(orphan, "n1.clock", 0711, 3600);
-    leave(young, "n1.clock", 0711, 0);
-    leave(other, "notes", 0711, 3600);
-    leave(given, "n1.clock", 0755, 3600);
+    create_leftover(orphan, "n1.clock", 0711, 3600);
+    create_leftover(young, "n1.clock", 0711, 0);
+    create_leftover(other, "notes", 0711, 3600);
+    create_leftover(given, "n1.clock", 0755, 3600);
     assert_int_equal(directory_open(&directory, NULL, NULL), 0);
     assert_int_equal(access(orphan, F_OK), -1);
     clear(young, "n1.clock");
@@ -123,8 +123,9 @@ static void what_killed_ones_left_is_removed(void **state)
     directory_close(&directory);
 }
 
-/* As in a container whose files are. Leaves this process with mounts of its own. */
-static void a_read_only_tmp_is_no_obstacle(void **state)
+/* Imitates a container with a read-only file system. This process stays in a new mount namespace
+ * afterwards. */
+static void a_run_directory_is_created_even_if_tmp_is_read_only(void **state)
 {
     (void)state;
     struct directory directory;
@@ -144,11 +145,11 @@ static void a_read_only_tmp_is_no_obstacle(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_one_is_open_to_other_users),
-        cmocka_unit_test(a_given_one_is_absolute_and_had_by_one),
-        cmocka_unit_test(one_that_others_can_write_to_is_refused),
-        cmocka_unit_test(what_killed_ones_left_is_removed),
-        cmocka_unit_test(a_read_only_tmp_is_no_obstacle), /* the last one */
+        cmocka_unit_test(other_users_can_traverse_a_temporary_directory),
+        cmocka_unit_test(a_given_directory_is_made_absolute_and_locked),
+        cmocka_unit_test(a_directory_that_others_can_write_to_is_rejected),
+        cmocka_unit_test(orphaned_run_directories_are_removed),
+        cmocka_unit_test(a_run_directory_is_created_even_if_tmp_is_read_only), /* the last one */
     };
     return cmocka_run_group_tests_name("proxy/daemon directory", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The doctor tells the truth of this process, and leaves nothing behind. */
+/* Tests that the doctor reports this process's real abilities, and leaves nothing behind. */
 #include "tests/lib/test.h"
 
 #include <dirent.h>
@@ -32,7 +32,7 @@ static int open_directory(void **state)
 static int remove_directory(void **state)
 {
     (void)state;
-    return rmdir(directory); /* fails when something is left in it */
+    return rmdir(directory); /* This fails if a file is left in it. */
 }
 
 static struct doctor_options options_of_one_worker(void)
@@ -56,7 +56,7 @@ static const struct api_check *find(const struct api_check checks[], size_t coun
     return NULL;
 }
 
-/* But for the host's devices in labs of other tests. */
+/* Counts a directory's entries, except for the host devices of labs that other tests create. */
 static size_t count_entries(const char *path)
 {
     size_t count = 0;
@@ -69,7 +69,7 @@ static size_t count_entries(const char *path)
     return count;
 }
 
-static void every_check_says_what_it_found_and_what_follows(void **state)
+static void every_check_reports_a_finding_and_its_consequence(void **state)
 {
     (void)state;
     struct api_check checks[API_CHECKS_MAX];
@@ -78,7 +78,7 @@ static void every_check_says_what_it_found_and_what_follows(void **state)
     for (size_t i = 0; i < count; i++) {
         print_message("%-20s %-3s %s\n", checks[i].name, checks[i].ok ? "ok" : "no",
                       checks[i].found);
-        assert_ptr_equal(find(checks, count, checks[i].name), &checks[i]); /* names are unique */
+        assert_ptr_equal(find(checks, count, checks[i].name), &checks[i]); /* Names are unique. */
         assert_true(checks[i].found[0] && checks[i].means[0]);
         assert_int_equal(checks[i].advice[0] != '\0', !checks[i].ok);
         needed += checks[i].needed;
@@ -86,7 +86,7 @@ static void every_check_says_what_it_found_and_what_follows(void **state)
     assert_in_range(needed, 1, count - 1);
 }
 
-static void nothing_is_left_behind(void **state)
+static void probes_leave_no_files_devices_or_processes(void **state)
 {
     (void)state;
     struct api_check checks[API_CHECKS_MAX];
@@ -103,7 +103,7 @@ static void nothing_is_left_behind(void **state)
     assert_int_equal(errno, ECHILD);
 }
 
-static void limits_are_this_process_s(void **state)
+static void a_low_open_file_limit_is_detected(void **state)
 {
     (void)state;
     struct api_check checks[API_CHECKS_MAX];
@@ -120,7 +120,7 @@ static void limits_are_this_process_s(void **state)
     assert_string_equal(files->found, "300: 75 connections of 8192");
 }
 
-static void what_is_not_there_is_not_ok(void **state)
+static void missing_resources_fail_their_checks(void **state)
 {
     (void)state;
     struct api_check checks[API_CHECKS_MAX];
@@ -136,7 +136,7 @@ static void what_is_not_there_is_not_ok(void **state)
                         "/no/such/directory: No such file or directory");
 }
 
-/* What the checks of sockets say is what the calls say. */
+/* Returns whether the socket checks agree with the results of the real system calls. */
 static bool agrees_with_the_calls(void)
 {
     struct api_check checks[API_CHECKS_MAX];
@@ -157,7 +157,7 @@ static bool agrees_with_the_calls(void)
     return agrees;
 }
 
-static void the_privileges_are_this_process_s(void **state)
+static void checks_reflect_the_privileges_of_the_process(void **state)
 {
     (void)state;
     assert_true(agrees_with_the_calls());
@@ -166,7 +166,7 @@ static void the_privileges_are_this_process_s(void **state)
     if (child == 0) {
         if (geteuid() == 0 && (setgroups(0, NULL) || setresgid(NOBODY, NOBODY, NOBODY) ||
                                setresuid(NOBODY, NOBODY, NOBODY)))
-            _exit(77); /* a user namespace without another user */
+            _exit(77); /* This user namespace has no other user. */
         struct api_check checks[API_CHECKS_MAX];
         size_t count = examine(checks);
         bool pages = find(checks, count, "clock pages")->ok;
@@ -184,11 +184,11 @@ static void the_privileges_are_this_process_s(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_check_says_what_it_found_and_what_follows),
-        cmocka_unit_test(nothing_is_left_behind),
-        cmocka_unit_test(limits_are_this_process_s),
-        cmocka_unit_test(what_is_not_there_is_not_ok),
-        cmocka_unit_test(the_privileges_are_this_process_s),
+        cmocka_unit_test(every_check_reports_a_finding_and_its_consequence),
+        cmocka_unit_test(probes_leave_no_files_devices_or_processes),
+        cmocka_unit_test(a_low_open_file_limit_is_detected),
+        cmocka_unit_test(missing_resources_fail_their_checks),
+        cmocka_unit_test(checks_reflect_the_privileges_of_the_process),
     };
     return cmocka_run_group_tests_name("proxy/daemon/doctor", tests, open_directory,
                                        remove_directory);

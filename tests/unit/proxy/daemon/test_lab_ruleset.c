@@ -1,4 +1,4 @@
-/* What a node of the lab means for a ruleset, when it comes and when it goes. */
+/* Tests how the ruleset changes when a node joins or leaves the lab. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -32,7 +32,7 @@ static struct lab_node node_of(const char *name, const char *address, const char
     return node;
 }
 
-/* addresses: as the ruleset has them, with a space in front of each. */
+/* Checks the node's addresses. `addresses` lists them in order, each preceded by a space. */
 static void expect_node(const char *name, const char *addresses)
 {
     const struct ruleset_node *node = ruleset_find_node(&ruleset, name);
@@ -63,7 +63,7 @@ static void join(const struct lab_node *node, bool wanted_found)
     assert_int_equal(lab_ruleset_check(&ruleset, node, &error), 0);
 }
 
-static void a_new_node_comes_and_goes(void **state)
+static void a_new_node_is_added_and_removed(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     (void)state;
@@ -72,10 +72,10 @@ static void a_new_node_comes_and_goes(void **state)
     assert_int_equal(ruleset_find_node(&ruleset, "n1")->kind, RULESET_NODE_CLIENT);
     lab_ruleset_leave(&ruleset, &node, false);
     assert_int_equal(ruleset.node_count, 0);
-    lab_ruleset_leave(&ruleset, &node, false); /* somebody else was faster */
+    lab_ruleset_leave(&ruleset, &node, false); /* Removing a missing node is harmless. */
 }
 
-static void one_that_was_there_keeps_its_own(void **state)
+static void an_existing_node_keeps_its_own_addresses(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     (void)state;
@@ -86,7 +86,7 @@ static void one_that_was_there_keeps_its_own(void **state)
     expect_node("n1", " 127.0.9.1 127.0.9.2");
 }
 
-static void an_address_is_there_once_however_it_is_written(void **state)
+static void an_address_in_another_notation_is_not_duplicated(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     (void)state;
@@ -97,7 +97,7 @@ static void an_address_is_there_once_however_it_is_written(void **state)
     expect_node("n1", " fd77:0:0::1 10.77.0.1");
 }
 
-static void there_has_to_be_room(void **state)
+static void a_node_with_too_many_addresses_cannot_join(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     struct error error = {0};
@@ -109,7 +109,7 @@ static void there_has_to_be_room(void **state)
     assert_non_null(strstr(error.message, "no room"));
 }
 
-static void what_it_loses_is_missed(void **state)
+static void a_missing_lab_node_or_address_is_detected(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     struct error error = {0};
@@ -145,7 +145,7 @@ static void add_cut(const char *name, const char *from, const char *to, const ch
     ruleset_partition_free(&partition);
 }
 
-static void what_means_nothing_without_it_goes_too(void **state)
+static void rules_that_depend_on_a_node_are_removed_with_it(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     struct ruleset_clock clock = {.node = "n1", .rule.offset_ns = 5};
@@ -168,7 +168,7 @@ static void what_means_nothing_without_it_goes_too(void **state)
     assert_int_equal(ruleset_find_partition(&ruleset, "of others too")->link_count, 1);
 }
 
-static void one_that_a_route_names_stays(void **state)
+static void a_node_that_a_route_uses_is_kept(void **state)
 {
     struct lab_node node = node_of("n1", "10.77.0.1", "fd77::1");
     struct ruleset_route route = {.name = "r", .to = "n1"};
@@ -185,13 +185,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(a_new_node_comes_and_goes),
-        TEST(one_that_was_there_keeps_its_own),
-        TEST(an_address_is_there_once_however_it_is_written),
-        TEST(there_has_to_be_room),
-        TEST(what_it_loses_is_missed),
-        TEST(what_means_nothing_without_it_goes_too),
-        TEST(one_that_a_route_names_stays),
+        TEST(a_new_node_is_added_and_removed),
+        TEST(an_existing_node_keeps_its_own_addresses),
+        TEST(an_address_in_another_notation_is_not_duplicated),
+        TEST(a_node_with_too_many_addresses_cannot_join),
+        TEST(a_missing_lab_node_or_address_is_detected),
+        TEST(rules_that_depend_on_a_node_are_removed_with_it),
+        TEST(a_node_that_a_route_uses_is_kept),
     };
     return cmocka_run_group_tests_name("daemon/lab_ruleset", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Two threads that never use the same data at once. */
+/* Tests that the lab's thread and the control thread never use the same data at once. */
 #include "tests/lib/test.h"
 
 #include <poll.h>
@@ -10,12 +10,12 @@
 
 #include "proxy/daemon/lab_thread.h"
 
-enum { PATIENCE_MS = 20000 };
+enum { TIMEOUT_MS = 20000 };
 
 static struct {
     struct lab_thread *thread;
     pthread_t control;
-    int steps;   /* whoever's turn it is */
+    int steps;   /* The two threads update this in turn. */
     int refused; /* calls that were not run */
     int watched; /* an eventfd */
     _Atomic bool running, ended;
@@ -59,7 +59,7 @@ static void work_of_three_steps(void *context)
     rig.running = true;
     for (int i = 0; i < 3; i++) {
         rig.steps *= 10;
-        if (!lab_thread_ask(rig.thread, step, NULL))
+        if (!lab_thread_call(rig.thread, step, NULL))
             rig.refused++;
     }
 }
@@ -68,15 +68,15 @@ static void serve(int count)
 {
     struct pollfd polled = {.fd = lab_thread_fd(rig.thread), .events = POLLIN};
     while (count > 0) {
-        assert_int_equal(poll(&polled, 1, PATIENCE_MS), 1);
+        assert_int_equal(poll(&polled, 1, TIMEOUT_MS), 1);
         count -= lab_thread_serve(rig.thread);
     }
 }
 
-static void the_control_thread_does_the_steps(void **state)
+static void calls_run_on_the_control_thread(void **state)
 {
     (void)state;
-    assert_false(lab_thread_waits(rig.thread));
+    assert_false(lab_thread_has_call(rig.thread));
     assert_false(lab_thread_serve(rig.thread));
     for (int i = 1; i <= 100; i++) {
         rig.steps = 0;
@@ -87,35 +87,35 @@ static void the_control_thread_does_the_steps(void **state)
     }
 }
 
-static void nothing_is_asked_for_after_the_end(void **state)
+static void calls_are_refused_after_the_thread_is_stopped(void **state)
 {
     (void)state;
     lab_thread_begin(rig.thread, work_of_three_steps, NULL);
     serve(1);
-    lab_thread_settle(rig.thread);
+    lab_thread_stop(rig.thread);
     assert_true(rig.running);
     assert_int_equal(rig.refused, 2);
     assert_int_equal(rig.steps, 100);
     assert_false(lab_thread_serve(rig.thread));
-    assert_false(lab_thread_goes_on(rig.thread));
+    assert_false(lab_thread_is_active(rig.thread));
 }
 
-static void work_that_was_watched_for(void *context)
+static void work_on_readable(void *context)
 {
     eventfd_t count;
     (void)context;
     eventfd_read(rig.watched, &count);
-    lab_thread_ask(rig.thread, step, NULL);
+    lab_thread_call(rig.thread, step, NULL);
 }
 
 static void work_that_watches(void *context)
 {
     (void)context;
-    lab_thread_watch(rig.thread, rig.watched, work_that_was_watched_for, NULL);
-    lab_thread_ask(rig.thread, step, NULL);
+    lab_thread_watch(rig.thread, rig.watched, work_on_readable, NULL);
+    lab_thread_call(rig.thread, step, NULL);
 }
 
-static void what_is_watched_makes_work(void **state)
+static void a_readable_watched_descriptor_starts_its_work(void **state)
 {
     (void)state;
     lab_thread_begin(rig.thread, work_that_watches, NULL);
@@ -125,16 +125,17 @@ static void what_is_watched_makes_work(void **state)
         serve(1);
         assert_int_equal(rig.steps, i);
     }
-    assert_int_equal(eventfd_write(rig.watched, 1), 0); /* unheard, or refused: it ends */
+    /* The thread must shut down even with an event pending. */
+    assert_int_equal(eventfd_write(rig.watched, 1), 0);
 }
 
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_rig, close_rig)
     const struct CMUnitTest tests[] = {
-        TEST(the_control_thread_does_the_steps),
-        TEST(nothing_is_asked_for_after_the_end),
-        TEST(what_is_watched_makes_work),
+        TEST(calls_run_on_the_control_thread),
+        TEST(calls_are_refused_after_the_thread_is_stopped),
+        TEST(a_readable_watched_descriptor_starts_its_work),
     };
     return cmocka_run_group_tests_name("proxy/daemon/lab_thread", tests, NULL, NULL);
 }

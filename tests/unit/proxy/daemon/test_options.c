@@ -8,7 +8,7 @@
 
 enum { ARGUMENTS_MAX = 32 };
 
-/* Splits at blanks; the options keep pointing into `line`. */
+/* Splits `line` at spaces and parses it. The options point into `line`. */
 static int parse(char *line, struct options *options, struct error *error)
 {
     static char program[] = "severd";
@@ -24,7 +24,7 @@ static int parse(char *line, struct options *options, struct error *error)
     return options_parse(count, arguments, 3, options, error);
 }
 
-static void defaults(void **state)
+static void omitted_options_have_their_defaults(void **state)
 {
     (void)state;
     struct options options;
@@ -40,7 +40,7 @@ static void defaults(void **state)
     assert_int_equal(options.log_level, LOG_LEVEL_INFO);
 }
 
-static void every_option(void **state)
+static void long_and_short_options_are_parsed(void **state)
 {
     (void)state;
     struct options options;
@@ -70,8 +70,7 @@ static void every_option(void **state)
     assert_string_equal(options.run_directory, "y");
 }
 
-/* Those of toxiproxy-server, in each way that it takes them. */
-static void toxiproxy_options(void **state)
+static void toxiproxy_server_options_are_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -102,7 +101,7 @@ static void toxiproxy_options(void **state)
     assert_true(!options.proxy_metrics && options.no_token && !options.is_toxiproxy);
 }
 
-static void log_levels_of_the_environment(void **state)
+static void the_log_level_variable_applies_unless_the_option_is_given(void **state)
 {
     (void)state;
     static const struct {
@@ -129,7 +128,7 @@ static void log_levels_of_the_environment(void **state)
     }
 }
 
-static void the_name_of_the_other_server(void **state)
+static void the_program_name_toxiproxy_server_is_recognized(void **state)
 {
     (void)state;
     char path[] = "/go/bin/toxiproxy-server", plain[] = "toxiproxy-server", version[] = "-version";
@@ -143,7 +142,7 @@ static void the_name_of_the_other_server(void **state)
     }
 }
 
-static void every_seed(void **state)
+static void any_64_bit_seed_is_accepted(void **state)
 {
     (void)state;
     struct options options;
@@ -158,7 +157,7 @@ static void every_seed(void **state)
     assert_int_equal(parse(more, &options, NULL), -EINVAL);
 }
 
-static void help_and_version(void **state)
+static void help_version_and_healthcheck_select_their_action(void **state)
 {
     (void)state;
     static const struct {
@@ -180,7 +179,7 @@ static void help_and_version(void **state)
     }
 }
 
-static void bad_usage_names_its_place(void **state)
+static void a_usage_error_names_the_argument(void **state)
 {
     (void)state;
     static const struct {
@@ -220,7 +219,7 @@ static void bad_usage_names_its_place(void **state)
     }
 }
 
-static void there_are_two_ways_to_adopt(void **state)
+static void adopt_by_accepts_only_ebpf_and_nftables(void **state)
 {
     (void)state;
     struct options options;
@@ -241,15 +240,15 @@ static void there_are_two_ways_to_adopt(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(defaults),
-        cmocka_unit_test(every_option),
-        cmocka_unit_test(there_are_two_ways_to_adopt),
-        cmocka_unit_test(toxiproxy_options),
-        cmocka_unit_test(log_levels_of_the_environment),
-        cmocka_unit_test(the_name_of_the_other_server),
-        cmocka_unit_test(every_seed),
-        cmocka_unit_test(help_and_version),
-        cmocka_unit_test(bad_usage_names_its_place),
+        cmocka_unit_test(omitted_options_have_their_defaults),
+        cmocka_unit_test(long_and_short_options_are_parsed),
+        cmocka_unit_test(adopt_by_accepts_only_ebpf_and_nftables),
+        cmocka_unit_test(toxiproxy_server_options_are_accepted),
+        cmocka_unit_test(the_log_level_variable_applies_unless_the_option_is_given),
+        cmocka_unit_test(the_program_name_toxiproxy_server_is_recognized),
+        cmocka_unit_test(any_64_bit_seed_is_accepted),
+        cmocka_unit_test(help_version_and_healthcheck_select_their_action),
+        cmocka_unit_test(a_usage_error_names_the_argument),
     };
     return cmocka_run_group_tests_name("proxy/daemon options", tests, NULL, NULL);
 }

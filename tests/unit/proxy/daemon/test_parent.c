@@ -1,4 +1,4 @@
-/* This process takes in orphans, and so sees how a child's child ends. */
+/* Tests --die-with-parent. This process is a subreaper, so it can wait for its grandchildren. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -20,7 +20,7 @@ static int follow(pid_t starter)
     return result == 0 ? FINE : result == -ESRCH && error.message[0] ? GONE : ODD;
 }
 
-/* Of the process that ends next. */
+/* Waits for any child, and returns its exit status as a shell would. */
 static int await_end(void)
 {
     int status;
@@ -28,8 +28,8 @@ static int await_end(void)
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-/* What a child finds whose parent has ended before it asked. told: it knows who that was. */
-static int follow_late(bool own_session, bool told)
+/* Returns the result of parent_follow in a child whose parent has already exited. */
+static int follow_late(bool own_session, bool knows_parent)
 {
     pid_t starter = fork();
     if (starter == 0) {
@@ -39,7 +39,7 @@ static int follow_late(bool own_session, bool told)
         if (fork() == 0) {
             while (getppid() == parent)
                 sched_yield();
-            _exit(follow(told ? parent : 0));
+            _exit(follow(knows_parent ? parent : 0));
         }
         _exit(ODD);
     }
@@ -47,16 +47,16 @@ static int follow_late(bool own_session, bool told)
     return await_end();
 }
 
-static void a_parent_that_is_gone(void **state)
+static void a_parent_that_already_exited_is_detected(void **state)
 {
     (void)state;
     assert_int_equal(follow_late(true, false), GONE);
     assert_int_equal(follow_late(true, true), GONE);
     assert_int_equal(follow_late(false, true), GONE);
-    assert_int_equal(follow_late(false, false), FINE); /* nothing tells */
+    assert_int_equal(follow_late(false, false), FINE); /* This case cannot be detected. */
 }
 
-static void a_parent_that_is_there(void **state)
+static void a_running_parent_is_accepted(void **state)
 {
     (void)state;
     pid_t parent = getpid();
@@ -70,7 +70,7 @@ static void a_parent_that_is_there(void **state)
     }
 }
 
-static void its_end_is_told(void **state)
+static void the_exit_of_the_parent_sends_sigterm(void **state)
 {
     (void)state;
     int ready[2];
@@ -94,9 +94,9 @@ static void its_end_is_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_parent_that_is_gone),
-        cmocka_unit_test(a_parent_that_is_there),
-        cmocka_unit_test(its_end_is_told),
+        cmocka_unit_test(a_parent_that_already_exited_is_detected),
+        cmocka_unit_test(a_running_parent_is_accepted),
+        cmocka_unit_test(the_exit_of_the_parent_sends_sigterm),
     };
     prctl(PR_SET_CHILD_SUBREAPER, 1UL);
     return cmocka_run_group_tests_name("proxy/daemon parent", tests, NULL, NULL);

@@ -24,7 +24,7 @@ static int choose_from_file(const char *content, char token[WIRE_TOKEN_MAX], str
     return code;
 }
 
-static void the_file_goes_before_the_environment(void **state)
+static void the_token_file_overrides_the_environment(void **state)
 {
     (void)state;
     char token[WIRE_TOKEN_MAX];
@@ -38,7 +38,7 @@ static void the_file_goes_before_the_environment(void **state)
     assert_string_equal(token, "from-environment");
 }
 
-static void one_is_made_only_when_it_is_needed(void **state)
+static void a_token_is_generated_only_when_needed(void **state)
 {
     (void)state;
     setenv("SEVER_TOKEN", "", 1);
@@ -54,7 +54,7 @@ static void one_is_made_only_when_it_is_needed(void **state)
     assert_string_not_equal(token, other);
 }
 
-static void what_is_no_token_is_refused(void **state)
+static void invalid_tokens_are_rejected(void **state)
 {
     (void)state;
     char token[WIRE_TOKEN_MAX], longest[WIRE_TOKEN_MAX + 1];
@@ -79,9 +79,9 @@ static void what_is_no_token_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_file_goes_before_the_environment),
-        cmocka_unit_test(one_is_made_only_when_it_is_needed),
-        cmocka_unit_test(what_is_no_token_is_refused),
+        cmocka_unit_test(the_token_file_overrides_the_environment),
+        cmocka_unit_test(a_token_is_generated_only_when_needed),
+        cmocka_unit_test(invalid_tokens_are_rejected),
     };
     return cmocka_run_group_tests_name("proxy/daemon token", tests, NULL, NULL);
 }

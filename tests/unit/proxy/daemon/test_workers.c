@@ -20,10 +20,11 @@
 #include "proxy/daemon/worker.h"
 #include "proxy/io/socket.h"
 
-#define PATIENCE_NS (20 * NS_PER_S)
+#define TIMEOUT_NS (20 * NS_PER_S)
 
-/* Two workers; routes "x" (link n1->n2) on the first, "y" (n2->n1) on the second, "bulk" (no link)
- * on the first. Slots are given in order, and a route's worker is its slot modulo two. */
+/* There are two workers. The first serves the routes "x" (link n1->n2) and "bulk" (no link), and
+ * the second serves "y" (n2->n1). Slots are assigned in order, and a route's worker is its slot
+ * modulo two. */
 enum { X, Y, BULK, ROUTES };
 static const char *const names[ROUTES] = {"x", "y", "bulk"};
 
@@ -108,7 +109,7 @@ static void set_blocking(int fd)
 
 static void open_pair(struct rig *rig, int route, int *near, int *far)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
     *near = socket_connect(
         routes_listening(rig->routes, fault_plan_route_slot(rig->plan, names[route])), NULL, NULL);
     assert_compare(*near, >=, 0);
@@ -157,7 +158,7 @@ static void *run_bulk_send(void *context)
     struct runner *runner = context;
     while (atomic_load(&running)) {
         ssize_t done = send(runner->send, bytes, sizeof(bytes), MSG_NOSIGNAL);
-        (void)done; /* load, as much as goes */
+        (void)done; /* This only generates load, so short writes do not matter. */
     }
     return NULL;
 }
@@ -173,11 +174,10 @@ static void *run_bulk_receive(void *context)
     return NULL;
 }
 
-/* Exactly one of x and y is cut at any time, and each change swaps them. A token runs in a ring
- * over both, so each change lets it make exactly one hop. Were both links open for a moment,
- * because the worker of the one is on the new plan and the busy worker of the other still on the
- * old one, it would make two. */
-static void no_moment_sees_half_of_a_change(void **state)
+/* Exactly one of x and y is cut at any time, and each change swaps them. A token circulates over
+ * both, so each change lets it make exactly one hop. If one worker used the new plan while the busy
+ * one still used the old plan, both links would be open and the token would make two hops. */
+static void a_change_is_atomic_across_workers(void **state)
 {
     (void)state;
     enum { SWAPS = 1500 };
@@ -204,7 +204,7 @@ static void no_moment_sees_half_of_a_change(void **state)
         swap++;
         set_cut(&rig, swap % 2 ? "n2" : "n1", swap % 2 ? "n1" : "n2");
         publish(&rig);
-        uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+        uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
         while (atomic_load(&hops) < swap && monotonic_now_ns() < deadline_ns)
             sched_yield();
         good = atomic_load(&hops) == swap;
@@ -223,8 +223,8 @@ static void no_moment_sees_half_of_a_change(void **state)
     close_rig(&rig);
 }
 
-/* A byte that is written when publish has returned does not arrive, on any of many tries. */
-static void publish_returns_when_all_are_on_it(void **state)
+/* A byte that is sent after workers_publish has returned must never cross the cut. */
+static void a_cut_is_active_when_publish_returns(void **state)
 {
     (void)state;
     struct rig rig;
@@ -241,7 +241,7 @@ static void publish_returns_when_all_are_on_it(void **state)
             assert_int_equal(recv(x_far, &byte, 1, MSG_DONTWAIT), -1);
         set_cut(&rig, NULL, NULL);
         publish(&rig);
-        uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+        uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
         while (recv(x_far, &byte, 1, 0) != 1)
             assert_compare(monotonic_now_ns(), <, deadline_ns);
     }
@@ -275,8 +275,8 @@ static void totals_add_up_over_workers(void **state)
     close_rig(&rig);
 }
 
-/* The kernel gives a spread route's connections to the listeners by a hash of their addresses: of
- * 64 it is certain enough (1 in 2^63) that both workers have some. */
+/* The kernel distributes a spread route's connections by a hash of their addresses. With 64
+ * connections, the chance that one worker gets none is 1 in 2^63. */
 static void a_spread_route_is_on_every_worker(void **state)
 {
     (void)state;
@@ -297,7 +297,7 @@ static void a_spread_route_is_on_every_worker(void **state)
     }
     assert_int_equal(sum, CONNECTIONS);
 
-    set_cut(&rig, "n1", "n2"); /* in force on both */
+    set_cut(&rig, "n1", "n2"); /* The cut applies on both workers. */
     publish(&rig);
     for (int i = 0; i < CONNECTIONS; i++)
         assert_int_equal(send(near[i], "x", 1, 0), 1);
@@ -305,7 +305,7 @@ static void a_spread_route_is_on_every_worker(void **state)
     publish(&rig);
     for (int i = 0; i < CONNECTIONS; i++) {
         char byte;
-        uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_NS;
+        uint64_t deadline_ns = monotonic_now_ns() + TIMEOUT_NS;
         while (recv(far[i], &byte, 1, 0) != 1)
             assert_compare(monotonic_now_ns(), <, deadline_ns);
         close(near[i]);
@@ -317,8 +317,8 @@ static void a_spread_route_is_on_every_worker(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_moment_sees_half_of_a_change),
-        cmocka_unit_test(publish_returns_when_all_are_on_it),
+        cmocka_unit_test(a_change_is_atomic_across_workers),
+        cmocka_unit_test(a_cut_is_active_when_publish_returns),
         cmocka_unit_test(totals_add_up_over_workers),
         cmocka_unit_test(a_spread_route_is_on_every_worker),
     };

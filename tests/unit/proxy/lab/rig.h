@@ -1,7 +1,7 @@
-/* A lab of this process's own, which is its severd, and ways to run code in a node. The test's
- * program is its keeper, too: main must begin with lab_supervisor_main.
+/* Helps tests to create a lab and to run code in its nodes. The test program acts as both severd
+ * and the supervisor, so its main must begin with lab_supervisor_main.
  *
- * Each test runs as whoever runs the program, and when that is root as an ordinary user, too. */
+ * Each test runs as the current user. Under root, it also runs as an ordinary user. */
 #ifndef SEVER_TESTS_LAB_RIG_H
 #define SEVER_TESTS_LAB_RIG_H
 
@@ -23,20 +23,21 @@
 #include "proxy/lab/lab.h"
 #include "proxy/wire/lab_entry.h"
 
-#define RIG_PATIENCE_NS (20 * NS_PER_S)
+#define RIG_TIMEOUT_NS (20 * NS_PER_S)
 enum { RIG_USER = 65534 };
 
 #define rig_await(condition)                                                                       \
     do {                                                                                           \
-        uint64_t rig_deadline = monotonic_now_ns() + RIG_PATIENCE_NS;                              \
+        uint64_t rig_deadline = monotonic_now_ns() + RIG_TIMEOUT_NS;                               \
         while (!(condition)) {                                                                     \
             if (monotonic_now_ns() > rig_deadline)                                                 \
-                fail_msg("waited in vain for: %s", #condition);                                    \
+                fail_msg("timed out waiting for: %s", #condition);                                 \
             monotonic_sleep_until(monotonic_now_ns() + NS_PER_MS);                                 \
         }                                                                                          \
     } while (0)
 
-/* Root becomes an ordinary user who can go back; the programs that it executes can't. */
+/* Switches from root to an ordinary user. This process can switch back, but programs that it
+ * executes cannot. */
 static inline int rig_become_user(void **state)
 {
     (void)state;
@@ -59,7 +60,7 @@ static inline int rig_become_root(void **state)
     return 0;
 }
 
-/* The thread sanitizer gives each child a thread of its own, and a process with two can't go into a
+/* ThreadSanitizer starts an extra thread in each child, and a multithreaded process cannot enter a
  * user namespace. */
 #ifdef __SANITIZE_THREAD__
 #define rig_test_both(test) cmocka_unit_test(test)
@@ -98,17 +99,17 @@ static inline void rig_close(struct lab_node *node)
 {
     for (int i = 0; i < PACKET_RINGS; i++)
         close(node->sockets[i]);
-    close(node->diagnosis);
+    close(node->sock_diag_fd);
 }
 
-/* In many containers it is, and what needs settings can't be shown. */
+/* Many containers mount /proc/sys read-only, so tests that need sysctls cannot run there. */
 static inline bool rig_settings_are_read_only(void)
 {
     struct statvfs status;
     return statvfs("/proc/sys", &status) == 0 && (status.f_flag & ST_RDONLY);
 }
 
-/* Code that runs in a node; what it prints is what it tells. */
+/* A function of this type runs in a node, and reports its result on standard output. */
 typedef void (*rig_code)(const void *argument);
 
 static inline void rig_fail_inside(const char *what, const struct error *error)
@@ -118,7 +119,8 @@ static inline void rig_fail_inside(const char *what, const struct error *error)
     _exit(EXIT_FAILURE);
 }
 
-/* In a child: into the node, and there, in a child again, the code. */
+/* Enters the node, runs the code in a new process there, and exits with its status. Call this in a
+ * child process. */
 static inline void rig_enter_and_run(pid_t pid, rig_code code, const void *argument)
 {
     struct error error = {0};
@@ -126,7 +128,7 @@ static inline void rig_enter_and_run(pid_t pid, rig_code code, const void *argum
     if (geteuid() != 0 &&
         (setresgid(getegid(), getegid(), getegid()) || setresuid(geteuid(), geteuid(), geteuid())))
         _exit(EXIT_FAILURE);
-    prctl(PR_SET_DUMPABLE, 1UL); /* as a program of the user's is from the start */
+    prctl(PR_SET_DUMPABLE, 1UL); /* Changing IDs cleared this flag, which ordinary programs have. */
     if (lab_entry_join(pid, &error) || lab_entry_enter(pid, &error))
         rig_fail_inside("enter", &error);
     pid_t child = fork();
@@ -141,8 +143,8 @@ static inline void rig_enter_and_run(pid_t pid, rig_code code, const void *argum
     _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
 
-/* The exit status of the code, and all that it has written until everybody has closed its output.
- * output: NUL-terminated. */
+/* Runs the code in the node and returns its exit status. `output` receives its standard output up
+ * to EOF, terminated by NUL. */
 static inline int rig_run(const struct lab_node *node, rig_code code, const void *argument,
                           char *output, size_t size)
 {
@@ -167,14 +169,14 @@ static inline int rig_run(const struct lab_node *node, rig_code code, const void
 
 static inline void rig_code_shell(const void *argument)
 {
-    union { /* execl takes them as they are */
+    union {
         const void *given;
         const char *text;
     } command = {argument};
     execl("/bin/sh", "sh", "-c", command.text, (char *)NULL);
 }
 
-/* A shell's command in the node must succeed; returns its output. */
+/* Runs a shell command in the node, asserts that it succeeds, and returns its output. */
 static inline const char *rig_shell(const struct lab_node *node, const char *command)
 {
     static char output[8192];

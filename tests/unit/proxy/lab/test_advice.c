@@ -1,4 +1,4 @@
-/* The advice for a refused lab, in the environments where people meet it. */
+/* Tests the advice for a refused lab in common environments. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include "proxy/lab/advice.h"
 
 #define ALL UINT64_MAX
-#define DOCKER ADVICE_CAPABILITY(NET_RAW) /* the only one of the three that Docker grants */
+#define DOCKER ADVICE_CAPABILITY(NET_RAW) /* Docker grants only this one of the three. */
 #define ADMIN (DOCKER | ADVICE_CAPABILITY(SYS_ADMIN))
 
 static void expect_advice(struct advice_facts facts, const char *expected)
@@ -25,7 +25,7 @@ static void expect_advice(struct advice_facts facts, const char *expected)
     assert_string_equal(advice, expected);
 }
 
-static void root_in_a_container_is_told_every_missing_option(void **state)
+static void advice_for_root_in_a_container_lists_every_missing_option(void **state)
 {
     (void)state;
     /* This is Docker on Ubuntu 24.04, where changing the sysctl would not help. */
@@ -62,7 +62,7 @@ static void another_user_in_a_container_also_needs_root_or_user_namespaces(void 
                   "host");
 }
 
-static void an_ordinary_user_is_told_the_sysctl(void **state)
+static void advice_for_an_ordinary_user_names_the_sysctl(void **state)
 {
     (void)state;
     expect_advice((struct advice_facts){.bounding = ALL, .userns_restricted = true},
@@ -131,9 +131,9 @@ static void seccomp_is_blamed_only_if_it_blocks_what_a_lab_needs(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(root_in_a_container_is_told_every_missing_option),
+        cmocka_unit_test(advice_for_root_in_a_container_lists_every_missing_option),
         cmocka_unit_test(another_user_in_a_container_also_needs_root_or_user_namespaces),
-        cmocka_unit_test(an_ordinary_user_is_told_the_sysctl),
+        cmocka_unit_test(advice_for_an_ordinary_user_names_the_sysctl),
         cmocka_unit_test(advice_always_fits_and_never_tells_root_to_become_root),
         cmocka_unit_test(seccomp_is_blamed_only_if_it_blocks_what_a_lab_needs),
     };

@@ -1,5 +1,6 @@
-/* Labs end, and nodes do, whoever ends first and however. Which processes must be gone afterwards
- * is seen by the namespaces that they are in, while they are there. (Other labs may be there.) */
+/* Tests that labs and nodes leave nothing behind, however and in whatever order their processes
+ * exit. Other labs may be running, so a lab's processes are identified beforehand by their
+ * namespaces. */
 #include "tests/unit/proxy/lab/rig.h"
 
 #include <dirent.h>
@@ -11,11 +12,11 @@
 #include "proxy/base/text.h"
 
 static const char *const kinds[] = {"net", "pid", "mnt", "uts", "ipc", "user"};
-enum { KINDS = sizeof(kinds) / sizeof(kinds[0]), SPACES_MAX = 64 };
+enum { KINDS = sizeof(kinds) / sizeof(kinds[0]), NAMESPACES_MAX = 64 };
 
-/* Namespaces that are not this process's own. */
-struct spaces {
-    ino_t numbers[SPACES_MAX];
+/* Holds the inode numbers of namespaces other than this process's own. */
+struct namespaces {
+    ino_t numbers[NAMESPACES_MAX];
     size_t count;
 };
 
@@ -27,7 +28,7 @@ static ino_t namespace_of(const char *pid, const char *kind)
     return stat(path, &status) ? 0 : status.st_ino;
 }
 
-static void note_namespaces(struct spaces *spaces, pid_t pid)
+static void note_namespaces(struct namespaces *namespaces, pid_t pid)
 {
     char text[16];
     snprintf(text, sizeof(text), "%d", (int)pid);
@@ -35,35 +36,35 @@ static void note_namespaces(struct spaces *spaces, pid_t pid)
         ino_t number = namespace_of(text, kinds[i]);
         assert_int_not_equal(number, 0);
         if (number != namespace_of("self", kinds[i])) {
-            assert_compare(spaces->count, <, SPACES_MAX);
-            spaces->numbers[spaces->count++] = number;
+            assert_compare(namespaces->count, <, NAMESPACES_MAX);
+            namespaces->numbers[namespaces->count++] = number;
         }
     }
 }
 
-static bool is_in(const struct spaces *spaces, const char *pid)
+static bool is_in(const struct namespaces *namespaces, const char *pid)
 {
     for (size_t i = 0; i < KINDS; i++) {
         ino_t number = namespace_of(pid, kinds[i]);
-        for (size_t s = 0; s < spaces->count; s++)
-            if (number == spaces->numbers[s])
+        for (size_t s = 0; s < namespaces->count; s++)
+            if (number == namespaces->numbers[s])
                 return true;
     }
     return false;
 }
 
-/* Processes that are there at one time. Numbers of namespaces are given to others as soon as they
- * are free, pids later; so a process is known by its pid and when it began. */
-struct crowd {
+/* Holds a snapshot of processes. Namespace numbers and PIDs are reused, so each process is
+ * identified by its PID and its start time. */
+struct processes {
     struct {
         pid_t pid;
-        unsigned long long began; /* ticks since the machine's start */
-    } members[SPACES_MAX];
+        unsigned long long start_time; /* clock ticks since boot */
+    } members[NAMESPACES_MAX];
     size_t count;
 };
 
-/* 0 when there is none. */
-static unsigned long long began(pid_t pid)
+/* Returns the start time of the process, or 0 if it does not exist. */
+static unsigned long long start_time(pid_t pid)
 {
     char path[64], line[1024];
     snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
@@ -77,39 +78,38 @@ static unsigned long long began(pid_t pid)
     return at ? strtoull(at, NULL, 10) : 0;
 }
 
-/* All processes of the machine that are in one of these namespaces, and how many. A moment after
- * they were started there may be another one: who became a daemon, and has not quite ended. */
-static size_t find_inside(const struct spaces *spaces, struct crowd *crowd)
+/* Collects the processes in these namespaces, and returns their number. Just after a daemon has
+ * started, this may still include its exiting parent. */
+static size_t find_inside(const struct namespaces *namespaces, struct processes *processes)
 {
     DIR *directory = opendir("/proc");
     const struct dirent *entry;
     assert_non_null(directory);
-    crowd->count = 0;
+    processes->count = 0;
     while ((entry = readdir(directory))) {
         pid_t pid = (pid_t)strtol(entry->d_name, NULL, 10);
-        if (pid <= 0 || !is_in(spaces, entry->d_name))
+        if (pid <= 0 || !is_in(namespaces, entry->d_name))
             continue;
-        assert_compare(crowd->count, <, SPACES_MAX);
-        crowd->members[crowd->count].began = began(pid);
-        crowd->members[crowd->count++].pid = pid;
+        assert_compare(processes->count, <, NAMESPACES_MAX);
+        processes->members[processes->count].start_time = start_time(pid);
+        processes->members[processes->count++].pid = pid;
     }
     closedir(directory);
-    return crowd->count;
+    return processes->count;
 }
 
-/* How many of them there still are. What has ended and was left to this process is reaped before.
- */
-static size_t count_left(const struct crowd *crowd)
+/* Reaps exited children, and returns how many of the processes still exist. */
+static size_t count_left(const struct processes *processes)
 {
     size_t count = 0;
     while (waitpid(-1, NULL, WNOHANG) > 0)
         ;
-    for (size_t i = 0; i < crowd->count; i++)
-        count += began(crowd->members[i].pid) == crowd->members[i].began;
+    for (size_t i = 0; i < processes->count; i++)
+        count += start_time(processes->members[i].pid) == processes->members[i].start_time;
     return count;
 }
 
-/* What the host's network namespace and mount namespace show. */
+/* Records the host's mounts, hosts file and network devices. */
 static void read_host(struct text *text)
 {
     static const char *const paths[] = {"/proc/self/mounts", "/etc/hosts"};
@@ -125,14 +125,14 @@ static void read_host(struct text *text)
     assert_non_null(file);
     while (fgets(line, sizeof(line), file))
         if ((colon = strchr(line, ':')) &&
-            !strstr(line, "sever")) { /* the host's, of other tests */
+            !strstr(line, "sever")) { /* Skip the host devices of other tests' labs. */
             *colon = '\0';
             text_append(text, "device %s\n", line);
         }
     fclose(file);
 }
 
-/* A daemon: double fork, session of its own, no terminal. */
+/* Starts a daemon with a double fork and a new session. */
 static void become_daemon(const void *argument)
 {
     (void)argument;
@@ -148,13 +148,13 @@ static void become_daemon(const void *argument)
         pause();
 }
 
-/* Pids of a lab with two nodes and the gateway's, as another process's lab. */
-struct cast {
-    pid_t severd, supervisor, holders[2];
-    struct spaces spaces;
+/* Holds the PIDs and namespaces of a lab with two nodes and a gateway. */
+struct lab_pids {
+    pid_t severd, supervisor, inits[2];
+    struct namespaces namespaces;
 };
 
-static void start_cast(struct lab *lab, struct cast *cast)
+static void populate_lab(struct lab *lab, struct lab_pids *lab_pids)
 {
     struct address any, bound;
     struct lab_node nodes[2], gateway;
@@ -169,20 +169,20 @@ static void start_cast(struct lab *lab, struct cast *cast)
     for (int i = 0; i < 2; i++) {
         assert_int_equal(rig_run(&nodes[i], become_daemon, NULL, seen, sizeof(seen)), 0);
         assert_string_equal(seen, "up");
-        cast->holders[i] = nodes[i].pid;
-        note_namespaces(&cast->spaces, nodes[i].pid);
+        lab_pids->inits[i] = nodes[i].pid;
+        note_namespaces(&lab_pids->namespaces, nodes[i].pid);
         rig_close(&nodes[i]);
     }
-    note_namespaces(&cast->spaces, gateway.pid);
+    note_namespaces(&lab_pids->namespaces, gateway.pid);
     rig_close(&gateway);
-    cast->supervisor = lab_supervisor(lab);
-    note_namespaces(&cast->spaces, cast->supervisor);
+    lab_pids->supervisor = lab_supervisor(lab);
+    note_namespaces(&lab_pids->namespaces, lab_pids->supervisor);
 }
 
-/* The process that stands for severd goes on until it is killed. */
-static void start_severd(struct cast *cast)
+/* Starts a process that owns a lab, as severd would, and runs until it is killed. */
+static void start_severd(struct lab_pids *lab_pids)
 {
-    struct cast *shared =
+    struct lab_pids *shared =
         mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     int ready[2];
     char byte;
@@ -190,7 +190,7 @@ static void start_severd(struct cast *cast)
     assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
     pid_t severd = fork();
     if (severd == 0) {
-        start_cast(rig_lab(), shared);
+        populate_lab(rig_lab(), shared);
         if (write(ready[1], "x", 1) == 1)
             for (;;)
                 pause();
@@ -199,50 +199,53 @@ static void start_severd(struct cast *cast)
     close(ready[1]);
     assert_int_equal(read(ready[0], &byte, 1), 1);
     close(ready[0]);
-    *cast = *shared;
-    cast->severd = severd;
+    *lab_pids = *shared;
+    lab_pids->severd = severd;
     munmap(shared, sizeof(*shared));
 }
 
-enum { SEVERD, KEEPER, HOLDER };
+enum { SEVERD, SUPERVISOR, NODE_INIT };
 
-/* Not who has ended already: its pid may be another's. */
-static void kill_actor(const struct cast *cast, const struct crowd *crowd, int actor)
+/* Skips a process that has already exited, because its PID may have been reused. */
+static void kill_actor(const struct lab_pids *lab_pids, const struct processes *processes,
+                       int actor)
 {
-    const pid_t pids[] = {cast->severd, cast->supervisor, cast->holders[0]};
+    const pid_t pids[] = {lab_pids->severd, lab_pids->supervisor, lab_pids->inits[0]};
     bool there = actor == SEVERD;
-    for (size_t i = 0; i < crowd->count; i++)
-        there = there || (crowd->members[i].pid == pids[actor] &&
-                          began(pids[actor]) == crowd->members[i].began);
+    for (size_t i = 0; i < processes->count; i++)
+        there = there || (processes->members[i].pid == pids[actor] &&
+                          start_time(pids[actor]) == processes->members[i].start_time);
     if (there)
         kill(pids[actor], SIGKILL);
 }
 
-/* In each order; at once, or with time between for the others to see it. */
+/* Kills the processes in this order. Unless `at_once` is set, it waits for the effect of each
+ * kill. */
 static void kill_in_order(const int order[3], bool at_once)
 {
     static const size_t left[] = {[SEVERD] = 0,
-                                  [KEEPER] = 1,  /* itself, for severd to reap */
-                                  [HOLDER] = 5}; /* it and its daemon are gone */
-    struct cast cast;
-    struct crowd crowd;
-    start_severd(&cast);
-    /* severd is not inside; keeper, three holders, gateway, two daemons are */
-    rig_await(find_inside(&cast.spaces, &crowd) == 7);
+                                  [SUPERVISOR] = 1, /* It remains a zombie until severd reaps it. */
+                                  [NODE_INIT] = 5}; /* The init and its node's daemon are gone. */
+    struct lab_pids lab_pids;
+    struct processes processes;
+    start_severd(&lab_pids);
+    /* The lab contains the supervisor, three node inits, the gateway and two daemons. */
+    rig_await(find_inside(&lab_pids.namespaces, &processes) == 7);
     for (int i = 0; i < 3; i++) {
-        kill_actor(&cast, &crowd, order[i]);
+        kill_actor(&lab_pids, &processes, order[i]);
         if (!at_once)
-            rig_await(count_left(&crowd) <= left[order[i]]);
+            rig_await(count_left(&processes) <= left[order[i]]);
     }
-    rig_await(count_left(&crowd) == 0);
+    rig_await(count_left(&processes) == 0);
 }
 
-static void nothing_is_left_whoever_is_killed(void **state)
+static void killing_lab_processes_in_any_order_leaves_nothing_behind(void **state)
 {
     (void)state;
-    static const int orders[][3] = {{SEVERD, KEEPER, HOLDER}, {SEVERD, HOLDER, KEEPER},
-                                    {KEEPER, SEVERD, HOLDER}, {KEEPER, HOLDER, SEVERD},
-                                    {HOLDER, SEVERD, KEEPER}, {HOLDER, KEEPER, SEVERD}};
+    static const int orders[][3] = {
+        {SEVERD, SUPERVISOR, NODE_INIT}, {SEVERD, NODE_INIT, SUPERVISOR},
+        {SUPERVISOR, SEVERD, NODE_INIT}, {SUPERVISOR, NODE_INIT, SEVERD},
+        {NODE_INIT, SEVERD, SUPERVISOR}, {NODE_INIT, SUPERVISOR, SEVERD}};
     struct text before = {0}, after = {0};
     read_host(&before);
     for (size_t i = 0; i < sizeof(orders) / sizeof(orders[0]); i++) {
@@ -255,30 +258,29 @@ static void nothing_is_left_whoever_is_killed(void **state)
     text_free(&after);
 }
 
-/* What severd does when it ends as it should; the host sees nothing of a lab meanwhile either. */
-static void nothing_is_left_of_a_lab_that_ends(void **state)
+/* Tests a normal shutdown, and that the host sees nothing of the lab while it runs. */
+static void a_destroyed_lab_leaves_nothing_behind(void **state)
 {
     (void)state;
     struct text before = {0}, during = {0};
-    struct cast cast = {0};
-    struct crowd crowd;
+    struct lab_pids lab_pids = {0};
+    struct processes processes;
     read_host(&before);
     struct lab *lab = rig_lab();
-    start_cast(lab, &cast);
+    populate_lab(lab, &lab_pids);
     read_host(&during);
-    rig_await(find_inside(&cast.spaces, &crowd) == 7);
+    rig_await(find_inside(&lab_pids.namespaces, &processes) == 7);
     uint64_t begin_ns = monotonic_now_ns();
     lab_destroy(lab);
-    assert_compare(monotonic_now_ns() - begin_ns, <,
-                   4 * NS_PER_S);       /* not because it gave up waiting */
-    rig_await(count_left(&crowd) == 0); /* who has ended is in /proc a moment longer */
+    assert_compare(monotonic_now_ns() - begin_ns, <, 4 * NS_PER_S); /* The wait did not time out. */
+    rig_await(count_left(&processes) == 0); /* An exited process stays in /proc briefly. */
     assert_string_equal(text_get(&before), text_get(&during));
     text_free(&before);
     text_free(&during);
 }
 
-/* The terminal's keys are for severd. */
-static void signals_of_the_terminal_end_no_lab(void **state)
+/* Only severd should react to signals from the terminal. */
+static void a_lab_ignores_terminal_signals(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -304,23 +306,23 @@ static void await_readable(int fd)
     assert_int_equal(poll(&polled, 1, 10000), 1);
 }
 
-static void a_node_that_is_removed_takes_its_processes_along(void **state)
+static void removing_a_node_kills_its_processes(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
     struct lab_node n1, n2;
-    struct spaces spaces = {0};
-    struct crowd crowd;
+    struct namespaces namespaces = {0};
+    struct processes processes;
     char seen[16];
     rig_add(lab, "n1", &n1);
     rig_add(lab, "n2", &n2);
     assert_int_equal(rig_run(&n1, become_daemon, NULL, seen, sizeof(seen)), 0);
-    note_namespaces(&spaces, n1.pid);
+    note_namespaces(&namespaces, n1.pid);
     if (geteuid() != 0)
-        spaces.count--; /* the user namespace, which the whole lab shares */
-    rig_await(find_inside(&spaces, &crowd) == 2);
+        namespaces.count--; /* Omit the user namespace, which the whole lab shares. */
+    rig_await(find_inside(&namespaces, &processes) == 2);
     assert_int_equal(lab_remove_node(lab, "n1", NULL), 0);
-    rig_await(count_left(&crowd) == 0);
+    rig_await(count_left(&processes) == 0);
     assert_string_equal(rig_shell(&n2, "echo alive"), "alive\n");
     assert_null(lab_check(lab));
     rig_close(&n1);
@@ -328,8 +330,8 @@ static void a_node_that_is_removed_takes_its_processes_along(void **state)
     lab_destroy(lab);
 }
 
-/* Told once; its name is free again. */
-static void a_node_that_dies_is_told(void **state)
+/* The exit is reported once, and the name becomes free. */
+static void a_node_that_dies_is_reported(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -350,7 +352,8 @@ static void a_node_that_dies_is_told(void **state)
     lab_destroy(lab);
 }
 
-/* Removed before anybody looked: it is not told, and its successor is not taken for it. */
+/* If a dead node is removed before lab_check runs, its exit is not reported, even when a new node
+ * has the same name. */
 static void a_node_that_dies_can_be_removed(void **state)
 {
     (void)state;
@@ -368,7 +371,7 @@ static void a_node_that_dies_can_be_removed(void **state)
     lab_destroy(lab);
 }
 
-static void a_keeper_that_dies_is_told(void **state)
+static void a_supervisor_that_dies_is_reported(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -385,8 +388,7 @@ static void a_keeper_that_dies_is_told(void **state)
     lab_destroy(lab);
 }
 
-/* Of the same addresses. */
-static void labs_do_not_know_of_each_other(void **state)
+static void two_labs_can_use_the_same_addresses(void **state)
 {
     (void)state;
     struct lab *first = rig_lab(), *second = rig_lab();
@@ -410,12 +412,12 @@ static int write_file(const char *path, const char *text)
     return done ? 0 : -1;
 }
 
-/* In a user namespace that may have no network namespaces: as on systems that allow none. */
-static void a_kernel_that_refuses_is_told_with_advice(void **state)
+/* Imitates a system without network namespaces by setting their limit to 0 in a user namespace. */
+static void a_namespace_limit_is_reported_with_advice(void **state)
 {
     (void)state;
 #ifdef __SANITIZE_THREAD__
-    skip(); /* see rig_test_both */
+    skip(); /* The comment on rig_test_both gives the reason. */
 #endif
     if (rig_settings_are_read_only())
         skip();
@@ -428,7 +430,8 @@ static void a_kernel_that_refuses_is_told_with_advice(void **state)
         struct error error = {0};
         struct lab *lab;
         char map[32];
-        snprintf(map, sizeof(map), "%u %u 1", geteuid(), geteuid()); /* the group's number, too */
+        /* The group has the same ID. */
+        snprintf(map, sizeof(map), "%u %u 1", geteuid(), geteuid());
         prctl(PR_SET_DUMPABLE, 1UL);
         if (unshare(CLONE_NEWUSER) || write_file("/proc/self/uid_map", map) ||
             write_file("/proc/self/setgroups", "deny") || write_file("/proc/self/gid_map", map) ||
@@ -449,7 +452,7 @@ static void a_kernel_that_refuses_is_told_with_advice(void **state)
         fail_msg("no advice: %s", seen);
 }
 
-static void sixty_four_nodes(void **state)
+static void a_lab_can_have_64_nodes(void **state)
 {
     (void)state;
     enum { COUNT = 64 };
@@ -475,18 +478,19 @@ static void sixty_four_nodes(void **state)
 int main(int argc, char **argv)
 {
     lab_supervisor_main(argc, argv);
-    prctl(PR_SET_CHILD_SUBREAPER, 1UL); /* or an init would have to reap, when it likes */
+    /* Reap orphans here, because init might be slow to do so. */
+    prctl(PR_SET_CHILD_SUBREAPER, 1UL);
     const struct CMUnitTest tests[] = {
-        rig_test_both(nothing_is_left_of_a_lab_that_ends),
-        rig_test_both(nothing_is_left_whoever_is_killed),
-        rig_test_both(signals_of_the_terminal_end_no_lab),
-        rig_test_both(a_node_that_is_removed_takes_its_processes_along),
-        rig_test_both(a_node_that_dies_is_told),
+        rig_test_both(a_destroyed_lab_leaves_nothing_behind),
+        rig_test_both(killing_lab_processes_in_any_order_leaves_nothing_behind),
+        rig_test_both(a_lab_ignores_terminal_signals),
+        rig_test_both(removing_a_node_kills_its_processes),
+        rig_test_both(a_node_that_dies_is_reported),
         rig_test_both(a_node_that_dies_can_be_removed),
-        rig_test_both(a_keeper_that_dies_is_told),
-        rig_test_both(labs_do_not_know_of_each_other),
-        rig_test_both(a_kernel_that_refuses_is_told_with_advice),
-        rig_test_both(sixty_four_nodes),
+        rig_test_both(a_supervisor_that_dies_is_reported),
+        rig_test_both(two_labs_can_use_the_same_addresses),
+        rig_test_both(a_namespace_limit_is_reported_with_advice),
+        rig_test_both(a_lab_can_have_64_nodes),
     };
     return cmocka_run_group_tests_name("ends", tests, NULL, NULL);
 }

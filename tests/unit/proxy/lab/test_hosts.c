@@ -1,11 +1,10 @@
-/* What is in a lab's hosts file, and where host names are looked up. (That nodes see it:
- * test_nodes.)
- */
+/* Tests the text of a lab's hosts file and nsswitch.conf. test_nodes.c checks that nodes see
+ * them. */
 #include "tests/lib/test.h"
 
 #include "proxy/lab/hosts.h"
 
-static void each_address_has_its_line(void **state)
+static void the_hosts_file_has_one_line_per_address(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -22,11 +21,11 @@ static void each_address_has_its_line(void **state)
     text_free(&text);
 }
 
-static void files_come_first(void **state)
+static void nsswitch_is_rewritten_to_consult_files_first(void **state)
 {
     (void)state;
     static const struct {
-        const char *given, *fixed; /* NULL: as it is */
+        const char *given, *fixed; /* `fixed` is NULL if no change is needed. */
     } cases[] = {
         {"passwd: files\nhosts: files dns\n", NULL},
         {"hosts:files", NULL},
@@ -49,8 +48,8 @@ static void files_come_first(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_address_has_its_line),
-        cmocka_unit_test(files_come_first),
+        cmocka_unit_test(the_hosts_file_has_one_line_per_address),
+        cmocka_unit_test(nsswitch_is_rewritten_to_consult_files_first),
     };
     return cmocka_run_group_tests_name("hosts", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Nodes of a lab, as processes in them see themselves, and as severd sees them. */
+/* Tests lab nodes, both from the inside and from severd's side. */
 #include "tests/unit/proxy/lab/rig.h"
 #include "tests/unit/proxy/packet/reader.h"
 
@@ -45,7 +45,7 @@ static void print_mac(const char *device, const struct sockaddr *address)
            mac[5]);
 }
 
-/* What programs ask for: addresses, state, MTU, host name. */
+/* Prints the node's addresses, device states, MTU and host name, and this process's PID. */
 static void describe(const void *argument)
 {
     struct ifaddrs *list;
@@ -69,7 +69,7 @@ static void describe(const void *argument)
     printf("mtu %d\nhost %s\npid %d\n", request.ifr_mtu, name, (int)getpid());
 }
 
-static void nodes_are_what_they_were_asked_to_be(void **state)
+static void a_node_has_the_requested_name_addresses_and_mtu(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -130,14 +130,16 @@ static void resolve(const void *argument)
     }
 }
 
-/* There is no switch here, which would say at once that there is no name server. */
+/* Adds a node without a default route. These tests have no switch to reject DNS queries, so failed
+ * lookups would otherwise wait for a timeout. */
 static void add_without_outside(struct lab *lab, const char *name, struct lab_node *node)
 {
     rig_add(lab, name, node);
     rig_shell(node, "ip route del default");
 }
 
-/* In each node, whichever came first. IPv6 first is the resolver's choice. */
+/* Names resolve in every node, regardless of the order of creation. The resolver lists IPv6
+ * first. */
 static void nodes_find_each_other_by_name(void **state)
 {
     (void)state;
@@ -166,8 +168,7 @@ static uint64_t read_capabilities(const struct lab_node *node)
     return strtoull(rig_shell(node, "sed -n 's/^CapEff:\\t//p' /proc/self/status"), NULL, 16);
 }
 
-/* Across exec. */
-static void programs_may_do_with_the_network_what_they_like(void **state)
+static void programs_keep_network_capabilities_across_exec(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -220,7 +221,7 @@ static void send_datagram(const void *argument)
         printf("%s", strerror(errno));
 }
 
-/* "" when it could be sent. */
+/* Sends a datagram from the node. Returns "" on success, or the error message. */
 static const char *send_from(const struct lab_node *node, const char *address)
 {
     static char seen[256];
@@ -228,7 +229,7 @@ static const char *send_from(const struct lab_node *node, const char *address)
     return seen;
 }
 
-/* The bytes of the next frame that is no noise of IPv6, until the next call. */
+/* Returns the next frame that is not IPv6. It is valid until the next call. */
 static const unsigned char *next_frame(struct reader *reader)
 {
     for (;;) {
@@ -240,7 +241,7 @@ static const unsigned char *next_frame(struct reader *reader)
     }
 }
 
-static void what_a_node_sends_is_at_its_port(void **state)
+static void frames_from_a_node_arrive_at_its_port(void **state)
 {
     (void)state;
     struct lab_options options = rig_options();
@@ -252,16 +253,16 @@ static void what_a_node_sends_is_at_its_port(void **state)
     assert_string_equal(send_from(&node, "10.77.0.2:7"), "");
     const unsigned char *bytes = next_frame(&reader);
     assert_memory_equal(bytes, "\xff\xff\xff\xff\xff\xff\x02\x5e\x00\x00\x00\x01\x08\x06", 14);
-    assert_memory_equal(bytes + 14 + 14, "\x0a\x4d\x00\x01", 4); /* RFC 826: who asks */
-    assert_memory_equal(bytes + 14 + 24, "\x0a\x4d\x00\x02", 4); /* for whom */
+    assert_memory_equal(bytes + 14 + 14, "\x0a\x4d\x00\x01", 4); /* the ARP sender (RFC 826) */
+    assert_memory_equal(bytes + 14 + 24, "\x0a\x4d\x00\x02", 4); /* the ARP target */
     packet_port_destroy(reader.port);
-    close(node.diagnosis);
+    close(node.sock_diag_fd);
     lab_destroy(lab);
 }
 
 enum { QUIC_BYTES = 1200, QUIC_COUNT = 10 };
 
-/* As QUIC does: ten datagrams in one call, which the kernel takes apart as late as it can. */
+/* Sends ten datagrams in one call with UDP GSO, as QUIC does. */
 static void send_segments(const void *argument)
 {
     static char bytes[QUIC_COUNT * QUIC_BYTES];
@@ -275,8 +276,8 @@ static void send_segments(const void *argument)
         printf("%s", strerror(errno));
 }
 
-/* Whole or in parts, as the kernel's virtio-net header can tell it: none is missing. */
-static void datagrams_of_one_call_are_all_at_the_port(void **state)
+/* The packet arrives whole or segmented, depending on the kernel, but no datagram is lost. */
+static void all_datagrams_of_a_udp_gso_packet_reach_the_port(void **state)
 {
     (void)state;
     enum { HEADERS = 14 + 20 + 8 };
@@ -298,12 +299,12 @@ static void datagrams_of_one_call_are_all_at_the_port(void **state)
     }
     assert_int_equal(datagrams, QUIC_COUNT);
     packet_port_destroy(reader.port);
-    close(node.diagnosis);
+    close(node.sock_diag_fd);
     lab_destroy(lab);
 }
 
-/* To everybody, and to elsewhere by the router, whom nobody has to look for. */
-static void what_is_for_no_node_has_its_route(void **state)
+/* Packets to the outside go to the router without an ARP request. */
+static void multicast_broadcast_and_outside_addresses_have_routes(void **state)
 {
     (void)state;
     struct lab_options options = rig_options();
@@ -314,7 +315,7 @@ static void what_is_for_no_node_has_its_route(void **state)
     assert_int_equal(packet_port_create(node.sockets, options.ring_bytes, &reader.port, NULL), 0);
     assert_string_equal(send_from(&node, "239.1.2.3:7"), "");
     while (memcmp(next_frame(&reader), "\x01\x00\x5e\x01\x02\x03", 6) != 0)
-        ; /* the membership of others is not asked for here */
+        ; /* Skip unrelated frames, such as membership reports. */
     assert_string_equal(send_from(&node, "255.255.255.255:7"), "");
     assert_memory_equal(next_frame(&reader),
                         "\xff\xff\xff\xff\xff\xff\x02\x5e\x00\x00\x00\x01\x08\x00", 14);
@@ -322,7 +323,7 @@ static void what_is_for_no_node_has_its_route(void **state)
     assert_memory_equal(next_frame(&reader),
                         "\x02\x5e\x00\x00\x00\x00\x02\x5e\x00\x00\x00\x01\x08\x00", 14);
     packet_port_destroy(reader.port);
-    close(node.diagnosis);
+    close(node.sock_diag_fd);
     lab_destroy(lab);
 }
 
@@ -339,7 +340,7 @@ static void listen_on_7777(const void *argument)
         ;
 }
 
-/* How many TCP sockets listen on port 7777, as the socket for diagnosis tells. */
+/* Counts the TCP listeners on port 7777 through a sock_diag socket. */
 static unsigned count_listeners(int fd)
 {
     struct {
@@ -354,13 +355,13 @@ static unsigned count_listeners(int fd)
     union {
         struct nlmsghdr header;
         char bytes[8192];
-    } answer;
+    } response;
     unsigned count = 0;
     assert_int_equal(send(fd, &request, sizeof(request), 0), sizeof(request));
     for (;;) {
-        ssize_t got = recv(fd, &answer, sizeof(answer), 0);
+        ssize_t got = recv(fd, &response, sizeof(response), 0);
         assert_compare(got, >, 0);
-        for (struct nlmsghdr *header = &answer.header; NLMSG_OK(header, (size_t)got);
+        for (struct nlmsghdr *header = &response.header; NLMSG_OK(header, (size_t)got);
              header = NLMSG_NEXT(header, got)) {
             if (header->nlmsg_type == NLMSG_DONE)
                 return count;
@@ -371,39 +372,40 @@ static unsigned count_listeners(int fd)
     }
 }
 
-static void diagnosis_sees_the_nodes_sockets(void **state)
+static void sock_diag_lists_only_the_sockets_of_its_node(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
     struct lab_node n1, n2;
-    int told[2], done[2];
+    int output[2], done[2];
     char line[16];
     rig_add(lab, "n1", &n1);
     rig_add(lab, "n2", &n2);
-    assert_int_equal(pipe2(told, O_CLOEXEC), 0);
+    assert_int_equal(pipe2(output, O_CLOEXEC), 0);
     assert_int_equal(pipe2(done, O_CLOEXEC), 0);
     pid_t child = fork();
     if (child == 0) {
-        dup2(told[1], STDOUT_FILENO);
-        close(told[1]);
+        dup2(output[1], STDOUT_FILENO);
+        close(output[1]);
         close(done[1]);
         rig_enter_and_run(n1.pid, listen_on_7777, &done[0]);
     }
-    assert_int_equal(read(told[0], line, sizeof(line)), 10);
-    assert_int_equal(count_listeners(n1.diagnosis), 1);
-    assert_int_equal(count_listeners(n2.diagnosis), 0);
+    assert_int_equal(read(output[0], line, sizeof(line)), 10);
+    assert_int_equal(count_listeners(n1.sock_diag_fd), 1);
+    assert_int_equal(count_listeners(n2.sock_diag_fd), 0);
     close(done[1]);
     assert_int_equal(waitpid(child, NULL, 0), child);
     close(done[0]);
-    close(told[0]);
-    close(told[1]);
+    close(output[0]);
+    close(output[1]);
     rig_close(&n1);
     rig_close(&n2);
     lab_destroy(lab);
 }
 
-/* Who comes back has its old addresses, and nobody else has them while others are left. */
-static void numbers_come_back_with_their_names(void **state)
+/* A node that returns gets its old addresses. Other nodes get them only when no unused ones are
+ * left. */
+static void a_returning_node_gets_its_previous_number(void **state)
 {
     (void)state;
     struct lab_options options = rig_options();
@@ -421,9 +423,14 @@ static void numbers_come_back_with_their_names(void **state)
         const char *removed, *added;
         unsigned number;
     } steps[] = {
-        {"n2", "n4", 4}, {"n1", "n1", 1}, {"n1", "n2", 2}, {"n4", "n5", 5},
-        {"n5", "n6", 6}, {"n6", "n7", 1}, /* none is new any more: the smallest that is free */
-        {"n2", "n1", 2},                  /* and its own is taken */
+        {"n2", "n4", 4},
+        {"n1", "n1", 1},
+        {"n1", "n2", 2},
+        {"n4", "n5", 5},
+        {"n5", "n6", 6},
+        /* All numbers have been used, so n7 gets the smallest free one. */
+        {"n6", "n7", 1},
+        {"n2", "n1", 2}, /* The old number of n1 is taken. */
     };
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         assert_int_equal(lab_remove_node(lab, steps[i].removed, NULL), 0);
@@ -436,8 +443,9 @@ static void numbers_come_back_with_their_names(void **state)
     lab_destroy(lab);
 }
 
-/* A tunnel's super-packets can't be told by a virtio-net header: the device makes none. */
-static void devices_make_only_packets_that_can_be_told(void **state)
+/* A virtio-net header cannot describe a tunnel's GSO packets, so the device must not produce
+ * them. */
+static void tunnel_and_sctp_offloads_are_disabled(void **state)
 {
     struct lab *lab = rig_lab();
     struct lab_node node;
@@ -455,7 +463,7 @@ static void devices_make_only_packets_that_can_be_told(void **state)
 }
 
 /* All nodes read the same file. */
-static void a_node_cannot_change_the_names_of_all(void **state)
+static void a_node_cannot_write_to_the_hosts_file(void **state)
 {
     struct lab *lab = rig_lab();
     struct lab_node node;
@@ -471,43 +479,43 @@ static void a_node_cannot_change_the_names_of_all(void **state)
     lab_destroy(lab);
 }
 
-/* Whatever link they are named by. */
-static void any_number_of_folders_is_the_machines(void **state)
+/* Half of the shared directories are named through a symbolic link. */
+static void shared_directories_stay_visible_inside_a_private_one(void **state)
 {
     enum { COUNT = 20 };
-    char folder[] = "/tmp/sever-test-XXXXXX", link[64], path[64], told[16];
+    char directory[] = "/tmp/sever-test-XXXXXX", link[64], path[64], output[16];
     struct text shared = {0};
     struct lab_options options = rig_options();
     struct error error = {0};
     struct lab *lab = NULL;
     struct lab_node node;
     (void)state;
-    assert_non_null(mkdtemp(folder));
+    assert_non_null(mkdtemp(directory));
     for (int i = 0; i < COUNT; i++) {
-        snprintf(path, sizeof(path), "%s/%d", folder, i);
+        snprintf(path, sizeof(path), "%s/%d", directory, i);
         assert_int_equal(mkdir(path, 0755), 0);
-        text_append(&shared, "%s%s/%d\n", folder, i % 2 ? "-link" : "", i);
+        text_append(&shared, "%s%s/%d\n", directory, i % 2 ? "-link" : "", i);
     }
-    snprintf(link, sizeof(link), "%s-link", folder);
-    assert_int_equal(symlink(folder, link), 0);
-    snprintf(path, sizeof(path), "ls %s | wc -l", folder);
-    snprintf(told, sizeof(told), "%d\n", COUNT);
-    options.private_directories = folder;
+    snprintf(link, sizeof(link), "%s-link", directory);
+    assert_int_equal(symlink(directory, link), 0);
+    snprintf(path, sizeof(path), "ls %s | wc -l", directory);
+    snprintf(output, sizeof(output), "%d\n", COUNT);
+    options.private_directories = directory;
     for (int all = 0; all < 2; all++) {
         options.shared_directories = all ? text_get(&shared) : NULL;
         if (lab_create(&options, &lab, &error))
             fail_msg("%s: %s", error.place, error.message);
         rig_add(lab, "n1", &node);
-        assert_string_equal(rig_shell(&node, path), all ? told : "0\n");
+        assert_string_equal(rig_shell(&node, path), all ? output : "0\n");
         rig_close(&node);
         lab_destroy(lab);
     }
     text_free(&shared);
     assert_int_equal(unlink(link), 0);
-    assert_int_equal(files_remove_folder(folder), 0);
+    assert_int_equal(files_remove_folder(directory), 0);
 }
 
-static void options_are_refused_with_their_place(void **state)
+static void invalid_options_are_rejected_with_their_location(void **state)
 {
     (void)state;
     static const struct {
@@ -528,7 +536,7 @@ static void options_are_refused_with_their_place(void **state)
     }
 }
 
-static void names_are_refused_with_the_reason(void **state)
+static void invalid_and_duplicate_node_names_are_rejected(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -558,7 +566,7 @@ static void names_are_refused_with_the_reason(void **state)
     lab_destroy(lab);
 }
 
-static void a_small_network_is_full_soon(void **state)
+static void a_full_subnet_rejects_further_nodes(void **state)
 {
     (void)state;
     struct lab_options options = {
@@ -581,8 +589,8 @@ static void a_small_network_is_full_soon(void **state)
     lab_destroy(lab);
 }
 
-/* A lab goes on when one node could not be had. */
-static void without_descriptors_there_is_an_error(void **state)
+/* The lab remains usable after a node could not be added. */
+static void running_out_of_descriptors_fails_only_the_new_node(void **state)
 {
     (void)state;
     struct lab *lab = rig_lab();
@@ -608,23 +616,23 @@ int main(int argc, char **argv)
 {
     lab_supervisor_main(argc, argv);
     const struct CMUnitTest tests[] = {
-        rig_test_both(nodes_are_what_they_were_asked_to_be),
+        rig_test_both(a_node_has_the_requested_name_addresses_and_mtu),
         rig_test_both(a_device_that_comes_up_again_is_restored),
         rig_test_both(nodes_find_each_other_by_name),
-        rig_test_both(programs_may_do_with_the_network_what_they_like),
+        rig_test_both(programs_keep_network_capabilities_across_exec),
         rig_test_both(ping_needs_no_privilege),
-        rig_test_both(what_a_node_sends_is_at_its_port),
-        rig_test_both(datagrams_of_one_call_are_all_at_the_port),
-        rig_test_both(what_is_for_no_node_has_its_route),
-        rig_test_both(diagnosis_sees_the_nodes_sockets),
-        rig_test_both(numbers_come_back_with_their_names),
-        rig_test_both(devices_make_only_packets_that_can_be_told),
-        rig_test_both(a_node_cannot_change_the_names_of_all),
-        rig_test_both(any_number_of_folders_is_the_machines),
-        cmocka_unit_test(options_are_refused_with_their_place),
-        rig_test_both(names_are_refused_with_the_reason),
-        rig_test_both(a_small_network_is_full_soon),
-        rig_test_both(without_descriptors_there_is_an_error),
+        rig_test_both(frames_from_a_node_arrive_at_its_port),
+        rig_test_both(all_datagrams_of_a_udp_gso_packet_reach_the_port),
+        rig_test_both(multicast_broadcast_and_outside_addresses_have_routes),
+        rig_test_both(sock_diag_lists_only_the_sockets_of_its_node),
+        rig_test_both(a_returning_node_gets_its_previous_number),
+        rig_test_both(tunnel_and_sctp_offloads_are_disabled),
+        rig_test_both(a_node_cannot_write_to_the_hosts_file),
+        rig_test_both(shared_directories_stay_visible_inside_a_private_one),
+        cmocka_unit_test(invalid_options_are_rejected_with_their_location),
+        rig_test_both(invalid_and_duplicate_node_names_are_rejected),
+        rig_test_both(a_full_subnet_rejects_further_nodes),
+        rig_test_both(running_out_of_descriptors_fails_only_the_new_node),
     };
     return cmocka_run_group_tests_name("nodes", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* Ports of the host that lead into a lab. In place of the switch a hub: every frame of a node goes
- * to all others.
+/* Tests ports that are forwarded from the host into a lab. A hub replaces the switch, and sends
+ * each frame to all other nodes.
  *
- *   this process -> 127.0.0.1:port -> gateway -> hub -> n1:7777, where an echo server is */
+ *   this process -> 127.0.0.1:port -> gateway -> hub -> echo server on n1:7777 */
 #include "tests/unit/proxy/lab/rig.h"
 
 #include <netinet/in.h>
@@ -59,7 +59,7 @@ static void hub_add(struct hub *hub, struct lab_node *node)
     if (packet_port_create(node->sockets, rig_options().ring_bytes, &hub->ports[hub->count++],
                            &error))
         fail_msg("%s", error.message);
-    close(node->diagnosis);
+    close(node->sock_diag_fd);
 }
 
 static void hub_start(struct hub *hub)
@@ -75,7 +75,7 @@ static void hub_end(struct hub *hub)
         packet_port_destroy(hub->ports[i]);
 }
 
-/* Answers each connection with what it sends, one after the other, and tells who called. */
+/* Serves one connection at a time. It sends the client's address, and then echoes its data. */
 static void serve_echo(const void *argument)
 {
     struct sockaddr_in in = {.sin_family = AF_INET, .sin_port = htons(7777)};
@@ -100,48 +100,48 @@ static void serve_echo(const void *argument)
     }
 }
 
-/* In the node, until the node goes. */
+/* Starts an echo server that runs until the node is removed. */
 static void start_server(const struct lab_node *node)
 {
-    int told[2];
+    int output[2];
     char line[16];
-    assert_int_equal(pipe2(told, O_CLOEXEC), 0);
+    assert_int_equal(pipe2(output, O_CLOEXEC), 0);
     pid_t child = fork();
     if (child == 0) {
-        dup2(told[1], STDOUT_FILENO);
+        dup2(output[1], STDOUT_FILENO);
         close_range(STDERR_FILENO + 1, ~0U, 0);
         rig_enter_and_run(node->pid, serve_echo, NULL);
     }
-    close(told[1]);
-    assert_int_equal(read(told[0], line, sizeof(line)), 10);
-    close(told[0]);
+    close(output[1]);
+    assert_int_equal(read(output[0], line, sizeof(line)), 10);
+    close(output[0]);
 }
 
 /* A lab with n1, n2 and the gateway, all on the hub. */
-struct scene {
+struct fixture {
     struct lab *lab;
     struct hub hub;
 };
 
-static void scene_open(struct scene *scene)
+static void fixture_open(struct fixture *fixture)
 {
     struct lab_node node;
-    *scene = (struct scene){.lab = rig_lab()};
-    rig_add(scene->lab, "n1", &node);
+    *fixture = (struct fixture){.lab = rig_lab()};
+    rig_add(fixture->lab, "n1", &node);
     start_server(&node);
-    hub_add(&scene->hub, &node);
-    rig_add(scene->lab, "n2", &node);
-    hub_add(&scene->hub, &node);
-    rig_add(scene->lab, LAB_GATEWAY, &node);
-    hub_add(&scene->hub, &node);
-    hub_start(&scene->hub);
+    hub_add(&fixture->hub, &node);
+    rig_add(fixture->lab, "n2", &node);
+    hub_add(&fixture->hub, &node);
+    rig_add(fixture->lab, LAB_GATEWAY, &node);
+    hub_add(&fixture->hub, &node);
+    hub_start(&fixture->hub);
 }
 
-static void scene_close(struct scene *scene)
+static void fixture_close(struct fixture *fixture)
 {
-    lab_destroy(scene->lab);
-    hub_end(&scene->hub);
-    while (waitpid(-1, NULL, 0) > 0) /* the servers' parents */
+    lab_destroy(fixture->lab);
+    hub_end(&fixture->hub);
+    while (waitpid(-1, NULL, 0) > 0) /* Reap the parents of the servers. */
         ;
 }
 
@@ -194,7 +194,7 @@ static void expect_text(int fd, const char *text)
     assert_memory_equal(seen, text, length);
 }
 
-/* 0 or -errno of what becomes of the connection. */
+/* Waits for the connection to end. Returns 0 for EOF, or -errno. */
 static int expect_end(int fd)
 {
     char byte;
@@ -204,108 +204,109 @@ static int expect_end(int fd)
     return result;
 }
 
-static void a_port_reaches_its_node_as_the_gateway(void **state)
+static void forwarded_connections_come_from_the_gateway(void **state)
 {
     (void)state;
-    struct scene scene;
+    struct fixture fixture;
     struct address any = any_port(), bound;
     struct error error = {0};
-    scene_open(&scene);
-    if (lab_add_port(scene.lab, &any, "n1", 7777, &bound, &error))
+    fixture_open(&fixture);
+    if (lab_add_port(fixture.lab, &any, "n1", 7777, &bound, &error))
         fail_msg("%s", error.message);
     assert_int_not_equal(address_port(&bound), 0);
     int fd = dial(&bound);
-    expect_text(fd, "10.77.0.3:0"); /* the third node is the gateway */
+    expect_text(fd, "10.77.0.3:0"); /* The third node is the gateway. */
     assert_int_equal(send(fd, "hello", 5, 0), 5);
     expect_text(fd, "hello");
     close(fd);
-    scene_close(&scene);
+    fixture_close(&fixture);
 }
 
-static void ports_come_and_go(void **state)
+static void removing_a_port_resets_only_its_own_connections(void **state)
 {
     (void)state;
-    struct scene scene;
+    struct fixture fixture;
     struct address any = any_port(), first, second, third;
-    scene_open(&scene);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n1", 7777, &first, NULL), 0);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n1", 7777, &second, NULL), 0);
+    fixture_open(&fixture);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &first, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &second, NULL), 0);
     int kept = dial(&second);
     expect_text(kept, "10.77.0.3:0");
-    int waiting = dial(&first); /* the server is busy: accepted by the gateway alone */
-    assert_int_equal(lab_remove_port(scene.lab, &first, NULL), 0);
+    int waiting = dial(&first); /* The server is busy, so only the gateway accepts this. */
+    assert_int_equal(lab_remove_port(fixture.lab, &first, NULL), 0);
     assert_int_equal(expect_end(waiting), -ECONNRESET);
-    assert_int_equal(lab_remove_port(scene.lab, &first, NULL), -ENOENT);
-    assert_int_equal(lab_add_port(scene.lab, &first, "n1", 7777, &third, NULL), 0);
+    assert_int_equal(lab_remove_port(fixture.lab, &first, NULL), -ENOENT);
+    assert_int_equal(lab_add_port(fixture.lab, &first, "n1", 7777, &third, NULL), 0);
     assert_int_equal(address_port(&first), address_port(&third));
     assert_int_equal(send(kept, "on", 2, 0), 2);
     expect_text(kept, "on");
     close(kept);
-    scene_close(&scene);
+    fixture_close(&fixture);
 }
 
-/* Ports of a node that is removed; all ports with the gateway. */
-static void ports_go_with_their_nodes(void **state)
+/* Removing the gateway removes all ports. */
+static void removing_a_node_removes_its_ports(void **state)
 {
     (void)state;
-    struct scene scene;
+    struct fixture fixture;
     struct lab_node gateway;
     struct address any = any_port(), one, two;
     struct error error = {0};
-    scene_open(&scene);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n1", 7777, &one, NULL), 0);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n2", 7777, &two, NULL), 0);
-    assert_int_equal(lab_remove_node(scene.lab, "n1", NULL), 0);
+    fixture_open(&fixture);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 7777, &one, NULL), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 7777, &two, NULL), 0);
+    assert_int_equal(lab_remove_node(fixture.lab, "n1", NULL), 0);
     expect_refused(&one);
-    assert_int_equal(lab_remove_port(scene.lab, &one, NULL), -ENOENT);
+    assert_int_equal(lab_remove_port(fixture.lab, &one, NULL), -ENOENT);
     int fd = socket_connect(&two, NULL, NULL);
-    assert_int_equal(expect_end(fd), -ECONNRESET); /* there is a port, and nobody at the node's */
-    assert_int_equal(lab_remove_node(scene.lab, LAB_GATEWAY, NULL), 0);
-    assert_int_equal(lab_remove_port(scene.lab, &two, NULL), -ENOENT);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n2", 1, &two, &error), -ENOENT);
-    rig_add(scene.lab, LAB_GATEWAY, &gateway);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n2", 1, &two, NULL), 0);
-    assert_null(lab_check(scene.lab));
+    /* The port is forwarded, but nothing listens in the node. */
+    assert_int_equal(expect_end(fd), -ECONNRESET);
+    assert_int_equal(lab_remove_node(fixture.lab, LAB_GATEWAY, NULL), 0);
+    assert_int_equal(lab_remove_port(fixture.lab, &two, NULL), -ENOENT);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, &two, &error), -ENOENT);
+    rig_add(fixture.lab, LAB_GATEWAY, &gateway);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n2", 1, &two, NULL), 0);
+    assert_null(lab_check(fixture.lab));
     rig_close(&gateway);
-    scene_close(&scene);
+    fixture_close(&fixture);
 }
 
-static void bad_ports_are_refused_with_their_place(void **state)
+static void invalid_ports_are_rejected_with_their_location(void **state)
 {
     (void)state;
-    struct scene scene;
+    struct fixture fixture;
     struct address any = any_port(), bound, foreign;
     struct error error = {0};
-    scene_open(&scene);
-    assert_int_equal(lab_add_port(scene.lab, &any, "n9", 1, &bound, &error), -ENOENT);
+    fixture_open(&fixture);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n9", 1, &bound, &error), -ENOENT);
     assert_string_equal(error.place, "node");
-    assert_int_equal(lab_add_port(scene.lab, &any, "n1", 1, &bound, &error), 0);
-    assert_int_equal(lab_add_port(scene.lab, &bound, "n1", 1, &foreign, &error), -EADDRINUSE);
+    assert_int_equal(lab_add_port(fixture.lab, &any, "n1", 1, &bound, &error), 0);
+    assert_int_equal(lab_add_port(fixture.lab, &bound, "n1", 1, &foreign, &error), -EADDRINUSE);
     assert_string_equal(error.place, "listen");
-    scene_close(&scene);
+    fixture_close(&fixture);
 }
 
-/* A container's profile may be older than these calls, and says EPERM then. The last test, for this
- * process does not get them back. */
-static void an_old_container_has_labs_too(void **state)
+/* An old seccomp profile rejects these calls with EPERM. This must be the last test, because the
+ * filter cannot be removed. */
+static void labs_work_under_an_old_seccomp_profile(void **state)
 {
     enum { PIDFD_SEND_SIGNAL = 424, CLOSE_RANGE = 436, EPOLL_PWAIT2 = 441 };
     assert_int_equal(kernel_refuse_call(PIDFD_SEND_SIGNAL, EPERM), 0);
     assert_int_equal(kernel_refuse_call(CLOSE_RANGE, EPERM), 0);
     assert_int_equal(kernel_refuse_call(EPOLL_PWAIT2, EPERM), 0);
-    a_port_reaches_its_node_as_the_gateway(state);
-    ports_go_with_their_nodes(state);
+    forwarded_connections_come_from_the_gateway(state);
+    removing_a_node_removes_its_ports(state);
 }
 
 int main(int argc, char **argv)
 {
     lab_supervisor_main(argc, argv);
     const struct CMUnitTest tests[] = {
-        rig_test_both(a_port_reaches_its_node_as_the_gateway),
-        rig_test_both(ports_come_and_go),
-        rig_test_both(ports_go_with_their_nodes),
-        rig_test_both(bad_ports_are_refused_with_their_place),
-        cmocka_unit_test(an_old_container_has_labs_too),
+        rig_test_both(forwarded_connections_come_from_the_gateway),
+        rig_test_both(removing_a_port_resets_only_its_own_connections),
+        rig_test_both(removing_a_node_removes_its_ports),
+        rig_test_both(invalid_ports_are_rejected_with_their_location),
+        cmocka_unit_test(labs_work_under_an_old_seccomp_profile),
     };
     return cmocka_run_group_tests_name("ports", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Networks as text, and the k-th address of one. */
+/* Tests the parsing of subnets and the assignment of their addresses. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@ static const char *address_of(const char *network, int family, unsigned k)
     return address_format(&address, text);
 }
 
-static void nodes_have_their_addresses(void **state)
+static void the_node_number_selects_the_host_address(void **state)
 {
     (void)state;
     assert_string_equal(address_of("10.77.0.0/24", AF_INET, 1), "10.77.0.1:0");
@@ -44,7 +44,7 @@ static void refuses(const char *network, int family, const char *because)
         fail_msg("%s: '%s' does not say '%s'", network, error.message, because);
 }
 
-static void others_are_refused_with_the_reason(void **state)
+static void invalid_subnets_are_rejected_with_a_reason(void **state)
 {
     (void)state;
     refuses("", AF_INET, "write one such as 10.77.0.0/24");
@@ -74,8 +74,8 @@ static void others_are_refused_with_the_reason(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nodes_have_their_addresses),
-        cmocka_unit_test(others_are_refused_with_the_reason),
+        cmocka_unit_test(the_node_number_selects_the_host_address),
+        cmocka_unit_test(invalid_subnets_are_rejected_with_a_reason),
     };
     return cmocka_run_group_tests_name("subnet", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The client against a server that answers what the test says, one connection after another. */
+/* Tests the API client against a mock server that sends prepared responses. */
 #include "tests/lib/test.h"
 
 #include <arpa/inet.h>
@@ -15,17 +15,17 @@
 #include "proxy/base/text.h"
 #include "proxy/wire/client.h"
 
-/* Answers one connection: reads a request, sends `answer`, closes. */
+/* This server accepts one connection, reads a request, sends `response` and closes. */
 struct server {
     int listener;
     pthread_t thread;
-    const char *answer;  /* NULL: none, the connection stays open until `release` is closed */
-    struct text request; /* what came */
+    const char *response; /* If this is NULL, the server stays silent until `release` is closed. */
+    struct text request;  /* the received request */
     int release[2];
     char url[64];
 };
 
-/* True when all of a request is there. */
+/* Returns whether the request is complete. */
 static bool is_whole(const char *request)
 {
     const char *end = strstr(request, "\r\n\r\n");
@@ -43,19 +43,19 @@ static void *serve(void *context)
     int fd = accept(server->listener, NULL, NULL);
     while (!is_whole(text_get(&server->request)) && (got = recv(fd, buffer, sizeof(buffer), 0)) > 0)
         text_append_bytes(&server->request, buffer, (size_t)got);
-    if (server->answer)
-        send(fd, server->answer, strlen(server->answer), MSG_NOSIGNAL);
+    if (server->response)
+        send(fd, server->response, strlen(server->response), MSG_NOSIGNAL);
     else
-        (void)!read(server->release[0], buffer, 1); /* returns at the end of the test */
+        (void)!read(server->release[0], buffer, 1); /* This returns at the end of the test. */
     close(fd);
     return NULL;
 }
 
-static void start(struct server *server, const char *answer)
+static void start(struct server *server, const char *response)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t length = sizeof(address);
-    *server = (struct server){.answer = answer};
+    *server = (struct server){.response = response};
     server->listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     assert_int_equal(bind(server->listener, (struct sockaddr *)&address, sizeof(address)), 0);
     assert_int_equal(listen(server->listener, 4), 0);
@@ -82,7 +82,7 @@ static struct wire_client *connect_to(const char *url)
     return client;
 }
 
-static void urls(void **state)
+static void only_valid_urls_and_caller_names_are_accepted(void **state)
 {
     (void)state;
     static const char *const good[] = {WIRE_DEFAULT_URL, "http://localhost:1/", "http://[::1]:8474",
@@ -118,8 +118,8 @@ static void urls(void **state)
     wire_client_destroy(NULL);
 }
 
-/* It is sent in place of SEVER_TOKEN, and shown to nobody. */
-static void a_token_in_the_url(void **state)
+/* The token is sent, but is omitted from the URL that the client displays. */
+static void a_token_in_the_url_overrides_the_environment(void **state)
 {
     (void)state;
     struct server server;
@@ -149,25 +149,25 @@ static void a_token_in_the_url(void **state)
     text_free(&server.request);
 }
 
-static void what_is_sent(void **state)
+static void a_request_ignores_http_proxy_and_returns_the_response(void **state)
 {
     (void)state;
     struct server server;
-    json_t *body = json_pack("{s:i}", "a", 1), *answer = NULL;
+    json_t *body = json_pack("{s:i}", "a", 1), *response = NULL;
     start(&server, "HTTP/1.1 201 Created\r\nContent-Length: 9\r\n\r\n{\"b\": 2}\n");
-    setenv("http_proxy", "http://127.0.0.1:1", 1); /* is not used */
+    setenv("http_proxy", "http://127.0.0.1:1", 1); /* The client must ignore this. */
     struct wire_client *client = connect_to(server.url);
-    assert_int_equal(wire_client_request_matching(client, "PUT", "/v1/x", 12, body, &answer, NULL),
-                     0);
+    assert_int_equal(
+        wire_client_request_matching(client, "PUT", "/v1/x", 12, body, &response, NULL), 0);
     unsetenv("http_proxy");
-    assert_int_equal(json_integer_value(json_object_get(answer, "b")), 2);
+    assert_int_equal(json_integer_value(json_object_get(response, "b")), 2);
     stop(&server);
     json_decref(body);
-    json_decref(answer);
+    json_decref(response);
     wire_client_destroy(client);
 }
 
-static void headers(void **state)
+static void a_request_carries_its_headers_and_body(void **state)
 {
     (void)state;
     static const char *const wanted[] = {
@@ -175,12 +175,12 @@ static void headers(void **state)
         "\r\nContent-Type: application/json\r\n", "\r\n\r\n{\"a\":1}"};
     struct server server;
     json_t *body = json_pack("{s:i}", "a", 1);
-    json_t *answer = json_null();
+    json_t *response = json_null();
     start(&server, "HTTP/1.1 204 No Content\r\n\r\n");
     struct wire_client *client = connect_to(server.url);
     assert_int_equal(
-        wire_client_request_matching(client, "PATCH", "/v1/x", 12, body, &answer, NULL), 0);
-    assert_null(answer);
+        wire_client_request_matching(client, "PATCH", "/v1/x", 12, body, &response, NULL), 0);
+    assert_null(response);
     pthread_join(server.thread, NULL);
     for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
         if (!strstr(text_get(&server.request), wanted[i]))
@@ -193,11 +193,11 @@ static void headers(void **state)
     wire_client_destroy(client);
 }
 
-static void refusals_are_mapped(void **state)
+static void http_errors_are_mapped_to_error_codes(void **state)
 {
     (void)state;
     static const struct {
-        const char *answer;
+        const char *response;
         int code;
         const char *place, *message;
     } cases[] = {
@@ -217,21 +217,21 @@ static void refusals_are_mapped(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct server server;
         struct error error = {0};
-        struct text answer = {0};
-        text_append(&answer, "HTTP/1.1 %s", cases[i].answer);
-        start(&server, text_get(&answer));
+        struct text response = {0};
+        text_append(&response, "HTTP/1.1 %s", cases[i].response);
+        start(&server, text_get(&response));
         struct wire_client *client = connect_to(server.url);
         int code = wire_client_request(client, "GET", "/v1/status", NULL, NULL, &error);
         if (code != cases[i].code || strcmp(error.place, cases[i].place) != 0 ||
             !strstr(error.message, cases[i].message))
-            fail_msg("%s: %d at '%s': %s", cases[i].answer, code, error.place, error.message);
+            fail_msg("%s: %d at '%s': %s", cases[i].response, code, error.place, error.message);
         stop(&server);
-        text_free(&answer);
+        text_free(&response);
         wire_client_destroy(client);
     }
 }
 
-static void nobody_there(void **state)
+static void an_unreachable_server_is_reported(void **state)
 {
     (void)state;
     struct server server;
@@ -240,7 +240,7 @@ static void nobody_there(void **state)
     start(&server, "");
     struct wire_client *client = connect_to(server.url);
     assert_int_equal(wire_client_request(client, "GET", "/v1/x", NULL, NULL, &error), -EPROTO);
-    stop(&server); /* nobody listens there any more */
+    stop(&server); /* Nothing listens on the port after this. */
     assert_int_equal(wire_client_request(client, "GET", "/v1/x", NULL, NULL, &error),
                      -ECONNREFUSED);
     snprintf(wanted, sizeof(wanted), "severd does not answer at %s: start it, or set SEVER_URL",
@@ -271,7 +271,7 @@ static void a_silent_server_times_out(void **state)
     wire_client_destroy(client);
 }
 
-static void paths_are_encoded(void **state)
+static void paths_are_percent_encoded(void **state)
 {
     (void)state;
     static const struct {
@@ -296,7 +296,7 @@ static void paths_are_encoded(void **state)
     wire_path_append_query(path, sizeof(path), "link", "*->n1");
     wire_path_append_query(path, sizeof(path), "b", "c");
     assert_string_equal(path, "/v1/faults?link=%2A-%3En1&b=c");
-    /* What does not fit leaves nothing that could be sent. */
+    /* An overflow empties the path, so that a truncated one is never sent. */
     char small[10] = "/v1";
     wire_path_append(small, sizeof(small), "12345");
     assert_string_equal(small, "/v1/12345");
@@ -308,31 +308,31 @@ static void paths_are_encoded(void **state)
     assert_string_equal(small, "");
 }
 
-struct heard {
+struct received {
     struct text text;
-    int until; /* events */
+    int until; /* the number of events after which to stop */
     int events, turns;
 };
 
-static bool hear(void *context, const char *event, json_t *data)
+static bool on_event(void *context, const char *event, json_t *data)
 {
-    struct heard *heard = context;
+    struct received *received = context;
     if (!event) {
-        heard->turns++;
-        return heard->turns < 2 || heard->until != 0;
+        received->turns++;
+        return received->turns < 2 || received->until != 0;
     }
     char *json = json_dumps(data, JSON_COMPACT);
-    text_append(&heard->text, "%s=%s;", event, json);
+    text_append(&received->text, "%s=%s;", event, json);
     free(json);
-    return ++heard->events != heard->until;
+    return ++received->events != received->until;
 }
 
-static int listen_for(const char *answer, struct heard *heard, struct error *error)
+static int listen_for(const char *response, struct received *received, struct error *error)
 {
     struct server server;
-    start(&server, answer);
+    start(&server, response);
     struct wire_client *client = connect_to(server.url);
-    int code = wire_client_events(client, hear, heard, error);
+    int code = wire_client_events(client, on_event, received, error);
     stop(&server);
     wire_client_destroy(client);
     return code;
@@ -340,61 +340,62 @@ static int listen_for(const char *answer, struct heard *heard, struct error *err
 
 #define STREAM "HTTP/1.1 200 OK\r\nContent-Type: text/event-stream\r\n\r\n"
 
-static void events_are_read(void **state)
+static void server_sent_events_are_parsed(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct heard heard = {.until = 2};
+    struct received received = {.until = 2};
     const char *two = STREAM ": comment\n\nid: 1\nevent: ruleset\ndata: {\"a\":1}\n\n"
                              "data:{\"b\":\ndata: 2}\nevent:x\n\nevent: y\ndata: {}\n\n";
-    assert_int_equal(listen_for(two, &heard, &error), 0);
-    assert_string_equal(text_get(&heard.text), "ruleset={\"a\":1};x={\"b\":2};");
-    text_free(&heard.text);
-    heard = (struct heard){.until = 99};
-    assert_int_equal(listen_for(two, &heard, &error), -ECONNRESET);
-    assert_int_equal(heard.events, 3);
-    text_free(&heard.text);
+    assert_int_equal(listen_for(two, &received, &error), 0);
+    assert_string_equal(text_get(&received.text), "ruleset={\"a\":1};x={\"b\":2};");
+    text_free(&received.text);
+    received = (struct received){.until = 99};
+    assert_int_equal(listen_for(two, &received, &error), -ECONNRESET);
+    assert_int_equal(received.events, 3);
+    text_free(&received.text);
 }
 
-static void bad_streams(void **state)
+static void broken_event_streams_are_reported(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct heard heard = {.until = 99};
-    assert_int_equal(listen_for(STREAM "event: a\ndata: {\n\n", &heard, &error), -EPROTO);
+    struct received received = {.until = 99};
+    assert_int_equal(listen_for(STREAM "event: a\ndata: {\n\n", &received, &error), -EPROTO);
     assert_int_equal(
-        listen_for("HTTP/1.1 503 x\r\n\r\n{\"error\":{\"message\":\"m\"}}", &heard, &error), -EIO);
+        listen_for("HTTP/1.1 503 x\r\n\r\n{\"error\":{\"message\":\"m\"}}", &received, &error),
+        -EIO);
     assert_string_equal(error.message, "m");
-    assert_int_equal(listen_for("", &heard, &error), -EPROTO);
-    assert_int_equal(heard.events, 0);
+    assert_int_equal(listen_for("", &received, &error), -EPROTO);
+    assert_int_equal(received.events, 0);
     struct wire_client *client = connect_to("unix:/nonexistent/severd.sock");
-    assert_int_equal(wire_client_events(client, hear, &heard, &error), -ECONNREFUSED);
+    assert_int_equal(wire_client_events(client, on_event, &received, &error), -ECONNREFUSED);
     wire_client_destroy(client);
 }
 
-static void waiting_can_be_ended(void **state)
+static void the_callback_can_end_a_silent_event_stream(void **state)
 {
     (void)state;
     struct error error = {0};
-    struct heard heard = {.until = 0};
-    assert_int_equal(listen_for(NULL, &heard, &error), 0);
-    assert_int_equal(heard.turns, 2);
+    struct received received = {.until = 0};
+    assert_int_equal(listen_for(NULL, &received, &error), 0);
+    assert_int_equal(received.turns, 2);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(urls),
-        cmocka_unit_test(a_token_in_the_url),
-        cmocka_unit_test(what_is_sent),
-        cmocka_unit_test(headers),
-        cmocka_unit_test(refusals_are_mapped),
-        cmocka_unit_test(nobody_there),
+        cmocka_unit_test(only_valid_urls_and_caller_names_are_accepted),
+        cmocka_unit_test(a_token_in_the_url_overrides_the_environment),
+        cmocka_unit_test(a_request_ignores_http_proxy_and_returns_the_response),
+        cmocka_unit_test(a_request_carries_its_headers_and_body),
+        cmocka_unit_test(http_errors_are_mapped_to_error_codes),
+        cmocka_unit_test(an_unreachable_server_is_reported),
         cmocka_unit_test(a_silent_server_times_out),
-        cmocka_unit_test(paths_are_encoded),
-        cmocka_unit_test(events_are_read),
-        cmocka_unit_test(bad_streams),
-        cmocka_unit_test(waiting_can_be_ended),
+        cmocka_unit_test(paths_are_percent_encoded),
+        cmocka_unit_test(server_sent_events_are_parsed),
+        cmocka_unit_test(broken_event_streams_are_reported),
+        cmocka_unit_test(the_callback_can_end_a_silent_event_stream),
     };
     return cmocka_run_group_tests_name("proxy/wire/client", tests, NULL, NULL);
 }

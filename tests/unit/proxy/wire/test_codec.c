@@ -1,4 +1,5 @@
-/* The codec: what is encoded is decoded to the same; what is refused is refused with its place. */
+/* Tests that rulesets survive a round trip through JSON, and that errors have the right
+ * location. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -11,9 +12,9 @@
 #include "proxy/wire/codec.h"
 #include "tests/unit/proxy/fault/random_fault.h"
 
-static uint64_t below(struct random_stream *dice, uint64_t bound)
+static uint64_t below(struct random_stream *rng, uint64_t bound)
 {
-    return random_below(random_next(dice), bound);
+    return random_below(random_next(rng), bound);
 }
 
 static void name_of(char *name, const char *prefix, size_t i)
@@ -21,53 +22,55 @@ static void name_of(char *name, const char *prefix, size_t i)
     snprintf(name, RULESET_NAME_MAX, "%s%zu", prefix, i);
 }
 
-static void random_nodes(struct random_stream *dice, struct ruleset *ruleset)
+static void random_nodes(struct random_stream *rng, struct ruleset *ruleset)
 {
-    size_t count = 2 + below(dice, 6);
+    size_t count = 2 + below(rng, 6);
     for (size_t i = 0; i < count; i++) {
-        struct ruleset_node node = {.kind = (enum ruleset_node_kind)below(dice, 2)};
+        struct ruleset_node node = {.kind = (enum ruleset_node_kind)below(rng, 2)};
         name_of(node.name, "n", i);
-        node.address_count = below(dice, RULESET_NODE_ADDRESSES_MAX + 1);
+        node.address_count = below(rng, RULESET_NODE_ADDRESSES_MAX + 1);
         for (size_t a = 0; a < node.address_count; a++)
             snprintf(node.addresses[a], sizeof(node.addresses[a]), "127.3.%zu.%zu", i, a + 1);
         ruleset_add_node(ruleset, &node);
     }
 }
 
-static void random_routes(struct random_stream *dice, struct ruleset *ruleset)
+static void random_routes(struct random_stream *rng, struct ruleset *ruleset)
 {
-    size_t count = below(dice, 4);
+    size_t count = below(rng, 4);
     for (size_t i = 0; i < count; i++) {
-        struct ruleset_route route = {.protocol = (enum ruleset_protocol)below(dice, 2),
-                                      .enabled = below(dice, 2),
-                                      .spread = below(dice, 2)};
-        route.close_unreached = route.protocol == RULESET_TCP && below(dice, 2);
+        struct ruleset_route route = {.protocol = (enum ruleset_protocol)below(rng, 2),
+                                      .enabled = below(rng, 2),
+                                      .spread = below(rng, 2)};
+        route.close_unreached = route.protocol == RULESET_TCP && below(rng, 2);
         snprintf(route.name, sizeof(route.name), "r\xc3\xb6ute %zu/\"\\", i);
         snprintf(route.listen, sizeof(route.listen), "127.3.0.1:%zu", 1000 + i);
         snprintf(route.upstream, sizeof(route.upstream), "127.3.0.2:%zu", 1000 + i);
-        if (below(dice, 2))
+        if (below(rng, 2))
             name_of(route.to, "n", 0);
-        if (below(dice, 2))
+        if (below(rng, 2))
             name_of(route.from, "n", 1);
         ruleset_add_route(ruleset, &route);
     }
 }
 
-/* On the first route when the type can act there, half of the time, else on a link. */
-static void random_fault(struct random_stream *dice, struct ruleset *ruleset, size_t i)
+/* Adds a random fault. Half of those that can act on the first route are put there, and the rest go
+ * on a link. */
+static void random_fault(struct random_stream *rng, struct ruleset *ruleset, size_t i)
 {
-    enum ruleset_fault_type type = (enum ruleset_fault_type)below(dice, RULESET_FAULT_TYPES);
+    enum ruleset_fault_type type = (enum ruleset_fault_type)below(rng, RULESET_FAULT_TYPES);
     const struct ruleset_route *route = ruleset->route_count > 0 ? ruleset->routes : NULL;
-    bool on_route = route && ruleset_fault_acts_on(type, route->protocol) && below(dice, 2);
-    struct ruleset_fault fault = random_fault_of(dice, type, on_route && !route->spread);
-    random_reach(dice, &fault);
-    fault.set_at_ns = (int64_t)below(dice, INT64_MAX);
+    bool on_route = route && ruleset_fault_acts_on(type, route->protocol) && below(rng, 2);
+    struct ruleset_fault fault = random_fault_of(rng, type, on_route && !route->spread);
+    random_reach(rng, &fault);
+    fault.set_at_ns = (int64_t)below(rng, INT64_MAX);
     name_of(fault.name, "f", i);
     name_of(fault.set_by, "who", i);
     if (on_route) {
         memcpy(fault.route, route->name, sizeof(fault.route));
-        fault.direction = (enum ruleset_direction)below(dice, 3);
-        if (type == RULESET_ACCEPT_DELAY || type == RULESET_REJECT) /* refused downstream */
+        fault.direction = (enum ruleset_direction)below(rng, 3);
+        /* These are invalid in the downstream direction. */
+        if (type == RULESET_ACCEPT_DELAY || type == RULESET_REJECT)
             fault.direction = RULESET_UPSTREAM;
         if (type == RULESET_REJECT && route->protocol == RULESET_TCP)
             fault.reject.with = RULESET_REPLY_REFUSED;
@@ -76,48 +79,48 @@ static void random_fault(struct random_stream *dice, struct ruleset *ruleset, si
         if (type == RULESET_TRACE && route->protocol == RULESET_TCP)
             fault.trace.queue_packets = 0;
     } else {
-        fault.both_ways = below(dice, 2);
+        fault.both_ways = below(rng, 2);
         name_of(fault.link.from, "n", 0);
-        snprintf(fault.link.to, sizeof(fault.link.to), "%s", below(dice, 2) ? "*" : "n1");
+        snprintf(fault.link.to, sizeof(fault.link.to), "%s", below(rng, 2) ? "*" : "n1");
     }
-    if ((!on_route || route->protocol == RULESET_UDP) && below(dice, 2))
+    if ((!on_route || route->protocol == RULESET_UDP) && below(rng, 2))
         snprintf(fault.match, sizeof(fault.match), "udp port %zu and not host \"x\"", i);
     ruleset_add_fault(ruleset, &fault);
 }
 
-static void random_rest(struct random_stream *dice, struct ruleset *ruleset)
+static void random_rest(struct random_stream *rng, struct ruleset *ruleset)
 {
-    size_t count = below(dice, 4);
+    size_t count = below(rng, 4);
     for (size_t i = 0; i < count; i++) {
         struct ruleset_partition partition = {.set_at_ns = 7};
         name_of(partition.name, "p\xe2\x98\x83", i);
         name_of(partition.set_by, "who", i);
         ruleset_partition_add_link(&partition, "n1", "n0");
-        if (below(dice, 2))
+        if (below(rng, 2))
             ruleset_partition_add_link(&partition, "n0", "n1");
         ruleset_add_partition(ruleset, &partition);
         ruleset_partition_free(&partition);
     }
-    count = below(dice, 3);
+    count = below(rng, 3);
     for (size_t i = 0; i < count; i++) {
         struct ruleset_clock clock = {.rule.offset_ns =
-                                          (int64_t)below(dice, 2000000000) - 1000000000,
-                                      .rule.drift_ppb = (int64_t)below(dice, 1000) - 500};
+                                          (int64_t)below(rng, 2000000000) - 1000000000,
+                                      .rule.drift_ppb = (int64_t)below(rng, 1000) - 500};
         name_of(clock.node, "n", i % 2);
         ruleset_set_clock(ruleset, &clock);
     }
 }
 
-static struct ruleset random_ruleset(struct random_stream *dice)
+static struct ruleset random_ruleset(struct random_stream *rng)
 {
-    struct ruleset ruleset = {.version = below(dice, 1000), .seed = random_next(dice)};
-    random_nodes(dice, &ruleset);
-    random_routes(dice, &ruleset);
+    struct ruleset ruleset = {.version = below(rng, 1000), .seed = random_next(rng)};
+    random_nodes(rng, &ruleset);
+    random_routes(rng, &ruleset);
     random_add_tables(&ruleset);
-    size_t faults = below(dice, 5);
+    size_t faults = below(rng, 5);
     for (size_t i = 0; i < faults; i++)
-        random_fault(dice, &ruleset, i);
-    random_rest(dice, &ruleset);
+        random_fault(rng, &ruleset, i);
+    random_rest(rng, &ruleset);
     return ruleset;
 }
 
@@ -128,7 +131,7 @@ static struct ruleset random_ruleset(struct random_stream *dice)
             assert_memory_equal((a).elements, (b).elements, (a).count * sizeof(*(a).elements));    \
     } while (0)
 
-/* A union has bytes that no parameter of the type reads. */
+/* Faults cannot be compared byte by byte, because their union has unused bytes. */
 static void assert_same_faults(const struct ruleset *a, const struct ruleset *b)
 {
     assert_int_equal(a->fault_count, b->fault_count);
@@ -145,9 +148,9 @@ static void assert_same_faults(const struct ruleset *a, const struct ruleset *b)
 static void random_rulesets_survive_the_round_trip(void **state)
 {
     (void)state;
-    struct random_stream dice = {.key = 20261};
+    struct random_stream rng = {.key = 20261};
     for (int i = 0; i < 2000; i++) {
-        struct ruleset ruleset = random_ruleset(&dice), decoded;
+        struct ruleset ruleset = random_ruleset(&rng), decoded;
         struct error error = {0};
         if (ruleset_check(&ruleset, &error) < 0)
             fail_msg("round %d: %s: %s", i, error.place, error.message);
@@ -275,7 +278,7 @@ static const struct {
      "the allowed keys are node, offset_ns, drift_ppb"},
 };
 
-static void refusals_name_the_place(void **state)
+static void decoding_errors_have_a_location(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
@@ -319,7 +322,7 @@ static void malformed_json_has_line_and_column(void **state)
         if (strcmp(error.place, cases[i].place) != 0)
             fail_msg("%s: '%s' (%s)", cases[i].text, error.place, error.message);
     }
-    /* A file's byte-order mark. Brackets in texts are no depth; the deepest that is allowed. */
+    /* This valid body has a byte order mark, brackets inside a string, and the maximum depth. */
     const char *fine =
         "\xef\xbb\xbf{\"[[[[[[[[[[[[[[[[[[[[\\\"[[\": [[[[[[[[[[[[[[[1]]]]]]]]]]]]]]]}";
     json_t *json = wire_parse_object(fine, strlen(fine), NULL);
@@ -327,7 +330,7 @@ static void malformed_json_has_line_and_column(void **state)
     json_decref(json);
 }
 
-static void bodies_are_bounded(void **state)
+static void the_body_size_is_limited(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -343,8 +346,8 @@ static void bodies_are_bounded(void **state)
     free(body);
 }
 
-/* A number is two bytes of a body and some forty of memory. */
-static void values_are_bounded(void **state)
+/* A number takes two bytes in a body, but about forty in memory. */
+static void the_number_of_values_is_limited(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -358,13 +361,14 @@ static void values_are_bounded(void **state)
     free(body);
 }
 
-/* An empty object is two bytes of a body and hundreds of memory. */
-static void objects_are_bounded(void **state)
+/* An empty object takes two bytes in a body, but hundreds in memory. */
+static void the_number_of_objects_is_limited(void **state)
 {
     (void)state;
     struct error error = {0};
     struct text body = {0};
-    text_append(&body, "{\"a\":[\"{[\""); /* two; none in the text */
+    /* This opens two containers. Brackets in a string do not count. */
+    text_append(&body, "{\"a\":[\"{[\"");
     for (int i = 2; i < WIRE_CONTAINERS_MAX; i++)
         text_append(&body, i % 2 ? ",{}" : ",[]");
     struct text more = {0};
@@ -381,20 +385,19 @@ static void objects_are_bounded(void **state)
     text_free(&more);
 }
 
-/* No prefix and no changed byte of a document makes the decoder do anything but answer. */
-static void mutations_are_answered(void **state)
+static void mutated_documents_are_decoded_or_rejected_cleanly(void **state)
 {
     (void)state;
-    struct random_stream dice = {.key = 99};
-    struct ruleset ruleset = random_ruleset(&dice);
+    struct random_stream rng = {.key = 99};
+    struct ruleset ruleset = random_ruleset(&rng);
     json_t *json = wire_encode_ruleset(&ruleset);
     char *text = json_dumps(json, JSON_COMPACT);
     size_t length = strlen(text), decoded_count = 0;
     for (int i = 0; i < 20000; i++) {
         struct error error = {0};
-        size_t at = below(&dice, length);
+        size_t at = below(&rng, length);
         char old = text[at];
-        text[at] = "{}[],:\"0-e\\ntx"[below(&dice, 14)];
+        text[at] = "{}[],:\"0-e\\ntx"[below(&rng, 14)];
         json_t *parsed = wire_parse_object(text, i % 4 ? length : at, &error);
         struct ruleset out = {0};
         if (parsed && wire_decode_ruleset(parsed, &out, &error) == 0)
@@ -433,14 +436,14 @@ static int decode_partition(const char *text, struct ruleset_partition *out, str
     return code;
 }
 
-static void partitions_come_in_three_forms(void **state)
+static void links_groups_and_isolate_expand_to_links(void **state)
 {
     (void)state;
     static const struct {
         const char *json, *links;
     } cases[] = {
         {"{\"links\":[\"n1->n2\",\"n3<->n1\"]}", "n1->n2 n3->n1 n1->n3 "},
-        {"{\"links\":[\"n2->n1\",\"n1<->n2\"]}", "n1->n2 n2->n1 "}, /* once each */
+        {"{\"links\":[\"n2->n1\",\"n1<->n2\"]}", "n1->n2 n2->n1 "}, /* The duplicate is removed. */
         {"{\"groups\":[[\"n1\"],[\"n2\"],[\"n3\"]]}", "n1->n2 n1->n3 n2->n1 n2->n3 n3->n1 n3->n2 "},
         {"{\"name\":\"x\",\"isolate\":\"n2\"}", "n2->n1 n1->n2 n2->n3 n3->n2 "},
     };
@@ -459,7 +462,7 @@ static void partitions_come_in_three_forms(void **state)
     }
 }
 
-/* Byte by byte what the other way makes of it. */
+/* The fast printer's output must equal the encoder's, byte for byte. */
 static void a_partition_is_printed_as_it_is_encoded(void **state)
 {
     (void)state;
@@ -483,7 +486,7 @@ static void a_partition_is_printed_as_it_is_encoded(void **state)
     }
 }
 
-static void bad_partitions(void **state)
+static void invalid_partitions_are_rejected_with_their_location(void **state)
 {
     (void)state;
     static const struct {
@@ -511,7 +514,7 @@ static void bad_partitions(void **state)
     }
 }
 
-static void targets_are_a_list_of_texts(void **state)
+static void targets_must_be_an_array_of_strings(void **state)
 {
     (void)state;
     static const struct {
@@ -538,16 +541,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(random_rulesets_survive_the_round_trip),
-        cmocka_unit_test(refusals_name_the_place),
+        cmocka_unit_test(decoding_errors_have_a_location),
         cmocka_unit_test(malformed_json_has_line_and_column),
-        cmocka_unit_test(bodies_are_bounded),
-        cmocka_unit_test(values_are_bounded),
-        cmocka_unit_test(objects_are_bounded),
-        cmocka_unit_test(mutations_are_answered),
-        cmocka_unit_test(partitions_come_in_three_forms),
+        cmocka_unit_test(the_body_size_is_limited),
+        cmocka_unit_test(the_number_of_values_is_limited),
+        cmocka_unit_test(the_number_of_objects_is_limited),
+        cmocka_unit_test(mutated_documents_are_decoded_or_rejected_cleanly),
+        cmocka_unit_test(links_groups_and_isolate_expand_to_links),
         cmocka_unit_test(a_partition_is_printed_as_it_is_encoded),
-        cmocka_unit_test(bad_partitions),
-        cmocka_unit_test(targets_are_a_list_of_texts),
+        cmocka_unit_test(invalid_partitions_are_rejected_with_their_location),
+        cmocka_unit_test(targets_must_be_an_array_of_strings),
     };
     return cmocka_run_group_tests_name("proxy/wire/codec", tests, NULL, NULL);
 }

@@ -1,4 +1,5 @@
-/* The codec of faults, by the table of parameters: a new row is tested without a line here. */
+/* Tests the codec for faults. The tests read the table of parameters, so they cover new parameters
+ * automatically. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -10,7 +11,7 @@
 #include "proxy/wire/codec.h"
 #include "tests/unit/proxy/fault/random_fault.h"
 
-static struct random_stream dice = {.key = 4711};
+static struct random_stream rng = {.key = 4711};
 
 static struct ruleset_fault on_link(struct ruleset_fault fault)
 {
@@ -20,7 +21,7 @@ static struct ruleset_fault on_link(struct ruleset_fault fault)
     return fault;
 }
 
-/* Calls check for each row of each type, with a fault that has it. */
+/* Calls `check` for each parameter of each type, with a random fault that has that parameter. */
 static void for_each_row(void (*check)(const struct ruleset_parameter *row,
                                        const struct ruleset_fault *fault))
 {
@@ -29,16 +30,16 @@ static void for_each_row(void (*check)(const struct ruleset_parameter *row,
         size_t count;
         const struct ruleset_parameter *rows = ruleset_parameters(type, &count);
         for (size_t i = 0; i < count; i++) {
-            struct ruleset_fault fault = random_fault_of(&dice, type, true);
+            struct ruleset_fault fault = random_fault_of(&rng, type, true);
             while (!ruleset_parameter_is_there(&rows[i], &fault))
-                fault = random_fault_of(&dice, type, true);
+                fault = random_fault_of(&rng, type, true);
             fault = on_link(fault);
             check(&rows[i], &fault);
         }
     }
 }
 
-/* As it goes over the wire. base as in wire_decode_fault. */
+/* Serializes the JSON, parses it again, and passes it to wire_decode_fault. */
 static int through_text(json_t *json, const struct ruleset_fault *base, struct ruleset_fault *out,
                         struct error *error)
 {
@@ -51,7 +52,8 @@ static int through_text(json_t *json, const struct ruleset_fault *base, struct r
     return code;
 }
 
-/* The document of `fault` with `value` (stolen; NULL: without it) at the row's key. */
+/* Encodes the fault, sets `key` to `value`, and decodes the result. The reference to `value` is
+ * stolen, and NULL removes the key. */
 static int decode_with(const struct ruleset_fault *fault, const char *key, json_t *value,
                        struct ruleset_fault *out, struct error *error)
 {
@@ -72,10 +74,10 @@ static void each_type_survives_the_round_trip(void **state)
     for (int t = 0; t < RULESET_FAULT_TYPES; t++)
         for (int i = 0; i < 200; i++) {
             struct ruleset_fault fault =
-                on_link(random_fault_of(&dice, (enum ruleset_fault_type)t, true));
+                on_link(random_fault_of(&rng, (enum ruleset_fault_type)t, true));
             struct ruleset_fault decoded = {0};
             struct error error = {0};
-            random_reach(&dice, &fault);
+            random_reach(&rng, &fault);
             json_t *json = wire_encode_fault(&fault);
             if (through_text(json, NULL, &decoded, &error) < 0)
                 fail_msg("%s: %s %s", ruleset_fault_type_name(fault.type), error.place,
@@ -85,7 +87,7 @@ static void each_type_survives_the_round_trip(void **state)
         }
 }
 
-/* What the documents have for a number. */
+/* Returns the JSON form of a numeric parameter. */
 static json_t *as_json(const struct ruleset_parameter *row, uint64_t value)
 {
     return row->kind == RULESET_PARAMETER_PROBABILITY
@@ -128,7 +130,7 @@ static void expect_range(const struct ruleset_parameter *row, const struct rules
                    row->minimum > 0 ? message : "0");
 }
 
-static void each_number_has_its_range(void **state)
+static void numeric_parameters_are_range_checked(void **state)
 {
     (void)state;
     for_each_row(expect_range);
@@ -151,7 +153,7 @@ static void expect_types_refused(const struct ruleset_parameter *row,
         expect_refusal(row, fault, json_real(1.5), "integer");
 }
 
-static void another_type_of_json_is_refused(void **state)
+static void a_parameter_of_the_wrong_json_type_is_rejected(void **state)
 {
     (void)state;
     for_each_row(expect_types_refused);
@@ -171,7 +173,7 @@ static void expect_required(const struct ruleset_parameter *row, const struct ru
     }
 }
 
-static void what_is_required_has_to_be_there(void **state)
+static void a_missing_required_parameter_is_rejected(void **state)
 {
     (void)state;
     for_each_row(expect_required);
@@ -188,27 +190,27 @@ static void expect_unknown_elsewhere(const struct ruleset_parameter *row,
     assert_non_null(strstr(error.message, "unknown key"));
 }
 
-/* A row of one loss model is no row of another. */
+/* Checks that other loss models reject this model's parameter. */
 static void expect_other_model_refuses(const struct ruleset_parameter *row,
                                        const struct ruleset_fault *fault)
 {
     for (int model = 0; row->models && model < RULESET_LOSS_MODELS; model++) {
         struct ruleset_fault other = *fault;
         while ((int)other.loss.model != model)
-            other = on_link(random_fault_of(&dice, RULESET_LOSS, true));
+            other = on_link(random_fault_of(&rng, RULESET_LOSS, true));
         if (!ruleset_parameter_is_there(row, &other))
             expect_refusal(row, &other, json_integer(1), "is not a parameter of the model");
     }
 }
 
-static void what_is_not_of_the_type_or_model_is_refused(void **state)
+static void parameters_of_other_types_or_loss_models_are_rejected(void **state)
 {
     (void)state;
     for_each_row(expect_unknown_elsewhere);
     for_each_row(expect_other_model_refuses);
 }
 
-/* Each row can be changed alone, and nothing else then is another. */
+/* Checks that patching this parameter changes nothing else. */
 static void expect_patch(const struct ruleset_parameter *row, const struct ruleset_fault *fault)
 {
     struct ruleset_fault out, wanted = *fault;
@@ -234,7 +236,7 @@ static void each_parameter_is_patched_alone(void **state)
     for_each_row(expect_patch);
 }
 
-static void the_reach_is_told_when_there_is_one(void **state)
+static void toxicity_and_other_restrictions_are_optional_and_validated(void **state)
 {
     (void)state;
     struct ruleset_fault fault = on_link((struct ruleset_fault){.type = RULESET_NOOP}), out;
@@ -263,14 +265,14 @@ static void the_reach_is_told_when_there_is_one(void **state)
     }
 }
 
-static void every_probability_is_exact(void **state)
+static void probabilities_survive_the_round_trip_exactly(void **state)
 {
     (void)state;
     for (int i = 0; i < 20000; i++) {
         struct ruleset_fault fault = {.type = RULESET_LOSS}, decoded;
         fault = on_link(fault);
         fault.loss.probability_ppb =
-            i < 1000 ? (uint32_t)i : (uint32_t)random_within(&dice, 0, RULESET_PROBABILITY_MAX);
+            i < 1000 ? (uint32_t)i : (uint32_t)random_within(&rng, 0, RULESET_PROBABILITY_MAX);
         json_t *json = wire_encode_fault(&fault);
         char *text = json_dumps(json, WIRE_DUMP_FLAGS);
         json_decref(json);
@@ -298,7 +300,7 @@ static int patch(const char *text, struct ruleset_fault *fault, struct error *er
     return code;
 }
 
-static void faults_are_patched(void **state)
+static void a_patch_cannot_change_the_name_type_or_target(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -328,8 +330,8 @@ static void faults_are_patched(void **state)
     }
 }
 
-/* What the old model had is gone, and what the new one wants has to be there. */
-static void a_loss_of_another_model_begins_anew(void **state)
+/* The old model's parameters are cleared, and the new model's required ones must be given. */
+static void changing_the_loss_model_resets_its_parameters(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -345,7 +347,7 @@ static void a_loss_of_another_model_begins_anew(void **state)
     assert_int_equal(fault.loss.every, 10);
 }
 
-static void another_distribution_drops_the_table(void **state)
+static void changing_the_distribution_removes_the_table(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -363,16 +365,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_type_survives_the_round_trip),
-        cmocka_unit_test(each_number_has_its_range),
-        cmocka_unit_test(another_type_of_json_is_refused),
-        cmocka_unit_test(what_is_required_has_to_be_there),
-        cmocka_unit_test(what_is_not_of_the_type_or_model_is_refused),
+        cmocka_unit_test(numeric_parameters_are_range_checked),
+        cmocka_unit_test(a_parameter_of_the_wrong_json_type_is_rejected),
+        cmocka_unit_test(a_missing_required_parameter_is_rejected),
+        cmocka_unit_test(parameters_of_other_types_or_loss_models_are_rejected),
         cmocka_unit_test(each_parameter_is_patched_alone),
-        cmocka_unit_test(the_reach_is_told_when_there_is_one),
-        cmocka_unit_test(every_probability_is_exact),
-        cmocka_unit_test(faults_are_patched),
-        cmocka_unit_test(a_loss_of_another_model_begins_anew),
-        cmocka_unit_test(another_distribution_drops_the_table),
+        cmocka_unit_test(toxicity_and_other_restrictions_are_optional_and_validated),
+        cmocka_unit_test(probabilities_survive_the_round_trip_exactly),
+        cmocka_unit_test(a_patch_cannot_change_the_name_type_or_target),
+        cmocka_unit_test(changing_the_loss_model_resets_its_parameters),
+        cmocka_unit_test(changing_the_distribution_removes_the_table),
     };
     return cmocka_run_group_tests_name("proxy/wire/codec_fault", tests, NULL, NULL);
 }

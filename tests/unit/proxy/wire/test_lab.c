@@ -1,4 +1,4 @@
-/* Labs as JSON: what is asked for is read strictly, what is answered leniently; both ways. */
+/* Tests the JSON codec for labs, which decodes requests strictly and responses leniently. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -16,21 +16,21 @@ static json_t *parse(const char *text)
 {
     json_t *json = json_loads(text, JSON_DECODE_ANY, NULL);
     if (!json)
-        fail_msg("the test's JSON is none: %s", text);
+        fail_msg("the test's JSON is invalid: %s", text);
     return json;
 }
 
-/* "" or "place: message" */
+/* Decodes a request. Returns "" on success, or "location: message". */
 static const char *decode_wanted(const char *text)
 {
-    static char answer[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    static char response[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     struct error error = {0};
     json_t *json = parse(text);
-    answer[0] = '\0';
+    response[0] = '\0';
     if (wire_decode_lab_wanted(json, &wanted, &error))
-        error_text(&error, answer, sizeof(answer));
+        error_text(&error, response, sizeof(response));
     json_decref(json);
-    return answer;
+    return response;
 }
 
 static void expect_text(json_t *json, const char *text)
@@ -41,7 +41,7 @@ static void expect_text(json_t *json, const char *text)
     json_decref(json);
 }
 
-static void a_lab_is_asked_for_by_names(void **state)
+static void a_lab_request_is_decoded_with_defaults(void **state)
 {
     (void)state;
     assert_string_equal(decode_wanted("{\"nodes\":[\"n1\",{\"name\":\"c1\",\"kind\":\"client\"}]}"),
@@ -69,7 +69,7 @@ static void a_lab_is_asked_for_by_names(void **state)
     assert_string_equal(wanted.shared_directories, "/tmp/x");
 }
 
-static void what_is_no_lab_is_refused_with_its_place(void **state)
+static void invalid_lab_requests_are_rejected_with_their_location(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -96,7 +96,7 @@ static void what_is_no_lab_is_refused_with_its_place(void **state)
     assert_memory_equal(&before, &wanted, sizeof(wanted));
 }
 
-static void no_more_nodes_than_fit(void **state)
+static void a_request_can_have_at_most_128_nodes(void **state)
 {
     (void)state;
     json_t *nodes = json_array(), *json = json_pack("{s:o}", "nodes", nodes);
@@ -111,7 +111,7 @@ static void no_more_nodes_than_fit(void **state)
     json_decref(json);
 }
 
-static void what_is_asked_for_can_be_written_too(void **state)
+static void a_lab_request_is_encoded(void **state)
 {
     (void)state;
     assert_string_equal(decode_wanted("{\"nodes\":[\"n1\"],\"mtu\":1280}"), "");
@@ -124,8 +124,8 @@ static void what_is_asked_for_can_be_written_too(void **state)
                 "\"mtu\":1500,\"ring_bytes\":0,\"private\":[\"/run\",\"/tmp\"]}");
 }
 
-/* Not said: where there is IPv6. Null: none. A network: that, or no lab. */
-static void ipv6_is_optional_wanted_or_not(void **state)
+/* Without subnet6, IPv6 is used if it is available. null disables it, and a subnet requires it. */
+static void subnet6_makes_ipv6_optional_required_or_disabled(void **state)
 {
     (void)state;
     static const struct {
@@ -151,7 +151,7 @@ static void ipv6_is_optional_wanted_or_not(void **state)
     }
 }
 
-static void a_port_has_a_node_and_a_number(void **state)
+static void a_forwarded_port_requires_a_node_and_a_port_number(void **state)
 {
     (void)state;
     static const char *const wrong[] = {"{\"node\":\"n1\"}", "{\"port\":1}",
@@ -170,17 +170,17 @@ static void a_port_has_a_node_and_a_number(void **state)
     }
 }
 
-static const char answer[] =
+static const char response[] =
     "{\"up\":true,\"user_namespace\":true,\"keeper\":41,\"subnet\":\"10.77.0.0/24\",\"subnet6\":"
     "\"fd77::/64\",\"mtu\":1500,\"nodes\":[{\"name\":\"n1\",\"kind\":\"client\",\"number\":1,"
     "\"pid\":42,\"mac\":\"02:5e:00:00:00:01\",\"addresses\":[\"10.77.0.1\",\"fd77::1\"],"
     "\"running\":false,\"lost\":7}],\"ports\":[{\"listen\":\"127.0.0.1:12379\",\"node\":\"n1\","
     "\"port\":2379}]}";
 
-static void an_answer_survives_the_way_there_and_back(void **state)
+static void a_response_survives_the_round_trip(void **state)
 {
     (void)state;
-    json_t *json = parse(answer);
+    json_t *json = parse(response);
     assert_int_equal(wire_decode_lab(json, &lab, NULL), 0);
     json_decref(json);
     const struct wire_lab_node *node = wire_lab_find_node(&lab, "n1");
@@ -188,14 +188,14 @@ static void an_answer_survives_the_way_there_and_back(void **state)
     assert_null(wire_lab_find_node(&lab, "n2"));
     assert_int_equal(node->pid, 42);
     assert_false(node->running);
-    expect_text(wire_encode_lab(&lab), answer);
+    expect_text(wire_encode_lab(&lab), response);
     expect_text(wire_encode_lab_node(&lab.nodes[0]),
                 "{\"name\":\"n1\",\"kind\":\"client\",\"number\":1,\"pid\":42,\"mac\":"
                 "\"02:5e:00:00:00:01\",\"addresses\":[\"10.77.0.1\",\"fd77::1\"],\"running\":false,"
                 "\"lost\":7}");
 }
 
-static void an_answer_may_say_more_or_less(void **state)
+static void a_response_may_have_unknown_or_missing_keys(void **state)
 {
     (void)state;
     json_t *json = parse("{\"up\":false,\"moon\":\"full\"}");
@@ -209,7 +209,7 @@ static void an_answer_may_say_more_or_less(void **state)
     assert_true(lab.nodes[0].running);
 }
 
-static void an_answer_that_is_none_changes_nothing(void **state)
+static void an_invalid_response_leaves_the_output_unchanged(void **state)
 {
     (void)state;
     static const char *const wrong[] = {
@@ -229,7 +229,7 @@ static void an_answer_that_is_none_changes_nothing(void **state)
     free(before);
 }
 
-static void a_connection_tells_whom_it_is_with(void **state)
+static void a_connection_is_encoded_with_its_remote_node(void **state)
 {
     (void)state;
     struct wire_lab_connection connection = {.node = "n1",
@@ -249,7 +249,7 @@ static void a_connection_tells_whom_it_is_with(void **state)
                 "\"to\":null,\"state\":\"established\",\"cut\":\"none\",\"retransmits\":4}");
 }
 
-static void the_host_is_the_client_gateway(void **state)
+static void the_host_joins_as_a_client_named_gateway(void **state)
 {
     (void)state;
     assert_string_equal(decode_wanted("{\"nodes\":[{\"host\":true}]}"), "");
@@ -261,7 +261,7 @@ static void the_host_is_the_client_gateway(void **state)
                         "nodes[0].kind: the host is always a client: omit the key");
 }
 
-static void a_port_that_leads_out_is_the_gateways(void **state)
+static void an_outbound_port_belongs_to_the_gateway(void **state)
 {
     struct wire_lab_port port;
     struct error error = {0};
@@ -280,18 +280,18 @@ static void a_port_that_leads_out_is_the_gateways(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lab_is_asked_for_by_names),
-        cmocka_unit_test(what_is_no_lab_is_refused_with_its_place),
-        cmocka_unit_test(no_more_nodes_than_fit),
-        cmocka_unit_test(what_is_asked_for_can_be_written_too),
-        cmocka_unit_test(ipv6_is_optional_wanted_or_not),
-        cmocka_unit_test(a_port_has_a_node_and_a_number),
-        cmocka_unit_test(the_host_is_the_client_gateway),
-        cmocka_unit_test(a_port_that_leads_out_is_the_gateways),
-        cmocka_unit_test(an_answer_survives_the_way_there_and_back),
-        cmocka_unit_test(an_answer_may_say_more_or_less),
-        cmocka_unit_test(an_answer_that_is_none_changes_nothing),
-        cmocka_unit_test(a_connection_tells_whom_it_is_with),
+        cmocka_unit_test(a_lab_request_is_decoded_with_defaults),
+        cmocka_unit_test(invalid_lab_requests_are_rejected_with_their_location),
+        cmocka_unit_test(a_request_can_have_at_most_128_nodes),
+        cmocka_unit_test(a_lab_request_is_encoded),
+        cmocka_unit_test(subnet6_makes_ipv6_optional_required_or_disabled),
+        cmocka_unit_test(a_forwarded_port_requires_a_node_and_a_port_number),
+        cmocka_unit_test(the_host_joins_as_a_client_named_gateway),
+        cmocka_unit_test(an_outbound_port_belongs_to_the_gateway),
+        cmocka_unit_test(a_response_survives_the_round_trip),
+        cmocka_unit_test(a_response_may_have_unknown_or_missing_keys),
+        cmocka_unit_test(an_invalid_response_leaves_the_output_unchanged),
+        cmocka_unit_test(a_connection_is_encoded_with_its_remote_node),
     };
     return cmocka_run_group_tests_name("proxy/wire/lab", tests, NULL, NULL);
 }

@@ -1,6 +1,6 @@
-/* Entering a node, of which there is only the first process here: one in namespaces of its own. As
- * whoever runs the test, and when that is root as an ordinary user, too. What is entered is entered
- * in children, which tell by their exit what failed. */
+/* Tests entering a node, which here is just an init process in its own namespaces. The tests run as
+ * the current user, and under root also as an ordinary user. Child processes enter the node, and
+ * their exit status identifies any failure. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -41,7 +41,7 @@ static inline int become_root(void **state)
     return setresuid(0, 0, 0) || setresgid(0, 0, 0) ? -1 : 0;
 }
 
-/* The thread sanitizer gives each child a thread of its own, and a process with two can't go into a
+/* ThreadSanitizer starts an extra thread in each child, and a multithreaded process cannot enter a
  * user namespace. */
 #ifdef __SANITIZE_THREAD__
 enum { HAS_USER_NAMESPACES = false };
@@ -55,7 +55,7 @@ enum { HAS_USER_NAMESPACES = true };
     }
 #endif
 
-/* Children that are executed later, as it were: no way back to root. */
+/* Drops the saved root IDs permanently, as an exec would. */
 static void give_up_root(void)
 {
     if (geteuid() != 0 &&
@@ -85,11 +85,11 @@ static void make_user_namespace(void)
 }
 
 struct node {
-    pid_t supervisor; /* 0: none; the parent of pid */
+    pid_t supervisor; /* the parent of `pid`, or 0 */
     pid_t pid;
 };
 
-static void be_holder(int ready)
+static void run_init(int ready)
 {
     pid_t self = getpid();
     prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -99,14 +99,14 @@ static void be_holder(int ready)
         pause();
 }
 
-/* A keeper and a holder, as in a lab. */
+/* Starts a supervisor and a node init, as a lab does. */
 static struct node start_node(void)
 {
     struct node node = {0};
-    int ready[2], told[2];
+    int ready[2], pid_pipe[2];
     char byte;
     assert_int_equal(pipe2(ready, O_CLOEXEC), 0);
-    assert_int_equal(pipe2(told, O_CLOEXEC), 0);
+    assert_int_equal(pipe2(pid_pipe, O_CLOEXEC), 0);
     node.supervisor = fork();
     if (node.supervisor == 0) {
         give_up_root();
@@ -117,17 +117,17 @@ static struct node start_node(void)
         prctl(PR_SET_PDEATHSIG, SIGKILL);
         pid_t pid = fork();
         if (pid == 0)
-            be_holder(ready[1]);
-        if (write(told[1], &pid, sizeof(pid)) == sizeof(pid))
+            run_init(ready[1]);
+        if (write(pid_pipe[1], &pid, sizeof(pid)) == sizeof(pid))
             waitpid(pid, NULL, 0);
         _exit(0);
     }
     close(ready[1]);
-    close(told[1]);
-    assert_int_equal(read(told[0], &node.pid, sizeof(node.pid)), sizeof(node.pid));
+    close(pid_pipe[1]);
+    assert_int_equal(read(pid_pipe[0], &node.pid, sizeof(node.pid)), sizeof(node.pid));
     assert_int_equal(read(ready[0], &byte, 1), 1);
     close(ready[0]);
-    close(told[0]);
+    close(pid_pipe[0]);
     return node;
 }
 
@@ -139,7 +139,7 @@ static void end_node(const struct node *node)
 
 typedef int (*child_code)(pid_t node);
 
-/* The code's result, in a child that gives up root for good. */
+/* Runs the code in a child after give_up_root, and returns its result. */
 static int run(child_code code, pid_t node)
 {
     int status;
@@ -176,7 +176,7 @@ static int join_twice(pid_t node)
     return is_in(node, "net") || is_in(node, "mnt") ? 3 : 0;
 }
 
-static void joining_is_the_user_namespace_alone(void **state)
+static void joining_enters_only_the_user_namespace(void **state)
 {
     (void)state;
     struct node node = start_node();
@@ -206,7 +206,7 @@ static void *use_network_in_thread(void *context)
     return use_network(*(pid_t *)context) ? &failed : &fine;
 }
 
-/* One thread went; the process stays. */
+/* Checks that the main thread keeps its namespace when another thread enters the node. */
 static int thread_alone(pid_t node)
 {
     struct error error = {0};
@@ -219,7 +219,7 @@ static int thread_alone(pid_t node)
     return is_in(node, "net") ? 2 : 0;
 }
 
-static void other_threads_stay_where_they_are(void **state)
+static void other_threads_keep_their_network_namespace(void **state)
 {
     (void)state;
     struct node node = start_node();
@@ -227,7 +227,7 @@ static void other_threads_stay_where_they_are(void **state)
     end_node(&node);
 }
 
-/* Result of the code in a child of this process. */
+/* Runs the code in a child, and returns its result. */
 static int run_inside(int (*code)(void))
 {
     int status;
@@ -237,14 +237,15 @@ static int run_inside(int (*code)(void))
     return waitpid(child, &status, 0) == child && WIFEXITED(status) ? WEXITSTATUS(status) : 92;
 }
 
-static int look_around(void)
+static int check_inside_node(void)
 {
     char name[65], directory[PATH_MAX];
     if (gethostname(name, sizeof(name)) || strcmp(name, "node") != 0)
         return 10;
     if (!getcwd(directory, sizeof(directory)) || strcmp(directory, "/usr") != 0)
         return 11;
-    return getpid() < 10 ? 0 : 12; /* one of the node's few (a sanitizer may have a thread) */
+    /* The PID is low, but not fixed, because a sanitizer may start a thread. */
+    return getpid() < 10 ? 0 : 12;
 }
 
 static int enter_whole(pid_t node)
@@ -252,10 +253,10 @@ static int enter_whole(pid_t node)
     struct error error = {0};
     if (chdir("/usr") || lab_entry_join(node, &error) || lab_entry_enter(node, &error))
         return 1;
-    return run_inside(look_around);
+    return run_inside(check_inside_node);
 }
 
-static void what_enters_forks_into_the_node(void **state)
+static void children_forked_after_entering_run_in_the_node(void **state)
 {
     (void)state;
     struct node node = start_node();
@@ -263,7 +264,7 @@ static void what_enters_forks_into_the_node(void **state)
     end_node(&node);
 }
 
-/* Of this process: bit n is capability n. */
+/* Reads one of this process's capability sets. Bit n stands for capability n. */
 static unsigned long long read_set(const char *name)
 {
     char line[256];
@@ -293,9 +294,10 @@ static int limited(void)
         return (read_set("CapEff") & user) == user ? 0 : 23;
     if (read_set("CapEff") != user || read_set("CapAmb") != user)
         return 24;
-    if (!(read_set("CapBnd") & BIT(CAP_IPC_LOCK))) /* or a file that asks for it can't be run */
+    /* Without this, a program with that file capability could not be executed. */
+    if (!(read_set("CapBnd") & BIT(CAP_IPC_LOCK)))
         return 25;
-    return lab_entry_limit(false) ? 26 : 0; /* again: nothing changes */
+    return lab_entry_limit(false) ? 26 : 0; /* A second call is harmless. */
 }
 
 static int privileged(void)
@@ -318,7 +320,7 @@ static int enter_limited(pid_t node)
     return result ? result : run_inside(privileged);
 }
 
-static void few_capabilities_are_left(void **state)
+static void capabilities_that_affect_the_host_are_dropped(void **state)
 {
     (void)state;
     struct node node = start_node();
@@ -326,7 +328,6 @@ static void few_capabilities_are_left(void **state)
     end_node(&node);
 }
 
-/* Of a node that is gone. */
 static int enter_gone(pid_t node)
 {
     struct error error = {0};
@@ -337,12 +338,13 @@ static int enter_gone(pid_t node)
     return lab_entry_enter(node, &error) == -ESRCH ? 0 : 3;
 }
 
-static void a_node_that_is_gone_is_told(void **state)
+static void entering_an_exited_node_fails(void **state)
 {
     (void)state;
     struct node node = start_node();
     end_node(&node);
-    while (kill(node.pid, 0) == 0 || errno != ESRCH) /* PR_SET_PDEATHSIG, and someone reaps it */
+    /* The init dies through PR_SET_PDEATHSIG. Wait until it has been reaped. */
+    while (kill(node.pid, 0) == 0 || errno != ESRCH)
         waitpid(node.pid, NULL, 0);
     assert_int_equal(run(enter_gone, node.pid), 0);
 }
@@ -356,7 +358,7 @@ static int enter_foreign(pid_t node)
     return (join == -EACCES || join == -EPERM) && enter == -EPERM && error.message[0] ? 0 : 2;
 }
 
-static void another_users_node_is_closed(void **state)
+static void a_user_cannot_enter_the_node_of_another_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
@@ -377,8 +379,8 @@ static int refuse(pid_t pid)
                                                           : 3;
 }
 
-/* A server's word is enough to lead root into a place that another user has furnished. */
-static void root_enters_no_other_users_node(void **state)
+/* Otherwise a malicious server could lead root into namespaces that another user controls. */
+static void root_refuses_to_enter_the_node_of_another_user(void **state)
 {
     (void)state;
     if (geteuid() != 0 || !HAS_USER_NAMESPACES)
@@ -390,7 +392,7 @@ static void root_enters_no_other_users_node(void **state)
     end_node(&node);
 }
 
-static void a_process_of_the_machine_is_no_node(void **state)
+static void a_process_outside_a_lab_cannot_be_entered(void **state)
 {
     (void)state;
     assert_int_equal(run(refuse, getpid()), 2);
@@ -411,7 +413,7 @@ static int join_with_threads(pid_t node)
         return 1;
     int result = lab_entry_join(node, &error);
     if (geteuid() == 0)
-        return result; /* nothing to join */
+        return result; /* Root has no user namespace to join. */
     return result == -EINVAL && strstr(error.message, "threads") ? 0 : 2;
 }
 
@@ -427,15 +429,15 @@ int main(void)
 {
     prctl(PR_SET_CHILD_SUBREAPER, 1UL);
     const struct CMUnitTest tests[] = {
-        test_both(joining_is_the_user_namespace_alone),
+        test_both(joining_enters_only_the_user_namespace),
         test_both(a_thread_uses_the_nodes_network),
-        test_both(other_threads_stay_where_they_are),
-        test_both(what_enters_forks_into_the_node),
-        test_both(few_capabilities_are_left),
-        test_both(a_node_that_is_gone_is_told),
-        cmocka_unit_test(another_users_node_is_closed),
-        cmocka_unit_test(root_enters_no_other_users_node),
-        cmocka_unit_test(a_process_of_the_machine_is_no_node),
+        test_both(other_threads_keep_their_network_namespace),
+        test_both(children_forked_after_entering_run_in_the_node),
+        test_both(capabilities_that_affect_the_host_are_dropped),
+        test_both(entering_an_exited_node_fails),
+        cmocka_unit_test(a_user_cannot_enter_the_node_of_another_user),
+        cmocka_unit_test(root_refuses_to_enter_the_node_of_another_user),
+        cmocka_unit_test(a_process_outside_a_lab_cannot_be_entered),
         test_both(a_process_with_threads_cannot_join),
     };
     return cmocka_run_group_tests_name("lab_entry", tests, NULL, NULL);

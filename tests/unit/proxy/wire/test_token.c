@@ -8,7 +8,7 @@
 
 #include "proxy/wire/token.h"
 
-static void where_it_is_found(void **state)
+static void the_token_comes_from_the_environment_or_a_file(void **state)
 {
     (void)state;
     char token[WIRE_TOKEN_MAX], path[] = "/tmp/sever-token-XXXXXX";
@@ -36,7 +36,7 @@ static void where_it_is_found(void **state)
     unsetenv("SEVER_TOKEN_FILE");
 }
 
-static void what_is_hidden_in_a_url(void **state)
+static void the_token_in_a_url_is_masked(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -55,8 +55,8 @@ static void what_is_hidden_in_a_url(void **state)
     }
 }
 
-/* Nor is it where the process was given it. */
-static void what_is_forgotten(void **state)
+/* The original strings are erased too, because /proc shows them. */
+static void the_token_is_erased_from_the_environment(void **state)
 {
     (void)state;
     char token[] = "SEVER_TOKEN=s3cret", url[] = "SEVER_URL=http://x:s3cret@host:8474/";
@@ -77,9 +77,9 @@ static void what_is_forgotten(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(where_it_is_found),
-        cmocka_unit_test(what_is_hidden_in_a_url),
-        cmocka_unit_test(what_is_forgotten),
+        cmocka_unit_test(the_token_comes_from_the_environment_or_a_file),
+        cmocka_unit_test(the_token_in_a_url_is_masked),
+        cmocka_unit_test(the_token_is_erased_from_the_environment),
     };
     return cmocka_run_group_tests_name("proxy/wire token", tests, NULL, NULL);
 }

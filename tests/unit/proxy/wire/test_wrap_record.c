@@ -87,7 +87,7 @@ static void the_record_or_server_of_another_user_is_ignored(void **state)
     assert_int_equal(count_found(), 0);
     assert_int_equal(fchown(record.fd, 0, 0), 0);
     assert_int_equal(count_found(), 1);
-    /* A socket gets the credentials of whoever has last called listen. */
+    /* A socket has the credentials of the last process that called listen. */
     assert_int_equal(seteuid(NOBODY), 0);
     int code = listen(listener, 16);
     assert_int_equal(seteuid(0) || code, 0);

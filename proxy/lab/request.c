@@ -8,8 +8,8 @@
 #include "proxy/lab/internal.h"
 #include "proxy/lab/message.h"
 
-/* This timeout is per node. The supervisor's own waits are shorter, but the kernel's are long on a
- * busy machine. A stopped supervisor is given up sooner. */
+/* The response timeout applies to each request. It is generous because the kernel can be slow on a
+ * busy machine. A stopped supervisor gets the shorter timeout. */
 #define RESPONSE_NS (20 * NS_PER_S)
 #define STOPPED_NS (5 * NS_PER_S)
 
@@ -27,8 +27,8 @@ static int await_reply(const struct lab *lab, struct supervisor_reply *reply, in
     return result;
 }
 
-int lab_ask(struct lab *lab, const struct supervisor_request *request,
-            struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error)
+int lab_request(struct lab *lab, const struct supervisor_request *request,
+                struct supervisor_reply *reply, int *fds, size_t fd_count, struct error *error)
 {
     int result = lab->lost
                      ? -EPIPE
