@@ -123,6 +123,13 @@ struct check_log_search {
 struct check_stall {
     uint64_t begin_ns, end_ns;
 };
+/* One fault of a timeline. A node's outage lasts until it responds again. A fault that nothing
+ * ends, such as damage to a file, lasts until HISTORY_NEVER. */
+struct check_fault {
+    uint64_t begin_ns, end_ns;
+    unsigned line;
+    bool stops_nodes;
+};
 /* How the workload's command went. */
 struct check_command {
     bool succeeded;
@@ -130,6 +137,9 @@ struct check_command {
     size_t faults;          /* that were active and had an effect while it ran */
     bool had_traffic;       /* It sent something to a node while a fault was active. */
     unsigned unplayed_line; /* of the timeline's first fault that was due after its end, or 0 */
+    uint64_t *
+        traffic_ns; /* It sent something between each of these times and the next change of the faults. */
+    size_t traffic_count;
 };
 struct check_timeline {
     const struct check_command *command; /* NULL unless the workload is a command that has ended */
@@ -146,6 +156,8 @@ struct check_timeline {
     uint64_t start_ns;                         /* Summaries show this time as 0. */
     const struct check_stall *stalls;          /* in time order */
     size_t stall_count;
+    const struct check_fault *faults; /* There are none if the faults are random. */
+    size_t fault_count;
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------

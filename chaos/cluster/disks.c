@@ -6,9 +6,9 @@
  * must write its files back even if sever is killed. It ends when its socket closes.
  *
  * A node's data is in the files that it writes while it serves the workload, and reads after a
- * restart. A PID file or a configuration fails the first test, and a log fails the second. After each
- * power loss, the files that pass the first test get DATA_MARK, and the server reports when one of
- * them is read. Each damaged file gets one of the other marks. */
+ * restart. A PID file or a configuration fails the first test, and a log fails the second. After
+ * each power loss, the files that pass the first test get DATA_MARK, and the server reports when
+ * one of them is read. Each damaged file gets one of the other marks. */
 #include "chaos/cluster/disks.h"
 
 #include <errno.h>

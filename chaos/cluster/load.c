@@ -16,6 +16,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "proxy/base/text_file.h"
 
 bool cluster_load_has_routes(const struct real_cluster *cluster)
 {
@@ -162,4 +163,33 @@ uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
     for (size_t i = 1; i + has_command <= cluster_count_named_clients(cluster); i++)
         sum += count_traffic(cluster, i);
     return sum;
+}
+
+/* In these files, a line of names precedes each line of values. Returns -1 for an unknown name. */
+static long long read_network_counter(pid_t pid, const char *file, const char *wanted)
+{
+    char path[64], *lines = NULL;
+    struct text text = {0};
+    long long found = -1;
+    snprintf(path, sizeof(path), "/proc/%d/net/%s", (int)pid, file);
+    if (text_file_read(path, 1 << 20, &text, &(struct error){0}) >= 0)
+        lines = text.data;
+    while (lines && found < 0) {
+        char *names = strsep(&lines, "\n"), *values = strsep(&lines, "\n");
+        while (names && values && found < 0) {
+            const char *value = strsep(&values, " ");
+            if (strcmp(strsep(&names, " "), wanted) == 0)
+                found = strtoll(value, NULL, 10);
+        }
+    }
+    text_free(&text);
+    return found;
+}
+
+bool cluster_load_never_connected(const struct real_cluster *cluster)
+{
+    pid_t home = cluster->client_homes ? cluster->client_homes[cluster->client_node_count - 1] : 0;
+    return home && read_network_counter(home, "snmp", "AttemptFails") > 0 &&
+           read_network_counter(home, "snmp", "InDatagrams") == 0 &&
+           read_network_counter(home, "netstat", "TCPOrigDataSent") == 0;
 }

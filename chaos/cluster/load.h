@@ -20,5 +20,8 @@ int cluster_end_load(struct real_cluster *cluster);
 uint64_t cluster_count_load_traffic(struct real_cluster *cluster);
 /* Returns the same for all other clients together, which include the probes. */
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster);
+/* Returns whether the command has had a TCP connection refused, and has neither sent anything over
+ * another nor received a datagram. This is known only in a lab. */
+bool cluster_load_never_connected(const struct real_cluster *cluster);
 
 #endif

@@ -15,6 +15,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
+#include "chaos/nemesis/spans.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -358,6 +359,8 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
             nemesis_set_proof(nemesis, i, NEMESIS_UNPROVED, "no effect was observed");
     }
     periods_end(&nemesis->periods, nemesis_now(nemesis));
+    if (!nemesis->setup.experiment->random_faults)
+        spans_find(nemesis->records, nemesis->record_count, &nemesis->periods);
     nemesis->finished = true;
     if (code == 0)
         code = nemesis_commit(nemesis, error);

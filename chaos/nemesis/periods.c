@@ -167,5 +167,6 @@ void periods_free(struct periods *periods)
     free(periods->items);
     free(periods->cuts);
     free(periods->stalls);
+    free(periods->faults);
     *periods = (struct periods){0};
 }

@@ -43,6 +43,8 @@ struct periods {
     size_t cut_count;
     struct check_stall *stalls;
     size_t stall_count;
+    struct check_fault *faults; /* See spans.h. */
+    size_t fault_count;
     uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
 };
 

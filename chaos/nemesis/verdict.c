@@ -46,6 +46,8 @@ struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
         .roles = roles,
         .role_count = role_count,
         .start_ns = periods && periods->count ? periods->items[0].begin_ns : 0,
+        .faults = periods ? periods->faults : NULL,
+        .fault_count = periods ? periods->fault_count : 0,
         .stalls = periods ? periods->stalls : NULL,
         .stall_count = periods ? periods->stall_count : 0,
     };

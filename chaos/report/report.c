@@ -42,6 +42,12 @@ void report_set_run_error(struct report *report, const struct error *error)
         error_text(error, report->run_error, sizeof(report->run_error));
 }
 
+void report_set_broken_test(struct report *report, const struct error *error)
+{
+    report->test_is_broken = true;
+    report_set_run_error(report, error);
+}
+
 size_t report_count_unproved(const struct report *report)
 {
     size_t count = 0;

@@ -73,12 +73,15 @@ struct report { /* all borrowed but what report_free says */
     bool data_is_elsewhere;
     /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
+    bool test_is_broken;  /* A client, a probe or the command does not work. */
     char run_error[1024]; /* why the run could not be done; "" when it could */
 };
 void report_free(struct report *report);
 
 /* The first reason stays. */
 void report_set_run_error(struct report *report, const struct error *error);
+/* Sets a run error that also keeps the failures of the run from counting as findings. */
+void report_set_broken_test(struct report *report, const struct error *error);
 /* A failed expectation decides the outcome, whatever else happened. Otherwise a run error or an
  * obstructing step means that the run has shown nothing. Only then does an unknown verdict
  * count. */

@@ -14,6 +14,7 @@ bool hold_has_failed(const struct report *report)
 {
     struct report trial = *report;
     trial.explanation = (struct text){0};
+    check_clients(&trial);
     check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
     for (size_t i = 0; i < trial.result_count; i++)

@@ -10,30 +10,39 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/spans.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
 /* ---- the command ----------------------------------------------------------------------------- */
 
-/* A restart of a running node is a fault, too. */
-static bool is_fault(const struct nemesis_record *record)
+static void sample_traffic(struct load *load)
 {
-    const struct experiment_step *step = record->step;
-    return !record->is_automatic && step_type_of(step->action)->family != STEP_COMMAND &&
-           (!step_ends_fault(step) || step_starts_nodes(step->action));
+    uint64_t traffic = cluster_count_load_traffic(load->cluster);
+    if (load->sampled_ns && traffic > load->traffic) {
+        load->command.had_traffic |= load->faulty;
+        ARRAY_APPEND(load->command.traffic_ns, load->command.traffic_count, load->sampled_ns);
+    }
+    load->traffic = traffic;
+    load->sampled_ns = monotonic_now_ns();
 }
 
-/* Reads the command's traffic whenever the faults begin or end, and when the command has ended. */
+/* Reads the command's traffic whenever the faults change, and when the command has ended. */
 static void watch_traffic(struct load *load)
 {
     const struct periods *periods = nemesis_periods(load->nemesis);
-    bool faulty = !load->command_ended && periods->items[periods->count - 1].faulty;
-    if (faulty == load->faulty || load->command.had_traffic)
-        return;
-    uint64_t traffic = cluster_count_load_traffic(load->cluster);
-    load->command.had_traffic = load->faulty && traffic > load->traffic;
-    load->traffic = traffic;
-    load->faulty = faulty;
+    size_t count, changes = periods->count;
+    const struct nemesis_record *records = nemesis_records(load->nemesis, &count);
+    for (size_t i = 0; i < count; i++)
+        changes += records[i].done_ns != 0;
+    load->met_step = count > 0 && records[0].began_ns;
+    if (!load->met_step && !load->was_refused)
+        load->was_refused = cluster_load_never_connected(load->cluster);
+    if (changes != load->changes || load->command_ended)
+        sample_traffic(load);
+    load->changes = changes;
+    load->faulty = periods->items[periods->count - 1].faulty;
 }
 
 static void poll_command(struct load *load)
@@ -53,7 +62,7 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
     const struct nemesis_record *records = nemesis_records(nemesis, &count);
     for (size_t i = 0; i < count; i++) {
         const struct nemesis_record *record = &records[i];
-        if (!is_fault(record))
+        if (!spans_is_fault(record))
             continue;
         bool in_time = record->done_ns && record->done_ns <= load->seen_ns;
         load->command.faults += in_time && record->proof == NEMESIS_PROVED;
@@ -62,12 +71,28 @@ static void count_faults(struct load *load, const struct nemesis *nemesis)
     }
 }
 
+/* Returns why no fault can be the cause of the command's failure, or NULL. */
+static const char *find_defect(struct load *load, int status)
+{
+    if (process_could_not_execute(status))
+        return "because it could not find or execute a program";
+    if (!load->met_step)
+        return "before any fault was injected";
+    if (load->command.traffic_count == 0)
+        return "without sending anything to a node";
+    if (load->was_refused && cluster_load_never_connected(load->cluster))
+        return "and could never connect to a node, not even before the first fault";
+    return NULL;
+}
+
 /* A command that was interrupted gets no `ending`, because it has neither succeeded nor failed. */
 static void end_command(struct load *load, bool timed_out)
 {
     struct check_command *command = &load->command;
     char text[UNITS_TEXT_MAX + 64];
     poll_command(load);
+    if (!load->command_ended)
+        sample_traffic(load);
     int status = cluster_end_load(load->cluster);
     command->succeeded = load->command_ended && status == 0;
     if (load->command_ended)
@@ -78,6 +103,13 @@ static void end_command(struct load *load, bool timed_out)
         snprintf(command->ending, sizeof(command->ending),
                  "did not finish within the duration of %.30s and was killed",
                  units_format_duration(load->experiment->duration_ns, text));
+    const char *defect =
+        command->ending[0] && !command->succeeded ? find_defect(load, status) : NULL;
+    if (defect)
+        error_set(&load->broken_command, -EINVAL,
+                  "the command failed %s: see " CLUSTER_LOAD_LOG
+                  ", and make it pass without faults",
+                  defect);
     load->started_ns = 0;
 }
 
@@ -155,8 +187,8 @@ void load_tick(struct load *load, struct workload_counts *counts)
     }
 }
 
-/* Each probe and node gets a client number of its own. A probe that never succeeds has probably
- * been written incorrectly, and its silence would prove nothing. */
+/* Each probe and node gets a client number of its own. A probe that never succeeds is broken,
+ * because its first attempt came before any fault. */
 static void collect_probe(struct load *load, size_t index, const struct history *own,
                           struct report *report)
 {
@@ -182,7 +214,7 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         return;
     error_set(&error, -EINVAL, "the probe %s never succeeded; on %s it failed with '%s'",
               failed->key, failed->node, failed->reason);
-    report_set_run_error(report, &error);
+    report_set_broken_test(report, &error);
 }
 
 /* A probe of localhost, for example, bypasses every fault. Probes that have failed are exempt,
@@ -225,11 +257,14 @@ void load_stop(struct load *load, bool abandon, struct report *report)
     report->history =
         workload_has_clients(&experiment->workload) ? &load->history : &load->probe_history;
     report->probes = experiment->probe_count ? &load->probe_history : NULL;
+    if (load->broken_command.code)
+        report_set_broken_test(report, &load->broken_command);
     report->command = load->command.ending[0] ? &load->command : NULL;
 }
 
 void load_free(struct load *load)
 {
+    free(load->command.traffic_ns);
     history_free(&load->history);
     history_free(&load->probe_history);
 }

@@ -18,9 +18,14 @@ struct load {
     bool command_ended;           /* by itself; the nemesis then stops */
     uint64_t started_ns, seen_ns; /* when the command started, and was last seen running */
     const struct nemesis *nemesis;
-    bool faulty;            /* A fault was active at the last tick. */
-    uint64_t traffic;       /* of the command, when that last changed */
-    uint64_t probe_traffic; /* of the probes' clients, before the probes started */
+    /* These describe the moment at which the command's traffic was last read. */
+    uint64_t sampled_ns, traffic;
+    size_t changes; /* This counts the periods and the completed steps. */
+    bool faulty;
+    bool met_step;               /* A step began before the command ended. */
+    bool was_refused;            /* Before that, all of the command's connections were refused. */
+    struct error broken_command; /* It says why the command's failure is not a finding. */
+    uint64_t probe_traffic;      /* of the probes' clients, before the probes started */
 };
 
 /* Starts the probes and Sever's clients, and sets time 0 of the run. */

@@ -9,8 +9,7 @@
 #include "chaos/nemesis/cluster.h"
 
 /* Copies the operations of one probe. Returns their indexes in `all`, which the caller frees. */
-static size_t *select_probe(const struct history *all, const char *name, size_t probe,
-                            struct history *own)
+static size_t *select_probe(const struct history *all, const char *name, struct history *own)
 {
     size_t *indexes = memory_allocate_zeroed(all->count + 1, sizeof(*indexes));
     for (size_t i = 0; i < all->count; i++) {
@@ -19,9 +18,6 @@ static size_t *select_probe(const struct history *all, const char *name, size_t 
         indexes[own->count] = i;
         history_copy(own, all, i);
     }
-    for (size_t i = 0; i < all->missed_count; i++)
-        if (all->missed[i].probe == probe)
-            history_add_missed(own, &all->missed[i]);
     return indexes;
 }
 
@@ -48,6 +44,28 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
     return periods;
 }
 
+/* Skipped probes never fail a service. But they are skipped just when it hangs, so a pass must also
+ * hold if they count like the failed or slow probes that were in their way. */
+static void doubt_skipped(const struct history *all, size_t probe, struct history *own,
+                          const struct experiment_expectation *expectation,
+                          const struct check_run *run, struct check_result *finding)
+{
+    struct check_result worst = {0};
+    for (size_t i = 0; i < all->missed_count; i++)
+        if (all->missed[i].probe == probe &&
+            all->missed[i].blocked_ns > (expectation->within_ns ?: HISTORY_NEVER - 1))
+            history_add_missed(own, &all->missed[i]);
+    if (own->missed_count == 0 || finding->verdict == CHECK_UNKNOWN)
+        return;
+    check_evaluate(expectation, run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &worst);
+    if (worst.verdict != finding->verdict)
+        check_result_set(finding, CAUSE_EXPERIMENT,
+                         "not tested: the result depends on %zu probes that were skipped because "
+                         "too many were in flight; raise 'every', or lower 'timeout'",
+                         own->missed_count);
+    check_result_free(&worst);
+}
+
 static void evaluate_probe(const struct report *report, size_t probe,
                            const struct experiment_expectation *expectation,
                            struct check_timeline timeline, const struct check_settings *settings,
@@ -55,10 +73,12 @@ static void evaluate_probe(const struct report *report, size_t probe,
 {
     const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
     struct history own = {0};
-    size_t *indexes = select_probe(report->probes, workload->probe, probe, &own);
+    size_t *indexes = select_probe(report->probes, workload->probe, &own);
     timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
-    check_evaluate(expectation, &(struct check_run){workload, &own, &timeline},
-                   report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings, finding);
+    const struct check_run run = {workload, &own, &timeline};
+    check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
+                   settings, finding);
+    doubt_skipped(report->probes, probe, &own, expectation, &run, finding);
     if (report->probes != report->history)
         finding->evidence_count = 0;
     for (size_t i = 0; i < finding->evidence_count; i++)

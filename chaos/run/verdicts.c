@@ -10,6 +10,7 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/verdict.h"
+#include "chaos/run/broken_client.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/probe_verdicts.h"
 
@@ -18,11 +19,13 @@ void check_clients(struct report *report)
     struct error error = {0};
     if (report->history == report->probes)
         return;
-    int code = report->experiment->cluster.system == EXPERIMENT_CLIENT
-                   ? driver_check_client(report->history, &error)
-                   : driver_check_commands(report->history, &error);
-    if (code < 0)
+    bool is_external = report->experiment->cluster.system == EXPERIMENT_CLIENT;
+    if (is_external && driver_check_client(report->history, &error) < 0)
         report_set_run_error(report, &error);
+    if ((!is_external && driver_check_commands(report->history, &error) < 0) ||
+        (report->periods && !report->simulated &&
+         broken_client_check(report->history, report->periods, is_external, &error) < 0))
+        report_set_broken_test(report, &error);
 }
 
 /* A single random fault may have no effect. But if a required kind has none, the faults probably
@@ -125,6 +128,11 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
                        settings, result);
     result->log = matches;
     doubt_pass(report, expectation->kind, result);
+    /* A crash is the node's own, and may be the reason why nothing succeeded. */
+    if (report->test_is_broken && result->verdict == CHECK_FAIL &&
+        expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
+        check_result_set(result, CAUSE_BROKEN_TEST, "not counted, because the test is broken: %s",
+                         result->summary);
     if (result->explanation.length && report->explanation.length == 0)
         explain(report, !expectation->model[0], result);
     if (result->log_place.at_ns && settings->width)

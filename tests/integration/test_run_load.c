@@ -54,7 +54,12 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
         {"fail", SERVICE(""), COMMAND(PING "; echo it broke; exit 4") DELAY, FAIL,
          "command.log were:\n    it broke"},
         {"hang", SERVICE("duration: 500ms\n"), COMMAND("sleep 600") "expect: [no node crashes]\n",
-         FAIL, "did not finish within the duration of 500ms"},
+         CANNOT_RUN, "before any fault was injected"},
+        {"stuck", SERVICE("duration: 3s\n"), COMMAND(PING "; sleep 600") DELAY, FAIL,
+         "did not finish within the duration of 3s"},
+        {"second", SERVICE(""),
+         COMMAND("(" PING "); sleep 5") DELAY "- {at: 3s, pause: db, for: 100ms}\n", UNKNOWN,
+         "during the fault on line 10"},
         {"isolated", SERVICE(""), COMMAND(PING) "timeline: [{at: 0s, isolate: db, for: 5s}]\n",
          PASS, "1 fault had an effect"},
         {"avoided", SERVICE(""),
@@ -127,7 +132,15 @@ static void each_probe_is_checked_by_itself(void **state)
          "duration: 6s\nprobes:\n  good: {shell: 'true', nodes: n1}\n  bad: {shell: 'echo "
          "ERR', failed: ERR, nodes: [n2]}\nexpect: [availability of probes at least 1%, no node "
          "crashes]\n",
-         FAIL, "(probe bad)"},
+         CANNOT_RUN, "(probe bad)"},
+        {"slow", SERVICE("duration: 4s\n"),
+         "probes: {slow: {shell: 'sleep 1', every: 200ms, timeout: 10s}}\nexpect: [availability at "
+         "least 100%]\n",
+         PASS, "(probe slow)"},
+        {"dead", SERVICE("duration: 4s\n"),
+         "probes: {ping: " PROBE
+         "}\ntimeline: [{at: 0s, kill: db}]\nexpect: [availability at least 90%]\n",
+         FAIL, "(probe ping)"},
     };
     run_trials(trials, sizeof(trials) / sizeof(trials[0]));
     expect_in_file("cut", "report.html", "read ping", true);
@@ -136,6 +149,34 @@ static void each_probe_is_checked_by_itself(void **state)
     expect_in_file("beside", "probes.jsonl", "\"node\":\"n3\"", false);
     expect_in_file("beside", "history.jsonl", "\"key\":\"bad\"", false);
     expect_in_file("beside", "probes.html", "read good", true);
+}
+
+#define CLIENT(add)                                                                                \
+    SERVICE("  system: client\n  client: {ready: 'true', final: 'true', add: " add "}\n")
+#define ADDITIONS                                                                                  \
+    "duration: 2s\nworkload: {kind: set, clients: 1, rate: 20, timeout: 10s}\nexpect: "            \
+    "[availability at least 90%]\n"
+#define KILL "timeline: [{at: 0s, kill: db}]\n"
+
+static void a_broken_test_is_not_a_finding(void **state)
+{
+    (void)state;
+    static const struct trial trials[] = {
+        {"probe-port", SERVICE("duration: 2s\n"),
+         "probes: {typo: {get: 'http://{address}:1/'}}\nexpect: [availability at least 90%]\n" KILL,
+         CANNOT_RUN, "the probe typo never succeeded"},
+        {"client-port", CLIENT("{put: 'http://{address}:1/{value}'}"), ADDITIONS, CANNOT_RUN,
+         "the test is broken"},
+        {"client-program", CLIENT("'no-such-cli {value} | cat'"), ADDITIONS KILL, CANNOT_RUN,
+         "the test is broken"},
+        {"client-url", CLIENT("{put: 'http://{address}:x/{value}'}"), ADDITIONS KILL, CANNOT_RUN,
+         "the test is broken"},
+        {"command-program", SERVICE(""), COMMAND(PING "; no-such-cli") DELAY, CANNOT_RUN,
+         "could not find or execute a program"},
+        {"command-silent", SERVICE(""), COMMAND("exit 1") DELAY, CANNOT_RUN,
+         "without sending anything to a node"},
+    };
+    run_trials(trials, sizeof(trials) / sizeof(trials[0]));
 }
 
 /* The only client begins on the first node, so it can reach the second one only by a failover. */
@@ -166,6 +207,7 @@ int main(void)
         cmocka_unit_test(a_command_passes_only_if_it_met_a_fault),
         cmocka_unit_test(the_traffic_of_others_does_not_count_for_the_command),
         cmocka_unit_test(each_probe_is_checked_by_itself),
+        cmocka_unit_test(a_broken_test_is_not_a_finding),
         cmocka_unit_test(a_real_client_fails_over),
     };
     return cmocka_run_group_tests_name("run_load", tests, sever_set_up_in_memory, sever_tear_down);

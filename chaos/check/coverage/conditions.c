@@ -114,6 +114,30 @@ static bool was_last_change_observed(const struct coverage *coverage)
     return true;
 }
 
+/* Traffic during one fault of a timeline does not vouch for another. A share counts what happens
+ * during an outage, whereas other expectations can also see its effect afterwards. */
+static bool each_fault_was_met(struct coverage *coverage, bool is_share)
+{
+    const struct check_timeline *timeline = coverage->checker.timeline;
+    for (size_t i = 0; i < timeline->fault_count; i++) {
+        const struct check_fault *fault = &timeline->faults[i];
+        struct answers answers = count_answers(
+            coverage, &(struct fault){.begin_ns = fault->begin_ns, .end_ns = fault->end_ns});
+        if (answers.pending == 0 && (is_share || !fault->stops_nodes))
+            return coverage_missing(coverage, CAUSE_EXPERIMENT,
+                                    "no operation was sent during the fault on line %u; make the "
+                                    "fault longer, or send more often",
+                                    fault->line);
+        if (answers.observing == 0 && !is_share)
+            return coverage_missing(
+                coverage, CAUSE_DRAWN_FAULTS,
+                "nothing that could show the effect of the fault on line %u was answered during or "
+                "after it; end the fault, and let the run go on until the cluster serves again",
+                fault->line);
+    }
+    return true;
+}
+
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
@@ -145,10 +169,12 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
         struct answers answers = count_answers(coverage, &fault);
         gap = find_gap(&answers, &fault, outage);
         if (!gap)
-            return coverage_met(
-                coverage, "%zu operation%s answered before the fault, %zu during it and %zu after",
-                answers.before, answers.before == 1 ? " was" : "s were", answers.during,
-                answers.after);
+            return each_fault_was_met(coverage, false) &&
+                   coverage_met(
+                       coverage,
+                       "%zu operation%s answered before the fault, %zu during it and %zu after",
+                       answers.before, answers.before == 1 ? " was" : "s were", answers.during,
+                       answers.after);
     }
     return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "%s", gap ? gap : "the run had no fault");
 }
@@ -283,6 +309,12 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
                                 "percentage needs at least %d; check that the timeline has them "
                                 "and that the nodes have clients, or raise the workload's 'rate'",
                                 sent, sent == 1 ? " was" : "s were", SAMPLE_MIN);
+    enum experiment_phase phase = checker->expectation->phase;
+    enum experiment_side side = checker->expectation->side;
+    bool spans_all_faults = phase != EXPERIMENT_PHASE_BEFORE && phase != EXPERIMENT_PHASE_AFTER &&
+                            side != EXPERIMENT_SIDE_MAJORITY && side != EXPERIMENT_SIDE_MINORITY;
+    if (spans_all_faults && !always_holds && !each_fault_was_met(coverage, true))
+        return false;
     return coverage_met(coverage, "%zu %s sent to %zu node%s", sent, sent == 1 ? "was" : "were",
                         nodes, plural(nodes));
 }

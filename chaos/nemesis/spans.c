@@ -1,0 +1,81 @@
+#include "chaos/nemesis/spans.h"
+
+#include "chaos/experiment/step/step.h"
+#include "proxy/base/array.h"
+
+bool spans_is_fault(const struct nemesis_record *record)
+{
+    const struct experiment_step *step = record->step;
+    return !record->is_automatic && step_type_of(step->action)->family != STEP_COMMAND &&
+           (!step_ends_fault(step) || step_starts_nodes(step->action));
+}
+
+/* Returns when a later step ended or replaced the fault. `node` matters only for a node's fault. */
+static uint64_t find_end(const struct nemesis_record *records, size_t count, size_t index,
+                         size_t node)
+{
+    const struct experiment_step *fault = records[index].step;
+    for (size_t i = index + 1; i < count && records[i].done_ns; i++) {
+        const struct nemesis_record *later = &records[i];
+        enum experiment_action action = later->step->action;
+        bool ends =
+            later->nodes[node] && (step_is_setting(fault->action)
+                                       ? action == fault->action
+                                       : step_ends_fault(later->step) && !step_is_setting(action));
+        if (step_changes_network(action))
+            ends =
+                later->is_automatic ? later->fault == index : step_is_ended_by(fault, later->step);
+        else if (step_changes_network(fault->action))
+            ends = false;
+        if (ends)
+            return later->done_ns;
+    }
+    return HISTORY_NEVER;
+}
+
+/* Returns when the node next responded, or from_ns if it was alive then. */
+static uint64_t find_return(const struct periods *periods, size_t node, uint64_t from_ns)
+{
+    for (size_t i = 0; i < periods->count; i++)
+        if (periods->items[i].end_ns > from_ns && periods->items[i].alive[node])
+            return periods->items[i].begin_ns > from_ns ? periods->items[i].begin_ns : from_ns;
+    return HISTORY_NEVER;
+}
+
+static struct check_fault find_span(const struct nemesis_record *records, size_t count,
+                                    size_t index, const struct periods *periods)
+{
+    const struct nemesis_record *record = &records[index];
+    const struct experiment_step *step = record->step;
+    struct check_fault fault = {.begin_ns = record->done_ns, .line = step->line};
+    if (!step_lasts(step) || step_changes_network(step->action)) {
+        fault.end_ns = step_lasts(step) ? find_end(records, count, index, 0) : HISTORY_NEVER;
+        return fault;
+    }
+    fault.stops_nodes = !step_is_setting(step->action);
+    for (size_t node = 0; node < RULESET_NODES_MAX; node++) {
+        if (!record->nodes[node])
+            continue;
+        uint64_t end_ns = find_end(records, count, index, node);
+        if (fault.stops_nodes)
+            end_ns = find_return(periods, node, end_ns);
+        fault.end_ns = end_ns > fault.end_ns ? end_ns : fault.end_ns;
+    }
+    return fault;
+}
+
+void spans_find(const struct nemesis_record *records, size_t count, struct periods *periods)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (!records[i].done_ns || !spans_is_fault(&records[i]))
+            continue;
+        struct check_fault fault = find_span(records, count, i, periods);
+        /* The restart of a stopped node only ends a fault. */
+        bool ends_fault = false;
+        for (size_t k = 0; step_ends_fault(records[i].step) && k < periods->fault_count; k++)
+            ends_fault |=
+                periods->faults[k].stops_nodes && periods->faults[k].end_ns >= fault.begin_ns;
+        if (fault.end_ns && !ends_fault)
+            ARRAY_APPEND(periods->faults, periods->fault_count, fault);
+    }
+}

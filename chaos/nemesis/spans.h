@@ -1,0 +1,14 @@
+/* Finds the time during which each fault of a timeline was active, so that the checkers can demand
+ * evidence for each of them. */
+#ifndef SEVER_CHAOS_NEMESIS_SPANS_H
+#define SEVER_CHAOS_NEMESIS_SPANS_H
+
+#include "chaos/nemesis/periods.h"
+#include "chaos/nemesis/record.h"
+
+/* A restart is a fault, too, because the node may have been running. */
+bool spans_is_fault(const struct nemesis_record *record);
+/* Sets periods->faults. Call it once, after the last period has ended. */
+void spans_find(const struct nemesis_record *records, size_t count, struct periods *periods);
+
+#endif

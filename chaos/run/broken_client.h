@@ -1,0 +1,13 @@
+/* Tells a client that does not work from a system that does not serve. */
+#ifndef SEVER_CHAOS_RUN_BROKEN_CLIENT_H
+#define SEVER_CHAOS_RUN_BROKEN_CLIENT_H
+
+#include "chaos/nemesis/periods.h"
+#include "proxy/base/error.h"
+
+/* Fails if some kind of operation never succeeded, and either could not start or had a chance
+ * without faults. `is_external` means that the user has written the client. */
+int broken_client_check(const struct history *history, const struct periods *periods,
+                        bool is_external, struct error *error);
+
+#endif
