@@ -10,7 +10,7 @@
 
 #include "proxy/base/units.h"
 
-#ifdef __wasi__ /* its sockaddr_un has no path, and its sockaddr_storage little room for one */
+#ifdef __wasi__ /* WASI's sockaddr_un has no path, and its sockaddr_storage is small. */
 #define sockaddr_un sockaddr_un_with_path
 struct sockaddr_un {
     sa_family_t sun_family;
@@ -32,7 +32,7 @@ static int parse_unix(const char *path, struct address *address, struct error *e
     return 0;
 }
 
-/* Splits "host:port" or "[host]:port" into host (size bytes) and port text. */
+/* Splits "host:port" or "[host]:port". The buffer `host` has `size` bytes. */
 static int split_host_port(const char *text, char *host, size_t size, const char **port)
 {
     const char *colon = strrchr(text, ':');
@@ -46,7 +46,7 @@ static int split_host_port(const char *text, char *host, size_t size, const char
         begin++;
         length -= 2;
     } else if (memchr(text, ':', length)) {
-        return -EINVAL; /* an IPv6 address needs brackets */
+        return -EINVAL; /* An IPv6 address needs brackets. */
     }
     if (length >= size)
         return -EINVAL;
@@ -56,8 +56,8 @@ static int split_host_port(const char *text, char *host, size_t size, const char
     return 0;
 }
 
-/* What inet_pton takes, and nothing else: "127.1", "0x7f000001" and names would give one host many
- * spellings. */
+/* Accepts only what inet_pton accepts. Forms such as "127.1", "0x7f000001" and names would give one
+ * host many spellings. */
 static bool parse_numeric(const char *host, struct address *address)
 {
     struct sockaddr_in in = {.sin_family = AF_INET};
@@ -73,7 +73,7 @@ static bool parse_numeric(const char *host, struct address *address)
     return address->length > 0;
 }
 
-/* RFC 1123, and the underscore that container networks use. */
+/* Accepts the names of RFC 1123, and also underscores, which container networks use. */
 static bool is_host_name(const char *host)
 {
     size_t length = strlen(host);

@@ -8,14 +8,15 @@
 
 enum {
     ANSWER_LIMIT_PER_S = 1000,
-    ANSWER_LIMIT_BURST = 50,   /* of ICMP messages */
-    ANSWER_LIMIT_RESETS = 1000 /* the burst of RSTs, which a kernel doesn't bound: the connections
-                                * of a busy node end together */
+    ANSWER_LIMIT_BURST = 50, /* the burst size for ICMP messages */
+    /* The burst for RSTs is larger, because all connections of a busy node end together. The kernel
+     * does not limit RSTs at all. */
+    ANSWER_LIMIT_RESETS = 1000
 };
 
-/* Zero-initialise. */
+/* A limit must be zero-initialised. */
 struct answer_limit {
-    uint64_t used_ns; /* up to when the rate has been used up */
+    uint64_t used_ns; /* The rate has been used up until this time. */
 };
 
 /* Returns whether another reply may be sent now, and counts it if so. `burst` replies may be sent

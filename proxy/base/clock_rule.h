@@ -19,29 +19,33 @@
 #include <stdint.h>
 
 #define CLOCK_NS_PER_S INT64_C(1000000000)
-#define CLOCK_OFFSET_NS_MAX (INT64_C(36525) * 86400000000000) /* 100 years, either way */
+#define CLOCK_OFFSET_NS_MAX (INT64_C(36525) * 86400000000000) /* 100 years in either direction */
 #define CLOCK_DRIFT_PPB_MAX INT64_C(1000000000)               /* 100% */
 /* A clock runs at most ten times as fast as true time. The product of this drift and a second in
  * nanoseconds still fits into 64 bits, on which every reader of a clock page relies. */
 #define CLOCK_FASTEST_PPB INT64_C(9000000000)
 #define CLOCK_FROZEN_PPB (-CLOCK_DRIFT_PPB_MAX)
 
-/* All zero: true time. Times count from when the rule was set. Ranges: clock_rule_check. */
+/* A rule that is all zero means true time. Its times count from when it was set. clock_rule_check
+ * defines the valid ranges. */
 struct clock_rule {
     int64_t offset_ns;
-    int64_t drift_ppb;           /* from CLOCK_FROZEN_PPB to CLOCK_FASTEST_PPB */
-    int64_t strobe_ns, every_ns; /* so far ahead of the offset, then behind it, each for so long */
-    int64_t step_ns, after_ns;   /* one more step, so much later */
-    int64_t slew_ppb;            /* the offset is approached at this rate, not stepped to */
-    int64_t date_s; /* With has_date, the clock starts at this many seconds since 1970. */
+    int64_t drift_ppb; /* from CLOCK_FROZEN_PPB to CLOCK_FASTEST_PPB */
+    /* The clock alternates between strobe_ns ahead of the offset and as far behind it, and switches
+     * at intervals of every_ns. */
+    int64_t strobe_ns, every_ns;
+    int64_t step_ns, after_ns; /* The clock steps by step_ns once after_ns has passed. */
+    int64_t slew_ppb; /* If set, the clock approaches the offset at this rate and does not step. */
+    int64_t date_s;   /* With has_date, the clock starts at this many seconds since 1970. */
     bool has_date;
 };
 
 /* A shift is the state of an active rule. All zero means true time. */
 struct clock_shift {
     struct clock_rule rule;
-    int64_t since_ns;   /* true time at which the rule was set */
-    int64_t carried_ns; /* from earlier rules, on top of the offset; a slew takes it down to 0 */
+    int64_t since_ns; /* true time at which the rule was set */
+    /* Earlier rules left this much on top of the offset. A slew reduces it to 0. */
+    int64_t carried_ns;
     int64_t date_offset_ns; /* The rule's date was this far ahead when the rule was set. */
 };
 
@@ -58,7 +62,7 @@ static inline bool clock_rule_is_true(const struct clock_rule *rule)
     return clock_rule_same(rule, &(const struct clock_rule){0});
 }
 
-/* Sum and difference, saturated at 292 years. */
+/* These two saturate at the limits of int64_t, which are about 292 years. */
 static inline int64_t clock_add(int64_t a, int64_t b)
 {
     int64_t sum;
@@ -83,7 +87,7 @@ static inline int64_t clock_gain(int64_t elapsed_ns, int64_t drift_ppb)
     return clock_add(product, elapsed_ns % CLOCK_NS_PER_S * drift_ppb / CLOCK_NS_PER_S);
 }
 
-/* What drifts have gained, and what a slew has left to go. */
+/* Returns the accumulated drift plus the distance that a slew has yet to cover. */
 static inline int64_t clock_shift_gained(const struct clock_shift *shift, int64_t elapsed_ns)
 {
     int64_t left_ns = shift->carried_ns, drift_ppb = shift->rule.drift_ppb;
@@ -96,18 +100,18 @@ static inline int64_t clock_shift_gained(const struct clock_shift *shift, int64_
     return drift_ppb ? clock_add(left_ns, clock_gain(elapsed_ns, drift_ppb)) : left_ns;
 }
 
-/* How far the clock is ahead at true time now_ns. */
+/* Returns how far the clock is ahead at true time now_ns. */
 static inline int64_t clock_shift_at(const struct clock_shift *shift, int64_t now_ns)
 {
     const struct clock_rule *rule = &shift->rule;
     int64_t elapsed_ns = clock_subtract(now_ns, shift->since_ns);
-    int64_t asked_ns = clock_add(rule->offset_ns, shift->date_offset_ns);
+    int64_t configured_ns = clock_add(rule->offset_ns, shift->date_offset_ns);
     if (rule->every_ns > 0)
-        asked_ns = clock_add(asked_ns,
-                             elapsed_ns / rule->every_ns % 2 ? -rule->strobe_ns : rule->strobe_ns);
+        configured_ns = clock_add(configured_ns, elapsed_ns / rule->every_ns % 2 ? -rule->strobe_ns
+                                                                                 : rule->strobe_ns);
     if (rule->step_ns && elapsed_ns >= rule->after_ns)
-        asked_ns = clock_add(asked_ns, rule->step_ns);
-    return clock_add(asked_ns, clock_shift_gained(shift, elapsed_ns));
+        configured_ns = clock_add(configured_ns, rule->step_ns);
+    return clock_add(configured_ns, clock_shift_gained(shift, elapsed_ns));
 }
 
 /* Activates `rule` at now_ns. If it is already active, nothing changes and the result is false. */
@@ -117,7 +121,7 @@ static inline bool clock_shift_set(struct clock_shift *shift, const struct clock
     if (clock_rule_same(&shift->rule, rule))
         return false;
     if (shift->rule.slew_ppb && !rule->slew_ppb)
-        shift->carried_ns = 0; /* the way that a slew had left to go is no gain */
+        shift->carried_ns = 0; /* The remainder of an unfinished slew does not carry over. */
     int64_t carried_ns = rule->slew_ppb
                              ? clock_subtract(clock_shift_at(shift, now_ns), rule->offset_ns)
                              : clock_shift_gained(shift, clock_subtract(now_ns, shift->since_ns));
@@ -129,8 +133,8 @@ static inline bool clock_shift_set(struct clock_shift *shift, const struct clock
     return true;
 }
 
-/* How long a wait lasts in true time, when remaining_ns (>= 0) of it are left on this clock. On a
- * frozen clock as long as on a true one: nothing wakes a waiter when the clock runs again. */
+/* Converts a wait of remaining_ns (>= 0) on this clock to true time. A frozen clock is treated as
+ * running at normal speed, because nothing would wake a waiter when it resumes. */
 static inline int64_t clock_shift_real_interval(const struct clock_shift *shift,
                                                 int64_t remaining_ns)
 {

@@ -25,14 +25,15 @@ static const char *format_duration(int64_t value, char *buffer)
 
 static int parse_strobe(const char *text, int64_t *value, struct error *error)
 {
-    bool has_sign = strncmp(text, "±", 2) == 0 || strncmp(text, "+-", 2) == 0; /* two bytes each */
+    /* Both spellings of the sign are two bytes long. */
+    bool has_sign = strncmp(text, "±", 2) == 0 || strncmp(text, "+-", 2) == 0;
     return parse_duration(has_sign ? text + 2 : text, value, error);
 }
 
 #define FIELD(name) #name, offsetof(struct clock_rule, name)
 static const struct part {
     const char *word, *shown, *key;
-    size_t place;
+    size_t offset;
     int (*parse)(const char *text, int64_t *value, struct error *error);
     const char *(*format)(int64_t value, char *buffer);
     int64_t minimum, maximum;
@@ -57,7 +58,7 @@ enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
 static int64_t value_of(const struct clock_rule *rule, const struct part *part)
 {
-    return *(const int64_t *)(const void *)((const char *)rule + part->place);
+    return *(const int64_t *)(const void *)((const char *)rule + part->offset);
 }
 
 int clock_rule_parse_part(const char *word, const char *text, struct clock_rule *rule,
@@ -74,7 +75,7 @@ int clock_rule_parse_part(const char *word, const char *text, struct clock_rule 
             continue;
         if (value_of(rule, part))
             return error_set(error, -EINVAL, "the clock's %s is given twice", word);
-        return part->parse(text, (int64_t *)(void *)((char *)rule + part->place), error);
+        return part->parse(text, (int64_t *)(void *)((char *)rule + part->offset), error);
     }
     return -ENOENT;
 }
@@ -103,7 +104,8 @@ const char *clock_rule_check(const struct clock_rule *rule, const char **key)
     return NULL;
 }
 
-/* What begins at words[at]: how many words it has, or as clock_rule_parse_part. */
+/* Parses the part that begins at words[at]. Returns the number of words in it, or an error code of
+ * clock_rule_parse_part. */
 static int parse_at(const char *const words[], size_t count, size_t at, struct clock_rule *rule,
                     struct error *error)
 {
@@ -154,7 +156,7 @@ void clock_rule_format(const struct clock_rule *rule, struct text *text)
     for (const struct part *part = parts; part < parts + PARTS; part++) {
         int64_t value = value_of(rule, part);
         const char *gap = text->length > begin ? " " : "";
-        if (part->place == offsetof(struct clock_rule, drift_ppb) && value == CLOCK_FROZEN_PPB)
+        if (part->offset == offsetof(struct clock_rule, drift_ppb) && value == CLOCK_FROZEN_PPB)
             text_append(text, "%sfreeze", gap);
         else if (value)
             text_append(text, "%s%s%s", gap, part->shown, part->format(value, buffer));

@@ -11,11 +11,13 @@
 int clock_rule_parse_part(const char *word, const char *text, struct clock_rule *rule,
                           struct error *error);
 
-/* Reads and checks all of "+2ms drift 50ppm", "freeze", "reset slew 1%". 0 or -EINVAL. */
+/* Parses and validates a whole rule, such as "+2ms drift 50ppm", "freeze" or "reset slew 1%".
+ * Returns 0 or -EINVAL. */
 int clock_rule_parse(const char *const words[], size_t count, struct clock_rule *rule,
                      struct error *error);
 
-/* NULL, or the sentence that says what is wrong, and in *key the field: "drift_ppb". */
+/* Returns NULL if the rule is valid. Otherwise returns an error message, and sets *key to the
+ * invalid field, such as "drift_ppb". */
 const char *clock_rule_check(const struct clock_rule *rule, const char **key);
 
 /* Appends the words that clock_rule_parse reads back, or "true time". */

@@ -10,13 +10,14 @@ enum { ERROR_MESSAGE_MAX = 512, ERROR_PLACE_MAX = 256 };
 
 struct error {
     int code;                        /* negative errno, 0 when there is no error */
-    char place[ERROR_PLACE_MAX];     /* file:line:column, a JSON path, an option; "" when none */
-    char message[ERROR_MESSAGE_MAX]; /* one sentence for people, no newline */
+    char place[ERROR_PLACE_MAX];     /* a file:line:column, a JSON path, an option, or "" */
+    char message[ERROR_MESSAGE_MAX]; /* one sentence for the user, without a newline */
 };
 
-/* Fills *error (which may be NULL) and yields code, so that `return error_set(...)` reads well.
- * code: a negative errno, evaluated once, before anything else. format: printf's, truncated to the
- * field. Macros, so that a compiler or analyser that looks at the caller alone sees the value. */
+/* Fills *error (which may be NULL) and yields `code`, so that callers can write `return
+ * error_set(...)`. The code is a negative errno, and is evaluated once, before the other arguments.
+ * The message uses printf's format, and is truncated to fit. This is a macro so that compilers and
+ * static analysers can see the result in the caller. */
 #define error_set(error, code, ...) error_set_at(error, code, "", __VA_ARGS__)
 /* Works like error_set, and also copies `place`, truncating it if necessary. */
 #define error_set_at(error, code, place, ...)                                                      \
@@ -31,10 +32,11 @@ void error_fill(struct error *error, int code, const char *place, const char *fo
 int error_set_line(struct error *error, int code, const char *file, size_t line, const char *format,
                    ...) __attribute__((format(printf, 5, 6)));
 
-/* Puts `outer` before the place already there ("outer.inner"), or sets it when there is none. */
+/* Prepends `outer` to the error's place, as in "outer.inner". An empty place becomes `outer`. */
 void error_prefix_place(struct error *error, const char *outer);
 
-/* "place: message", or just the message. Returns buffer, always NUL-terminated. */
+/* Formats "place: message", or only the message if there is no place. Returns the buffer, which is
+ * always NUL-terminated. */
 const char *error_text(const struct error *error, char *buffer, size_t size);
 
 #endif

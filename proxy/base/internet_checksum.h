@@ -12,7 +12,7 @@
 /* Adds bytes to a sum. It does not overflow before 16 GiB were added. */
 uint64_t internet_checksum_add(uint64_t sum, const void *bytes, size_t length);
 
-/* The sum itself, in 16 bits. */
+/* Folds a sum to 16 bits without complementing it. */
 static inline uint16_t internet_checksum_fold(uint64_t sum)
 {
     sum = (sum & 0xffffffff) + (sum >> 32);

@@ -46,15 +46,17 @@ static void fail_with_enosys(unsigned call)
 
 void kernel_let_libc_fall_back(void)
 {
-    enum { CLONE3 = 435, FACCESSAT2 = 439, FCHMODAT2 = 452 }; /* on every architecture */
+    /* These system call numbers are the same on every architecture. */
+    enum { CLONE3 = 435, FACCESSAT2 = 439, FCHMODAT2 = 452 };
     static const unsigned calls[] = {CLONE3, FACCESSAT2, FCHMODAT2};
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
-        if (syscall(calls[i], -1L, 0L, -1L, -1L) < 0 && errno == EPERM) /* else EINVAL */
+        /* If allowed, it gives EINVAL. */
+        if (syscall(calls[i], -1L, 0L, -1L, -1L) < 0 && errno == EPERM)
             fail_with_enosys(calls[i]);
 }
 
-/* The kernel lists descriptors by number, so that it goes on behind the one just closed. */
-static int leave_one_by_one(int first, bool at_exec)
+/* The kernel lists descriptors in numeric order, so closing one does not disturb the listing. */
+static int close_one_by_one(int first, bool at_exec)
 {
     _Alignas(struct dirent64) char entries[4096];
     int directory = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -62,7 +64,7 @@ static int leave_one_by_one(int first, bool at_exec)
     for (; got > 0; got = getdents64(directory, entries, sizeof(entries)))
         for (ssize_t at = 0; at < got;) {
             const struct dirent64 *entry = (const void *)(entries + at);
-            int fd = (int)strtol(entry->d_name, NULL, 10); /* 0 for . and .. */
+            int fd = (int)strtol(entry->d_name, NULL, 10); /* "." and ".." yield 0. */
             at += entry->d_reclen;
             if (fd < first || fd == directory)
                 continue;
@@ -77,12 +79,13 @@ static int leave_one_by_one(int first, bool at_exec)
     return result;
 }
 
-static int leave(int first, bool at_exec)
+static int close_descriptors(int first, bool at_exec)
 {
     if (close_range((unsigned)first, ~0U, at_exec ? CLOSE_RANGE_CLOEXEC : 0) == 0)
         return 0;
-    bool lacks_flag = at_exec && errno == EINVAL; /* the call came before its flag */
-    return kernel_lacks(errno) || lacks_flag ? leave_one_by_one(first, at_exec) : -errno;
+    /* Some kernels have close_range but not yet CLOSE_RANGE_CLOEXEC. */
+    bool lacks_flag = at_exec && errno == EINVAL;
+    return kernel_lacks(errno) || lacks_flag ? close_one_by_one(first, at_exec) : -errno;
 }
 
 void kernel_close(int *fd)
@@ -94,12 +97,12 @@ void kernel_close(int *fd)
 
 int kernel_close_from(int first)
 {
-    return leave(first, false);
+    return close_descriptors(first, false);
 }
 
 int kernel_close_from_at_exec(int first)
 {
-    return leave(first, true);
+    return close_descriptors(first, true);
 }
 
 int kernel_open_process(pid_t pid)

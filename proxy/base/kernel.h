@@ -6,9 +6,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* Whether this errno of a new system call says that there is no such call. A kernel says ENOSYS; a
- * container's profile that was written before the call often says EPERM. So only for calls that
- * have no use for EPERM themselves. */
+/* Returns whether this errno means that a system call is unavailable. An old kernel returns ENOSYS,
+ * and a seccomp profile that predates the call often returns EPERM. Use this only for calls that
+ * never return EPERM themselves. */
 bool kernel_lacks(int code);
 
 /* glibc uses new calls such as clone3 by itself, and falls back to old ones only on ENOSYS. If a
@@ -17,18 +17,18 @@ bool kernel_lacks(int code);
  * starts. */
 void kernel_let_libc_fall_back(void);
 
-/* Whether this is Linux major.minor or newer. */
+/* Returns whether the running kernel is Linux major.minor or newer. */
 bool kernel_is_from(int major, int minor);
 
 /* Closes *fd unless it is negative, and sets it to -1. */
 void kernel_close(int *fd);
 
-/* Closes all descriptors from `first` (> 0) on, or has execve close them. 0 or -errno. Allocates
- * nothing, so that a child may call it between fork and execve. */
+/* These close all descriptors from `first` (> 0) upwards, either now or at execve. They return 0 or
+ * -errno. They allocate nothing, so a child may call them between fork and execve. */
 int kernel_close_from(int first);
 int kernel_close_from_at_exec(int first);
 
-/* A descriptor of the process (pidfd), or -1 and errno. glibc has the call from 2.36 on. */
+/* Returns a pidfd for the process, or -1 with errno set. glibc has no wrapper before 2.36. */
 int kernel_open_process(pid_t pid);
 
 #endif

@@ -13,7 +13,7 @@
 
 #include "proxy/base/plain.h"
 
-static _Atomic unsigned lost_lines; /* that could not be written */
+static _Atomic unsigned lost_lines; /* the number of lines that could not be written */
 static _Atomic uint64_t last_number;
 enum log_level log_level_limit = LOG_LEVEL_INFO;
 static const char *const level_names[] = {"error", "warn", "info", "debug"};
@@ -39,7 +39,8 @@ static bool put(const char *line, size_t length)
     return write(STDERR_FILENO, line, length) == (ssize_t)length;
 }
 
-/* A pipe that nobody reads must not stop who writes to it: POLLOUT says that a whole line fits. */
+/* A full pipe must not block the writer, so this polls first. POLLOUT means that a whole line
+ * fits. */
 static void write_line(const char *line, size_t length)
 {
     char note[64];
@@ -58,8 +59,8 @@ static void write_line(const char *line, size_t length)
         atomic_fetch_add(&lost_lines, 1);
 }
 
-/* Names and errors of others are in it: what is not plain is spelled out, as far as there is room.
- * Returns the length. */
+/* Escapes unprintable characters, because a line may contain untrusted names and errors. Truncates
+ * the result to `size` bytes, and returns its length. */
 static size_t make_plain(char *line, size_t length, size_t size)
 {
     size_t at = 0;
@@ -75,7 +76,7 @@ static size_t make_plain(char *line, size_t length, size_t size)
     return length;
 }
 
-/* number: of the thing that it is about; 0: it has none. */
+/* `number` identifies the object that the line describes, or is 0. */
 static void __attribute__((format(printf, 3, 0)))
 write_formatted(enum log_level level, uint64_t number, const char *format, va_list args)
 {

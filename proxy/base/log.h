@@ -9,22 +9,23 @@
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
-/* Lines above this level are not written. Default LOG_LEVEL_INFO. Call before threads start. */
+/* Sets the most verbose level that is written. The default is LOG_LEVEL_INFO. Call this before any
+ * thread starts. */
 void log_set_level(enum log_level level);
-extern enum log_level log_level_limit; /* for log_shows */
+extern enum log_level log_level_limit; /* This is public only so that log_shows can be inline. */
 static inline bool log_shows(enum log_level level)
 {
     return level <= log_level_limit;
 }
-/* "error", "warn", "info", "debug" -> level; -EINVAL for anything else. */
+/* Parses "error", "warn", "info" or "debug". Returns -EINVAL for any other text. */
 int log_parse_level(const char *text, enum log_level *level);
-/* Any thread. Keeps errno. */
+/* Writes one line. It is thread-safe and preserves errno. */
 void log_write(enum log_level level, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 #define log_error(...) log_write(LOG_LEVEL_ERROR, __VA_ARGS__)
 #define log_warn(...) log_write(LOG_LEVEL_WARN, __VA_ARGS__)
 #define log_info(...) log_write(LOG_LEVEL_INFO, __VA_ARGS__)
-/* Its arguments are not even evaluated while such lines are not written. */
+/* The arguments are evaluated only if debug logging is enabled. */
 #define log_debug(...)                                                                             \
     do {                                                                                           \
         if (log_shows(LOG_LEVEL_DEBUG))                                                            \
@@ -34,7 +35,7 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
 /* The debug lines about one object among many, such as a connection, begin with that object's
  * number ("#17"). */
 
-/* A number that nothing else has; 0 while such lines are not written. Any thread. */
+/* Returns a unique object number, or 0 if debug logging is disabled. It is thread-safe. */
 uint64_t log_number(void);
 void log_write_of(uint64_t number, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Works like log_debug, with the number in front. */

@@ -9,7 +9,7 @@
 #define NS_PER_MS UINT64_C(1000000)
 #define NS_PER_S UINT64_C(1000000000)
 
-uint64_t monotonic_now_ns(void); /* CLOCK_MONOTONIC: intervals and deadlines */
+uint64_t monotonic_now_ns(void); /* Returns CLOCK_MONOTONIC, for intervals and deadlines. */
 /* Returns CLOCK_REALTIME, for display and for comparison with the kernel's timestamps. */
 int64_t wall_now_ns(void);
 /* Sleeps until the monotonic deadline or a signal; returns 0 or -EINTR. */

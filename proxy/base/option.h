@@ -59,7 +59,8 @@ option_read_fn option_read_duration; /* stores nanoseconds in a uint64_t */
 option_read_fn option_read_size;     /* stores bytes in a uint64_t */
 option_read_fn option_read_choice;   /* stores the index of the name in an enum */
 
-/* Each of these allows or forbids a spelling, to match the tool that a program stands in for. */
+/* Each style allows or forbids a spelling, so that a program can match the tool that it
+ * replaces. */
 enum option_style {
     OPTION_STYLE_PREFIXES = 1 << 0,        /* "--lis" means --listen, if that is unambiguous */
     OPTION_STYLE_ONE_DASH = 1 << 1,        /* "-listen" means --listen */
@@ -71,7 +72,8 @@ enum option_style {
 enum { OPTION_TABLES_MAX = 4 };
 
 struct option_syntax {
-    const struct option_row *tables[OPTION_TABLES_MAX]; /* all refer to the same structure */
+    /* All tables describe the same structure. */
+    const struct option_row *tables[OPTION_TABLES_MAX];
     const char *advice; /* follows "unknown option --x: ", such as "see severd --help" */
     unsigned style;     /* enum option_style */
 };
@@ -93,7 +95,7 @@ int option_parse(const struct option_syntax *syntax, int argc, char **argv, void
 /* Appends a line for each visible option. The descriptions start in this column. */
 void option_append_help(const struct option_row *rows, size_t column, struct text *out);
 
-/* The two steps of option_parse, for a program that needs to act between them. */
+/* A program that must act between the two steps of option_parse calls them itself. */
 struct option_scanner {
     const struct option_syntax *syntax;
     char **next, **end;  /* the words that have not been read */

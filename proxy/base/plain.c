@@ -20,7 +20,7 @@ static bool is_plain(uint32_t code, enum plain_kind kind)
 
 void plain_append(struct text *out, const char *bytes, size_t length, enum plain_kind kind)
 {
-    size_t begin = 0, at = 0; /* of what is not yet appended; it is plain */
+    size_t begin = 0, at = 0; /* The bytes between these two are safe but not yet appended. */
     while (at < length) {
         uint32_t code = 0;
         size_t used = utf8_decode(bytes + at, length - at, &code);

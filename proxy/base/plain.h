@@ -7,13 +7,13 @@
 
 #include "proxy/base/text.h"
 
-/* PLAIN_LINE: of one line; a newline in it would let it pretend to be another. */
+/* PLAIN_LINE also escapes newlines, with which a text could forge another line. */
 enum plain_kind { PLAIN_LINE, PLAIN_LINES };
 
-/* Appends the bytes. Printable UTF-8 stays as it is (of PLAIN_LINES newlines and tabs, too);
- * control characters, those that change the direction of writing, and what is no UTF-8 or no
- * character are spelled out: \x1b, \u202e. What is appended is valid UTF-8, fit for a terminal and
- * for XML 1.0; a JSON text stays the same JSON. */
+/* Appends the bytes with escaping. Printable UTF-8 is unchanged, and so are newlines and tabs with
+ * PLAIN_LINES. Control characters, bidirectional controls, noncharacters and invalid UTF-8 become
+ * escapes such as \x1b and \u202e. The result is valid UTF-8, and is safe for a terminal and for
+ * XML 1.0. A JSON text keeps its meaning. */
 void plain_append(struct text *out, const char *bytes, size_t length, enum plain_kind kind);
 /* Formats one line, and appends it sanitized and with its newline. */
 void plain_append_line(struct text *out, const char *format, ...)

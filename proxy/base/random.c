@@ -14,16 +14,16 @@ uint64_t random_key_fold_text(uint64_t key, const char *text)
     return random_key_fold(key, length);
 }
 
-/* 2^63 is one. */
+/* In this fixed-point format, 2^63 represents 1.0. */
 #define ONE (UINT64_C(1) << 63)
 
-/* a * b where a is a fraction of ONE, rounded to the nearest. */
+/* Multiplies b by the fixed-point fraction a, and rounds to the nearest integer. */
 static uint64_t multiply(uint64_t a, uint64_t b)
 {
     return (uint64_t)(((unsigned __int128)a * b + ONE / 2) >> 63);
 }
 
-/* Square and multiply. */
+/* Computes the power by repeated squaring. */
 uint32_t random_any_ppb(uint32_t ppb, uint32_t draws)
 {
     if (draws <= 1 || ppb == 0)

@@ -11,10 +11,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* One in a billion: the unit of every probability in a decision. */
+/* Probabilities are in parts per billion, so this value means certainty. */
 #define RANDOM_PPB_ONE 1000000000u
 
-/* Bijective mix of 64 bits. */
+/* Mixes 64 bits. The function is a bijection. */
 static inline uint64_t random_mix(uint64_t x)
 {
     x ^= x >> 30;
@@ -48,14 +48,15 @@ static inline uint64_t random_below(uint64_t bits, uint64_t bound)
     return (uint64_t)(((unsigned __int128)bits * bound) >> 64);
 }
 
-/* True with probability ppb / 1e9. 0 is never, RANDOM_PPB_ONE always. */
+/* Returns true with probability ppb / 1e9: never for 0, and always for RANDOM_PPB_ONE. */
 static inline bool random_hits(uint64_t bits, uint32_t ppb)
 {
     return random_below(bits, RANDOM_PPB_ONE) < ppb;
 }
 
-/* The probability that at least one of `draws` hits when each does with probability ppb:
- * 1 - (1 - p)^draws, in parts per billion, to the nearest. draws: 0 counts as 1. */
+/* Returns the probability that at least one of `draws` independent draws hits, if each does with
+ * probability ppb. That is 1 - (1 - p)^draws, rounded to parts per billion. A count of 0 is treated
+ * as 1. */
 uint32_t random_any_ppb(uint32_t ppb, uint32_t draws);
 
 /* A sequential generator over the same draws, for schedules and workloads. */

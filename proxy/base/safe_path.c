@@ -48,27 +48,27 @@ int safe_path_open_directory(int parent, const char *name, struct error *error)
                         "other users can write to it: run chmod go-w, or choose another directory");
 }
 
-/* Puts what a link leads to in front of the rest of the way. */
+/* Prepends a symbolic link's target to the rest of the path. */
 static int follow(int link, char rest[PATH_MAX])
 {
     struct stat status;
-    char way[PATH_MAX];
+    char target[PATH_MAX];
     if (fstat(link, &status))
         return -errno;
     if (!is_own_or_roots(&status))
         return -EPERM;
-    ssize_t length = readlinkat(link, "", way, sizeof(way));
+    ssize_t length = readlinkat(link, "", target, sizeof(target));
     if (length < 0)
         return -errno;
-    size_t room = sizeof(way) - (size_t)length;
+    size_t room = sizeof(target) - (size_t)length;
     if (strlen(rest) + 2 > room)
         return -ENAMETOOLONG;
-    snprintf(way + length, room, *rest ? "/%s" : "%s", rest);
-    memcpy(rest, way, strlen(way) + 1);
+    snprintf(target + length, room, *rest ? "/%s" : "%s", rest);
+    memcpy(rest, target, strlen(target) + 1);
     return 0;
 }
 
-/* Takes the first name of the rest: "/" when it begins with that. */
+/* Moves the first component of `rest` into `name`. For an absolute path, that component is "/". */
 static int take_name(char rest[PATH_MAX], char name[NAME_MAX + 1])
 {
     size_t length = *rest == '/' ? 1 : strcspn(rest, "/");
@@ -81,8 +81,8 @@ static int take_name(char rest[PATH_MAX], char name[NAME_MAX + 1])
     return 0;
 }
 
-/* Opens what has the name, the link itself if it is one. With `made`, a missing last one
- * is created. */
+/* Opens one path component without following a symbolic link. If `made` is not NULL, a missing last
+ * component is created as a directory. */
 static int open_step(int at, const char *name, bool last, bool *made)
 {
     const int flags = O_PATH | O_NOFOLLOW | O_CLOEXEC;
@@ -95,7 +95,8 @@ static int open_step(int at, const char *name, bool last, bool *made)
     return next < 0 ? -errno : next;
 }
 
-/* Goes there step by step, so that nobody can exchange a link once it was looked at. */
+/* Opens the path one component at a time, so that a link cannot be replaced after it was
+ * checked. */
 static int walk(const char *path, bool *made)
 {
     char rest[PATH_MAX], name[NAME_MAX + 1];

@@ -35,9 +35,10 @@ int safe_path_open_beneath(int directory, const char *shown, const char *name, s
  * entry that this user creates in it. Only then is it safe to use such an entry by its path. */
 bool safe_path_is_stable(const char *path);
 
-/* Opens for reading a file that somebody else has named: a regular one, this user's own or root's,
- * that nobody else can write to or has under another name. path: without a link at its end. The
- * descriptor, or -errno (-EPERM when it isn't such a file) with the path as place. */
+/* Opens an untrusted path for reading. It must be a regular file that belongs to this user or root,
+ * has one hard link, and is not writable by others. The last component must not be a symbolic link.
+ * Returns the descriptor, or -errno (-EPERM for an unsuitable file) with the path as the error's
+ * place. */
 int safe_path_open_file(const char *path, struct error *error);
 
 #endif

@@ -2,9 +2,9 @@
 #ifndef SEVER_BASE_SECRET_H
 #define SEVER_BASE_SECRET_H
 
-/* Takes a variable out of the environment, and overwrites its value where it stood: what is started
- * from now on does not get it, and /proc/PID/environ, which other processes of the user can read,
- * does not have it. While there is one thread. */
+/* Removes a variable from the environment, so that later child processes do not inherit it. It also
+ * overwrites the value in memory, because the user's other processes can read /proc/PID/environ.
+ * Call this before any thread starts. */
 void secret_forget(const char *name);
 
 #endif

@@ -34,7 +34,7 @@ void text_append_va(struct text *text, const char *format, va_list args)
 {
     va_list again;
     va_copy(again, args);
-    char line[256]; /* most fit, and are formatted once */
+    char line[256]; /* Most texts fit in here, and need to be formatted only once. */
     int length = vsnprintf(line, sizeof(line), format, args);
     if (length > 0 && (size_t)length < sizeof(line)) {
         text_append_bytes(text, line, (size_t)length);

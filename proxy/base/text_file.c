@@ -9,7 +9,8 @@
 
 #include "proxy/base/safe_path.h"
 
-/* All of it, or more than limit bytes. 0 or -errno. */
+/* Reads until the end of the file, or until there are more than `limit` bytes. Returns 0 or
+ * -errno. */
 static int read_all(int fd, size_t limit, struct text *content)
 {
     char buffer[65536];
@@ -22,10 +23,10 @@ static int read_all(int fd, size_t limit, struct text *content)
     return got < 0 ? -errno : 0;
 }
 
-/* By its mark, or since the first of two characters has a byte that is 0. */
+/* Detects UTF-16 by its byte-order mark, or by a zero byte in the first character. */
 static bool is_utf16(const char *bytes, size_t length)
 {
-    if (length >= 4 && !bytes[2] && !bytes[3]) /* no text has that, but a small binary number */
+    if (length >= 4 && !bytes[2] && !bytes[3]) /* This suggests a small binary number. */
         return false;
     return length >= 2 && (memcmp(bytes, "\xff\xfe", 2) == 0 || memcmp(bytes, "\xfe\xff", 2) == 0 ||
                            !bytes[0] != !bytes[1]);
@@ -36,7 +37,7 @@ size_t text_mark_length(const char *bytes, size_t length)
     return length >= 3 && memcmp(bytes, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
 }
 
-/* code: the result of reading the content. */
+/* Validates the content and removes a byte-order mark. `code` is the result of reading it. */
 static int finish(int code, const char *path, size_t limit, struct text *content,
                   struct error *error)
 {

@@ -22,7 +22,7 @@ enum { QUANTITY_MAX = 64, MALFORMED = -1, TOO_LARGE = -2 };
 
 struct unit {
     const char *names;  /* its spellings, separated by spaces; "" stands for a bare number */
-    uint64_t numerator; /* target units in one of these */
+    uint64_t numerator; /* This unit equals numerator / denominator target units. */
     uint64_t denominator;
 };
 
@@ -69,8 +69,8 @@ static const struct unit drift_units[] = {
 
 static const struct unit speed_units[] = {{"x ×", RANDOM_PPB_ONE, 1}, {NULL, 0, 0}};
 
-/* Reads digits[.digits] into billionths. Returns the first character after, NULL when there is no
- * number there or it is too large. */
+/* Reads digits[.digits] as billionths. Returns the position after the number, or NULL if it is
+ * missing or too large. */
 static const char *read_decimal(const char *text, wide *billionths)
 {
     wide value = 0;
@@ -162,7 +162,7 @@ static int read_quantity(const char *text, size_t length, const struct unit *uni
         name = skip_spaces(name);
         const struct unit *unit = find_unit(units, name, name_length(name));
         if (!unit && !previous && billionths == 0 && *name == '\0')
-            unit = &units[0]; /* zero needs no unit */
+            unit = &units[0]; /* Zero needs no unit. */
         if (!unit || (previous && (units != duration_units || unit >= previous)))
             return MALFORMED;
         if (billionths > ~(wide)0 / unit->numerator)
@@ -177,7 +177,8 @@ static int read_quantity(const char *text, size_t length, const struct unit *uni
     return 0;
 }
 
-/* Whether the word is a bare number, or ends in one after "=" or a sign, as "delay=80" does. */
+/* Returns whether the word is a bare number, or ends in one after "=" or a sign, as "delay=80"
+ * does. */
 static bool ends_in_number(const char *word)
 {
     size_t length = strlen(word), start = length;
@@ -354,7 +355,7 @@ int units_parse_unsigned(const char *text, const char *what, uint64_t *value, st
     return 0;
 }
 
-/* value / one with the fraction's trailing zeros cut. one: a power of ten. */
+/* Formats value / one without trailing zeros in the fraction. `one` must be a power of ten. */
 static int format_decimal(uint64_t value, uint64_t one, char *buffer)
 {
     int length = snprintf(buffer, UNITS_TEXT_MAX, "%" PRIu64, value / one);

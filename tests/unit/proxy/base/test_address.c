@@ -5,7 +5,7 @@
 
 #include "proxy/base/address.h"
 
-static void round_trips(void **state)
+static void addresses_round_trip_through_text(void **state)
 {
     (void)state;
     static const char *const cases[] = {"127.0.0.1:80", "[::1]:8080", "0.0.0.0:0", "unix:/tmp/x",
@@ -23,7 +23,7 @@ static void round_trips(void **state)
     assert_int_equal(address_port(&local), 7);
 }
 
-static void bad_ones_are_refused(void **state)
+static void invalid_addresses_are_refused(void **state)
 {
     (void)state;
     static const char *const cases[] = {"",
@@ -77,8 +77,9 @@ static void hosts_compare_without_port(void **state)
     assert_compare(address_parse_host("127.0.0.5:1", &b, NULL), <, 0);
 }
 
-/* Names are never looked up: a lookup may take seconds, and the control thread waits for nobody. */
-static void a_name_is_told_apart_at_once(void **state)
+/* Names are never resolved, because a lookup may take seconds and the control thread must not
+ * block. */
+static void host_names_other_than_localhost_are_refused(void **state)
 {
     (void)state;
     struct address address;
@@ -91,7 +92,7 @@ static void a_name_is_told_apart_at_once(void **state)
     assert_string_equal(address_format(&address, text), "127.0.0.1:7");
 }
 
-static void loopback_is_known(void **state)
+static void loopback_addresses_are_detected(void **state)
 {
     (void)state;
     static const struct {
@@ -108,7 +109,7 @@ static void loopback_is_known(void **state)
     }
 }
 
-static void ports_are_set(void **state)
+static void a_port_can_be_set_only_on_ip_addresses(void **state)
 {
     (void)state;
     struct address address;
@@ -124,7 +125,7 @@ static void ports_are_set(void **state)
     assert_false(address_is_loopback(&none));
 }
 
-static void hosts_are_told_without_port(void **state)
+static void hosts_are_formatted_without_the_port(void **state)
 {
     (void)state;
     struct address address;
@@ -153,7 +154,7 @@ static void host_bytes_are_read(void **state)
     assert_false(address_get_ipv6(&none, host));
 }
 
-static void any_is_known(void **state)
+static void wildcard_addresses_are_detected(void **state)
 {
     (void)state;
     static const char *const any[] = {"0.0.0.0:1", "[::]:0", "[::ffff:0.0.0.0]:9"};
@@ -170,15 +171,15 @@ static void any_is_known(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(round_trips),
-        cmocka_unit_test(bad_ones_are_refused),
+        cmocka_unit_test(addresses_round_trip_through_text),
+        cmocka_unit_test(invalid_addresses_are_refused),
         cmocka_unit_test(hosts_compare_without_port),
-        cmocka_unit_test(a_name_is_told_apart_at_once),
-        cmocka_unit_test(loopback_is_known),
-        cmocka_unit_test(ports_are_set),
-        cmocka_unit_test(hosts_are_told_without_port),
+        cmocka_unit_test(host_names_other_than_localhost_are_refused),
+        cmocka_unit_test(loopback_addresses_are_detected),
+        cmocka_unit_test(a_port_can_be_set_only_on_ip_addresses),
+        cmocka_unit_test(hosts_are_formatted_without_the_port),
         cmocka_unit_test(host_bytes_are_read),
-        cmocka_unit_test(any_is_known),
+        cmocka_unit_test(wildcard_addresses_are_detected),
     };
     return cmocka_run_group_tests_name("proxy/base/address", tests, NULL, NULL);
 }

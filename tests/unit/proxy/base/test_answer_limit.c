@@ -3,8 +3,8 @@
 #include "proxy/base/answer_limit.h"
 #include "proxy/base/monotonic.h"
 
-/* A burst at once, then the rate; what nobody used is not saved beyond the burst. */
-static void no_more_than_a_kernel_would(void **state)
+/* Idle time never earns more than one burst. */
+static void replies_are_limited_to_a_burst_and_then_a_steady_rate(void **state)
 {
     (void)state;
     struct answer_limit limit = {0};
@@ -13,7 +13,7 @@ static void no_more_than_a_kernel_would(void **state)
     for (int i = 0; i < 1000; i++)
         allowed += answer_limit_allow(&limit, ANSWER_LIMIT_BURST, now_ns);
     assert_int_equal(allowed, ANSWER_LIMIT_BURST);
-    for (int i = 0; i < 10000; i++) /* for one second */
+    for (int i = 0; i < 10000; i++) /* This takes one second. */
         allowed += answer_limit_allow(&limit, ANSWER_LIMIT_BURST, now_ns += NS_PER_MS / 10);
     assert_int_equal(allowed, ANSWER_LIMIT_BURST + ANSWER_LIMIT_PER_S);
     now_ns += 3600 * NS_PER_S;
@@ -26,7 +26,7 @@ static void no_more_than_a_kernel_would(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_more_than_a_kernel_would),
+        cmocka_unit_test(replies_are_limited_to_a_burst_and_then_a_steady_rate),
     };
     return cmocka_run_group_tests_name("proxy/base/answer_limit", tests, NULL, NULL);
 }

@@ -24,7 +24,7 @@ static void append_keeps_the_items_and_evaluates_the_value_before_counting(void 
     free(pairs);
 }
 
-static void reserve_doubles_or_takes_what_is_wanted(void **state)
+static void reserve_doubles_the_capacity_or_grows_to_the_request(void **state)
 {
     (void)state;
     int *numbers = NULL;
@@ -48,7 +48,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(append_keeps_the_items_and_evaluates_the_value_before_counting),
-        cmocka_unit_test(reserve_doubles_or_takes_what_is_wanted),
+        cmocka_unit_test(reserve_doubles_the_capacity_or_grows_to_the_request),
     };
     return cmocka_run_group_tests_name("array", tests, NULL, NULL);
 }

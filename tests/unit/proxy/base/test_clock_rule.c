@@ -1,4 +1,4 @@
-/* A clock's rule under virtual time, from its words to the nanosecond. */
+/* Tests the parsing of clock rules, and their exact effect in virtual time. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -28,7 +28,7 @@ static void set(struct clock_shift *shift, const char *line, int64_t now_ns)
     clock_shift_set(shift, &rule, now_ns);
 }
 
-static void a_strobe_takes_turns_around_the_offset(void **state)
+static void a_strobe_alternates_around_the_offset(void **state)
 {
     struct clock_shift shift = {0};
     (void)state;
@@ -41,17 +41,17 @@ static void a_strobe_takes_turns_around_the_offset(void **state)
     assert_int_equal(clock_shift_at(&shift, 15 * MS), SECOND);
 }
 
-static void a_step_comes_at_its_time(void **state)
+static void a_clock_steps_exactly_after_the_delay(void **state)
 {
     struct clock_shift shift = {0};
     (void)state;
     set(&shift, "step -5s after 10s", SECOND);
-    set(&shift, "step -5s after 10s", 9 * SECOND); /* does not begin again */
+    set(&shift, "step -5s after 10s", 9 * SECOND); /* The same rule does not restart the timer. */
     assert_int_equal(clock_shift_at(&shift, 11 * SECOND - 1), 0);
     assert_int_equal(clock_shift_at(&shift, 11 * SECOND), -5 * SECOND);
 }
 
-static void a_frozen_clock_goes_on_where_it_stood(void **state)
+static void a_frozen_clock_resumes_where_it_stopped(void **state)
 {
     struct clock_shift shift = {0};
     (void)state;
@@ -62,7 +62,7 @@ static void a_frozen_clock_goes_on_where_it_stood(void **state)
     assert_int_equal(10 * SECOND + clock_shift_at(&shift, 10 * SECOND), 2002 * MS);
 }
 
-static void a_slew_arrives_without_a_jump_and_stays(void **state)
+static void a_slew_reaches_its_offset_gradually_and_stops(void **state)
 {
     (void)state;
     for (int64_t sign = -1; sign <= 1; sign += 2) {
@@ -79,7 +79,7 @@ static void a_slew_arrives_without_a_jump_and_stays(void **state)
     }
 }
 
-static void an_interrupted_slew_leaves_nothing_behind(void **state)
+static void an_interrupted_slew_does_not_carry_over(void **state)
 {
     struct clock_shift shift = {0};
     (void)state;
@@ -90,10 +90,10 @@ static void an_interrupted_slew_leaves_nothing_behind(void **state)
     set(&shift, "drift 1% slew 20%", 12 * SECOND);
     assert_int_equal(clock_shift_at(&shift, 12 * SECOND), 3599 * SECOND);
     set(&shift, "+2ms", 13 * SECOND);
-    assert_int_equal(clock_shift_at(&shift, 13 * SECOND), 12 * MS); /* with the drift's gain */
+    assert_int_equal(clock_shift_at(&shift, 13 * SECOND), 12 * MS); /* The drift has added 10 ms. */
 }
 
-static void a_date_is_reached_whatever_the_clock_had_gained(void **state)
+static void a_date_overrides_accumulated_drift(void **state)
 {
     struct clock_shift shift = {0};
     (void)state;
@@ -116,7 +116,7 @@ static void the_fastest_clock_does_not_overflow(void **state)
     assert_int_equal(clock_shift_real_interval(&shift, 19500 * MS), 1950 * MS);
 }
 
-static void rules_are_written_back(void **state)
+static void rules_are_formatted_in_canonical_form(void **state)
 {
     static const char *const cases[][2] = {
         {"drift 0", "true time"},
@@ -142,7 +142,7 @@ static void rules_are_written_back(void **state)
     }
 }
 
-static void what_makes_no_sense_is_refused(void **state)
+static void invalid_clock_rules_are_refused(void **state)
 {
     static const char *const cases[][2] = {
         {"strobe 1s", "given together"},
@@ -182,15 +182,15 @@ static void what_makes_no_sense_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_strobe_takes_turns_around_the_offset),
-        cmocka_unit_test(a_step_comes_at_its_time),
-        cmocka_unit_test(a_frozen_clock_goes_on_where_it_stood),
-        cmocka_unit_test(a_slew_arrives_without_a_jump_and_stays),
-        cmocka_unit_test(an_interrupted_slew_leaves_nothing_behind),
-        cmocka_unit_test(a_date_is_reached_whatever_the_clock_had_gained),
+        cmocka_unit_test(a_strobe_alternates_around_the_offset),
+        cmocka_unit_test(a_clock_steps_exactly_after_the_delay),
+        cmocka_unit_test(a_frozen_clock_resumes_where_it_stopped),
+        cmocka_unit_test(a_slew_reaches_its_offset_gradually_and_stops),
+        cmocka_unit_test(an_interrupted_slew_does_not_carry_over),
+        cmocka_unit_test(a_date_overrides_accumulated_drift),
         cmocka_unit_test(the_fastest_clock_does_not_overflow),
-        cmocka_unit_test(rules_are_written_back),
-        cmocka_unit_test(what_makes_no_sense_is_refused),
+        cmocka_unit_test(rules_are_formatted_in_canonical_form),
+        cmocka_unit_test(invalid_clock_rules_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 
 #include "proxy/base/crc32c.h"
 
-static void crc32c_is_the_standard_one(void **state)
+static void crc32c_matches_the_standard_test_vectors(void **state)
 {
     (void)state;
     uint8_t zeros[32] = {0};
@@ -12,7 +12,7 @@ static void crc32c_is_the_standard_one(void **state)
     assert_int_equal(crc32c(0, "", 0), 0);
 }
 
-static void the_table_agrees_at_each_length_and_alignment(void **state)
+static void the_table_fallback_agrees_at_each_length_and_alignment(void **state)
 {
     (void)state;
     uint8_t bytes[80];
@@ -27,8 +27,8 @@ static void the_table_agrees_at_each_length_and_alignment(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(crc32c_is_the_standard_one),
-        cmocka_unit_test(the_table_agrees_at_each_length_and_alignment),
+        cmocka_unit_test(crc32c_matches_the_standard_test_vectors),
+        cmocka_unit_test(the_table_fallback_agrees_at_each_length_and_alignment),
     };
     return cmocka_run_group_tests_name("base/crc32c", tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include "proxy/base/internet_checksum.h"
 #include "proxy/base/random.h"
 
-/* As in the books: word by word, in big-endian. */
+/* This reference implementation adds one big-endian word at a time. */
 static uint16_t plain_checksum(const unsigned char *bytes, size_t length)
 {
     uint32_t sum = 0;
@@ -23,7 +23,7 @@ static uint16_t in_host_order(uint16_t checksum)
     return (uint16_t)(bytes[0] << 8 | bytes[1]);
 }
 
-static void examples_of_rfc_1071(void **state)
+static void checksums_match_the_examples_of_rfc_1071(void **state)
 {
     (void)state;
     uint16_t sum = internet_checksum("\x00\x01\xf2\x03\xf4\xf5\xf6\xf7", 8);
@@ -34,7 +34,7 @@ static void examples_of_rfc_1071(void **state)
     assert_memory_equal(&sum, "\xff\xff", 2);
 }
 
-static void all_lengths_and_alignments(void **state)
+static void checksums_are_correct_for_all_lengths_and_alignments(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 1};
@@ -48,7 +48,7 @@ static void all_lengths_and_alignments(void **state)
     assert_int_equal(in_host_order(internet_checksum(bytes, 65535)), plain_checksum(bytes, 65535));
 }
 
-static void pieces_and_large_sums(void **state)
+static void incremental_and_large_sums_fold_correctly(void **state)
 {
     (void)state;
     static unsigned char ones[65536];
@@ -67,9 +67,9 @@ static void pieces_and_large_sums(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(examples_of_rfc_1071),
-        cmocka_unit_test(all_lengths_and_alignments),
-        cmocka_unit_test(pieces_and_large_sums),
+        cmocka_unit_test(checksums_match_the_examples_of_rfc_1071),
+        cmocka_unit_test(checksums_are_correct_for_all_lengths_and_alignments),
+        cmocka_unit_test(incremental_and_large_sums_fold_correctly),
     };
     return cmocka_run_group_tests_name("proxy/base/internet_checksum", tests, NULL, NULL);
 }

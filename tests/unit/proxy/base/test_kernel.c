@@ -1,5 +1,5 @@
-/* On a kernel that has the new system calls, on one that does not, and in a container whose profile
- * was written before them: a seccomp filter refuses them with ENOSYS, then with EPERM. */
+/* Tests the system call wrappers with and without close_range. A seccomp filter imitates an old
+ * kernel with ENOSYS, and an old container profile with EPERM. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -27,7 +27,7 @@ static bool is_open(int fd)
 static void all_descriptors_are_closed(void)
 {
     enum { FIRST = 200, COUNT = 300, STEP = 2 };
-    assert_int_equal(kernel_close_from(FIRST), 0); /* what the test's own parent has left */
+    assert_int_equal(kernel_close_from(FIRST), 0); /* This closes inherited descriptors. */
     for (int i = 0; i < COUNT; i++)
         assert_int_equal(dup2(STDIN_FILENO, FIRST + STEP * i), FIRST + STEP * i);
     assert_int_equal(kernel_close_from_at_exec(FIRST + STEP), 0);
@@ -41,7 +41,7 @@ static void all_descriptors_are_closed(void)
     close(FIRST);
 }
 
-static void descriptors_are_closed_whatever_the_kernel_has(void **state)
+static void descriptors_are_closed_with_or_without_close_range(void **state)
 {
     (void)state;
     all_descriptors_are_closed();
@@ -54,7 +54,7 @@ static void descriptors_are_closed_whatever_the_kernel_has(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(descriptors_are_closed_whatever_the_kernel_has),
+        cmocka_unit_test(descriptors_are_closed_with_or_without_close_range),
     };
     return cmocka_run_group_tests_name("proxy/base kernel", tests, NULL, NULL);
 }

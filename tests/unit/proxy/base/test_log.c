@@ -1,4 +1,4 @@
-/* What is not written to a log that nobody reads, or that is full, is counted, and stops nobody. */
+/* Tests the log, which must never block and must count the lines that it could not write. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -12,7 +12,7 @@
 
 static int saved, ends[2];
 
-/* Standard error is a pipe from here on. */
+/* Redirects standard error to a pipe. */
 static int set_up(void **state)
 {
     (void)state;
@@ -30,7 +30,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* All that is in the pipe. */
+/* Returns everything that is in the pipe. */
 static const char *read_all(void)
 {
     static char text[1 << 18];
@@ -50,7 +50,7 @@ static size_t count_of(const char *text, const char *word)
     return count;
 }
 
-static void lines_are_whole_and_limited(void **state)
+static void log_lines_end_in_a_newline_even_when_truncated(void **state)
 {
     (void)state;
     char filler[2000];
@@ -69,7 +69,7 @@ static void lines_are_whole_and_limited(void **state)
     assert_int_equal(text[1022], '\n');
 }
 
-static void what_is_not_shown_is_not_even_evaluated(void **state)
+static void disabled_debug_lines_do_not_evaluate_their_arguments(void **state)
 {
     (void)state;
     int evaluated = 0;
@@ -80,7 +80,7 @@ static void what_is_not_shown_is_not_even_evaluated(void **state)
     assert_string_equal(read_all(), "");
 }
 
-static void lines_of_one_thing_have_its_number(void **state)
+static void debug_lines_begin_with_the_object_number(void **state)
 {
     (void)state;
     log_set_level(LOG_LEVEL_DEBUG);
@@ -95,7 +95,7 @@ static void lines_of_one_thing_have_its_number(void **state)
     assert_non_null(strstr(text, "Z debug #2 ends\n"));
 }
 
-static void a_pipe_that_is_not_read_stops_nobody(void **state)
+static void a_full_pipe_loses_lines_instead_of_blocking(void **state)
 {
     (void)state;
     enum { LINES = 5000 };
@@ -112,7 +112,7 @@ static void a_pipe_that_is_not_read_stops_nobody(void **state)
     assert_non_null(strstr(text, "the next one\n"));
 }
 
-static void a_full_disk_stops_nobody(void **state)
+static void lines_lost_to_a_full_disk_are_counted(void **state)
 {
     (void)state;
     int full = open("/dev/full", O_WRONLY | O_CLOEXEC);
@@ -129,9 +129,10 @@ static void a_full_disk_stops_nobody(void **state)
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-    const struct CMUnitTest tests[] = {
-        TEST(lines_are_whole_and_limited), TEST(what_is_not_shown_is_not_even_evaluated),
-        TEST(lines_of_one_thing_have_its_number), TEST(a_pipe_that_is_not_read_stops_nobody),
-        TEST(a_full_disk_stops_nobody)};
+    const struct CMUnitTest tests[] = {TEST(log_lines_end_in_a_newline_even_when_truncated),
+                                       TEST(disabled_debug_lines_do_not_evaluate_their_arguments),
+                                       TEST(debug_lines_begin_with_the_object_number),
+                                       TEST(a_full_pipe_loses_lines_instead_of_blocking),
+                                       TEST(lines_lost_to_a_full_disk_are_counted)};
     return cmocka_run_group_tests_name("proxy/base/log", tests, NULL, NULL);
 }

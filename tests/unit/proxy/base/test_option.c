@@ -83,7 +83,7 @@ static void options_and_operands_can_be_mixed(void **state)
     assert_true(settings.memory_bytes == 4096 && settings.time_ns == 1000);
 }
 
-static void mistakes_name_the_option(void **state)
+static void error_messages_name_the_option(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -141,7 +141,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(options_and_operands_can_be_mixed),
-        cmocka_unit_test(mistakes_name_the_option),
+        cmocka_unit_test(error_messages_name_the_option),
         cmocka_unit_test(styles_change_the_accepted_spellings),
         cmocka_unit_test(help_is_aligned_and_wrapped),
     };

@@ -19,8 +19,8 @@ static void draws_depend_on_key_and_sequence_alone(void **state)
                          random_key_fold(random_key_fold(0, 2), 1));
 }
 
-/* Chi-square of 256 buckets over the high and the low byte, for consecutive sequences, consecutive
- * keys and consecutive draws: 255 degrees of freedom, 99.9 % below 330.5. */
+/* Returns the chi-square statistic of 256 buckets. With 255 degrees of freedom, it is below 330.5
+ * with a probability of 99.9 %. */
 static double chi_square(const unsigned *counts, unsigned total)
 {
     double expected = total / 256.0, sum = 0;
@@ -48,19 +48,19 @@ static void draws_are_uniform_along_each_axis(void **state)
     }
 }
 
-static void neighbours_are_independent(void **state)
+static void consecutive_draws_are_independent(void **state)
 {
     (void)state;
     enum { TOTAL = 1 << 18 };
     unsigned counts[256] = {0};
-    for (uint64_t i = 0; i < TOTAL; i++) { /* four bits of each of two neighbours */
+    for (uint64_t i = 0; i < TOTAL; i++) { /* A bucket combines four bits from each of two draws. */
         uint64_t pair = (random_draw(9, i, 0) >> 60) << 4 | random_draw(9, i + 1, 0) >> 60;
         counts[pair]++;
     }
     assert_compare(chi_square(counts, TOTAL), <, 330.5);
 }
 
-static void below_stays_in_bounds(void **state)
+static void random_below_stays_in_bounds(void **state)
 {
     (void)state;
     assert_int_equal(random_below(0, 10), 0);
@@ -69,11 +69,11 @@ static void below_stays_in_bounds(void **state)
     unsigned counts[10] = {0};
     for (uint64_t i = 0; i < 100000; i++)
         counts[random_below(random_draw(4, i, 0), 10)]++;
-    for (int i = 0; i < 10; i++) /* 10000 expected, sigma 95 */
+    for (int i = 0; i < 10; i++) /* The mean is 10000, and sigma is 95. */
         assert_in_range(counts[i], 9500, 10500);
 }
 
-static void probabilities_at_the_ends_and_between(void **state)
+static void random_hits_matches_the_probability(void **state)
 {
     (void)state;
     assert_false(random_hits(0, 0));
@@ -81,10 +81,10 @@ static void probabilities_at_the_ends_and_between(void **state)
     unsigned hits = 0;
     for (uint64_t i = 0; i < 1000000; i++)
         hits += random_hits(random_draw(11, i, 0), RANDOM_PPB_ONE / 20);
-    assert_in_range(hits, 49100, 50900); /* 50000, sigma 218 */
+    assert_in_range(hits, 49100, 50900); /* The mean is 50000, and sigma is 218. */
 }
 
-static void streams_repeat(void **state)
+static void streams_with_the_same_key_are_identical(void **state)
 {
     (void)state;
     struct random_stream a = {.key = 5}, b = {.key = 5}, c = {.key = 6};
@@ -97,7 +97,7 @@ static void streams_repeat(void **state)
     assert_true(differs);
 }
 
-static void any_of_many_draws_is_exact(void **state)
+static void the_probability_of_at_least_one_hit_is_exact(void **state)
 {
     (void)state;
     static const uint32_t probabilities[] = {0,         1,         2,         999,
@@ -117,11 +117,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(draws_depend_on_key_and_sequence_alone),
         cmocka_unit_test(draws_are_uniform_along_each_axis),
-        cmocka_unit_test(neighbours_are_independent),
-        cmocka_unit_test(below_stays_in_bounds),
-        cmocka_unit_test(probabilities_at_the_ends_and_between),
-        cmocka_unit_test(streams_repeat),
-        cmocka_unit_test(any_of_many_draws_is_exact),
+        cmocka_unit_test(consecutive_draws_are_independent),
+        cmocka_unit_test(random_below_stays_in_bounds),
+        cmocka_unit_test(random_hits_matches_the_probability),
+        cmocka_unit_test(streams_with_the_same_key_are_identical),
+        cmocka_unit_test(the_probability_of_at_least_one_hit_is_exact),
     };
     return cmocka_run_group_tests_name("proxy/base/random", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Whom a folder or a file belongs to, and who can change it. What other users own is made by root:
- * an ordinary user's run leaves those tests out. */
+/* Tests the checks of ownership and permissions. Only root can create files for other users, so
+ * those tests are skipped for an ordinary user. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -31,7 +31,7 @@ static int tear_down(void **state)
     return rmdir("folder") || chdir("/") || rmdir(top) ? -1 : 0;
 }
 
-static int open_folder(const char *name, struct error *error)
+static int open_directory(const char *name, struct error *error)
 {
     *error = (struct error){0};
     int fd = safe_path_open_directory(AT_FDCWD, name, error);
@@ -59,25 +59,25 @@ static void make_file(void)
     close(fd);
 }
 
-static void a_folder_that_others_can_write_to_is_refused(void **state)
+static void a_world_writable_directory_is_refused(void **state)
 {
     struct error error;
     (void)state;
-    assert_int_equal(open_folder("folder", &error), 0);
+    assert_int_equal(open_directory("folder", &error), 0);
     assert_int_equal(chmod("folder", 0757), 0);
-    assert_int_equal(open_folder("folder", &error), -EPERM);
+    assert_int_equal(open_directory("folder", &error), -EPERM);
     assert_non_null(strstr(error.message, "chmod go-w"));
     assert_string_equal(error.place, "folder");
-    assert_int_equal(open_folder("/tmp", &error), -EPERM);
-    assert_int_equal(open_folder("none", &error), -ENOENT);
+    assert_int_equal(open_directory("/tmp", &error), -EPERM);
+    assert_int_equal(open_directory("none", &error), -ENOENT);
 }
 
-static void a_link_to_a_folder_is_refused(void **state)
+static void a_symlink_to_a_directory_is_refused(void **state)
 {
     struct error error;
     (void)state;
     assert_int_equal(symlink("folder", "link"), 0);
-    assert_int_equal(open_folder("link", &error), -ENOTDIR);
+    assert_int_equal(open_directory("link", &error), -ENOTDIR);
     assert_non_null(strstr(error.message, "link"));
 }
 
@@ -90,7 +90,7 @@ static int make_directory(const char *name, bool *made, struct error *error)
     return fd < 0 ? fd : 0;
 }
 
-static void a_named_folder_is_made_also_where_ones_own_links_lead(void **state)
+static void a_directory_is_created_through_the_users_own_symlinks(void **state)
 {
     bool made;
     struct error error;
@@ -115,7 +115,7 @@ static void a_named_folder_is_made_also_where_ones_own_links_lead(void **state)
     assert_int_equal(make_directory("folder/file/new", &made, &error), -ENOTDIR);
 }
 
-static void no_link_of_another_user_is_followed_to_a_folder(void **state)
+static void another_users_symlink_is_not_followed(void **state)
 {
     bool made;
     struct error error;
@@ -129,27 +129,27 @@ static void no_link_of_another_user_is_followed_to_a_folder(void **state)
     assert_int_equal(access("folder/new", F_OK), -1);
 }
 
-static void a_folder_of_another_user_is_refused(void **state)
+static void another_users_directory_is_refused(void **state)
 {
     struct error error;
     (void)state;
     if (geteuid() != 0)
         skip();
     assert_int_equal(chown("folder", OTHER, OTHER), 0);
-    assert_int_equal(open_folder("folder", &error), -EPERM);
+    assert_int_equal(open_directory("folder", &error), -EPERM);
     assert_non_null(strstr(error.message, "belongs to user 65534"));
 }
 
-static void a_group_counts_unless_it_is_the_owners(void **state)
+static void only_the_owners_private_group_may_have_write_access(void **state)
 {
     struct error error;
     (void)state;
     if (geteuid() != 0)
         skip();
     assert_int_equal(chmod("folder", 0775), 0);
-    assert_int_equal(open_folder("folder", &error), 0);
+    assert_int_equal(open_directory("folder", &error), 0);
     assert_int_equal(chown("folder", 0, OWN_GROUP), 0);
-    assert_int_equal(open_folder("folder", &error), -EPERM);
+    assert_int_equal(open_directory("folder", &error), -EPERM);
 }
 
 static void a_file_is_opened_when_nobody_else_can_change_it(void **state)
@@ -169,7 +169,7 @@ static void a_file_is_opened_when_nobody_else_can_change_it(void **state)
     assert_int_equal(unlink("folder/pipe"), 0);
 }
 
-static void no_link_is_followed_to_a_file(void **state)
+static void a_symlink_to_a_file_is_refused(void **state)
 {
     (void)state;
     make_file();
@@ -177,7 +177,7 @@ static void no_link_is_followed_to_a_file(void **state)
     assert_int_equal(open_file("link"), -ELOOP);
 }
 
-static void roots_file_is_for_everybody(void **state)
+static void a_file_owned_by_root_is_accepted_for_any_user(void **state)
 {
     (void)state;
     if (geteuid() != 0)
@@ -192,20 +192,20 @@ static void roots_file_is_for_everybody(void **state)
     assert_int_equal(open_file("folder/file"), -EPERM);
 }
 
-#define GUARD_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        GUARD_TEST(a_folder_that_others_can_write_to_is_refused),
-        GUARD_TEST(a_link_to_a_folder_is_refused),
-        GUARD_TEST(a_named_folder_is_made_also_where_ones_own_links_lead),
-        GUARD_TEST(no_link_of_another_user_is_followed_to_a_folder),
-        GUARD_TEST(a_folder_of_another_user_is_refused),
-        GUARD_TEST(a_group_counts_unless_it_is_the_owners),
-        GUARD_TEST(a_file_is_opened_when_nobody_else_can_change_it),
-        GUARD_TEST(no_link_is_followed_to_a_file),
-        GUARD_TEST(roots_file_is_for_everybody),
+        TEST(a_world_writable_directory_is_refused),
+        TEST(a_symlink_to_a_directory_is_refused),
+        TEST(a_directory_is_created_through_the_users_own_symlinks),
+        TEST(another_users_symlink_is_not_followed),
+        TEST(another_users_directory_is_refused),
+        TEST(only_the_owners_private_group_may_have_write_access),
+        TEST(a_file_is_opened_when_nobody_else_can_change_it),
+        TEST(a_symlink_to_a_file_is_refused),
+        TEST(a_file_owned_by_root_is_accepted_for_any_user),
     };
-    return cmocka_run_group_tests_name("proxy/base guard", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("proxy/base/safe_path", tests, NULL, NULL);
 }

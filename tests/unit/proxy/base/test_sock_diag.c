@@ -81,7 +81,8 @@ static void list_and_find(const char *listen_on, const char *connect_to)
     address_set_port(&target, seen.port);
     assert_int_equal(connect(client, (struct sockaddr *)&target.storage, target.length), 0);
     int server = accept(listener, NULL, NULL), fd = socket(AF_NETLINK, SOCK_RAW, NETLINK_SOCK_DIAG);
-    for (int round = 0; round < 2; round++) { /* The second must skip the rest of the first. */
+    /* The second dump must skip the first one's remains. */
+    for (int round = 0; round < 2; round++) {
         seen.enough = seen.count + 1;
         assert_int_equal(sock_diag_list_in(fd, 1u << TCP_ESTABLISHED, see, &seen), 0);
         assert_int_equal(seen.count, seen.enough);

@@ -113,11 +113,11 @@ static void sleeping_ends_at_the_deadline(void **state)
     uint64_t deadline = monotonic_now_ns() + 5 * NS_PER_MS;
     assert_int_equal(monotonic_sleep_until(deadline), 0);
     assert_compare(monotonic_now_ns(), >=, deadline);
-    assert_int_equal(monotonic_sleep_until(deadline), 0); /* in the past: at once */
+    assert_int_equal(monotonic_sleep_until(deadline), 0); /* A past deadline returns at once. */
     assert_compare(wall_now_ns(), >, INT64_C(1700000000000000000));
 }
 
-static void decimals_are_those_of_printf(void **state)
+static void decimal_formatting_matches_printf(void **state)
 {
     (void)state;
     static const int64_t values[] = {0, 9, 10, -1, -10, 999999, INT64_MAX, INT64_MIN};
@@ -131,7 +131,7 @@ static void decimals_are_those_of_printf(void **state)
     }
 }
 
-static void a_format_of_any_length_is_whole(void **state)
+static void formatted_text_is_never_truncated(void **state)
 {
     (void)state;
     for (int length = 1; length < 600; length++) {
@@ -146,8 +146,8 @@ static void a_format_of_any_length_is_whole(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(decimals_are_those_of_printf),
-        cmocka_unit_test(a_format_of_any_length_is_whole),
+        cmocka_unit_test(decimal_formatting_matches_printf),
+        cmocka_unit_test(formatted_text_is_never_truncated),
         cmocka_unit_test(text_grows_and_clears),
         cmocka_unit_test(errors_carry_place_and_message),
         cmocka_unit_test(log_lines_have_time_and_level),

@@ -1,4 +1,4 @@
-/* Files as people save them. */
+/* Tests the reading of text files in the encodings that editors produce. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -13,7 +13,7 @@ enum { LIMIT = 100000 };
 
 static struct error error;
 
-/* Writes the bytes into a file and reads it. The text is the caller's to free. */
+/* Writes the bytes to a file and reads it back. The caller frees the text. */
 static int read_bytes(const char *bytes, size_t length, struct text *content)
 {
     char path[] = "/tmp/sever-text-XXXXXX";
@@ -33,7 +33,7 @@ static int read_bytes(const char *bytes, size_t length, struct text *content)
 
 #define BYTES(text) text, sizeof(text) - 1
 
-static void the_mark_of_utf8_is_no_text(void **state)
+static void a_leading_byte_order_mark_is_removed(void **state)
 {
     (void)state;
     static const struct {
@@ -57,7 +57,7 @@ static void the_mark_of_utf8_is_no_text(void **state)
     }
 }
 
-static void utf16_is_told_as_what_it_is(void **state)
+static void utf16_files_are_detected_and_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -76,7 +76,7 @@ static void utf16_is_told_as_what_it_is(void **state)
     }
 }
 
-static void what_cannot_be_read_is_told_with_its_path(void **state)
+static void read_errors_include_the_path(void **state)
 {
     (void)state;
     struct text content = {0};
@@ -96,9 +96,9 @@ static void what_cannot_be_read_is_told_with_its_path(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_mark_of_utf8_is_no_text),
-        cmocka_unit_test(utf16_is_told_as_what_it_is),
-        cmocka_unit_test(what_cannot_be_read_is_told_with_its_path),
+        cmocka_unit_test(a_leading_byte_order_mark_is_removed),
+        cmocka_unit_test(utf16_files_are_detected_and_refused),
+        cmocka_unit_test(read_errors_include_the_path),
     };
     return cmocka_run_group_tests_name("proxy/base/text_file", tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static void durations_are_exact(void **state)
     }
 }
 
-static void bad_durations_say_what_to_write(void **state)
+static void invalid_durations_are_refused_with_advice(void **state)
 {
     (void)state;
     static const char *const cases[] = {"",
@@ -72,7 +72,7 @@ static void bad_durations_say_what_to_write(void **state)
     }
 }
 
-static void spreads(void **state)
+static void durations_with_jitter_are_parsed(void **state)
 {
     (void)state;
     uint64_t ns, spread;
@@ -104,7 +104,7 @@ static void offsets_have_signs(void **state)
     assert_compare(units_parse_offset("--1s", &ns, NULL), <, 0);
 }
 
-static void probabilities(void **state)
+static void probabilities_are_parsed_and_formatted(void **state)
 {
     (void)state;
     uint32_t ppb;
@@ -124,8 +124,8 @@ static void probabilities(void **state)
     assert_compare(units_parse_probability("five", &ppb, NULL), <, 0);
 }
 
-/* "loss n1 n2 1" is one percent for some, and all of it for others. */
-static void shares_of_one_have_a_unit(void **state)
+/* In "loss n1 n2 1", some users mean 1 % and others mean 100 %. */
+static void a_share_of_1_without_a_unit_is_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -147,7 +147,7 @@ static void shares_of_one_have_a_unit(void **state)
     }
 }
 
-static void rates_and_sizes(void **state)
+static void rates_and_sizes_are_parsed(void **state)
 {
     (void)state;
     uint64_t value;
@@ -172,7 +172,8 @@ static void rates_and_sizes(void **state)
     assert_compare(units_parse_rate("0mbit", &value, NULL), <, 0);
     assert_compare(units_parse_rate("10", &value, NULL), <, 0);
     assert_compare(units_parse_rate("10mb", &value, NULL), <, 0);
-    assert_compare(units_parse_rate("10mbps", &value, NULL), <, 0); /* bytes for tc, else bits */
+    /* This unit is ambiguous, because tc reads it as bytes and most people as bits. */
+    assert_compare(units_parse_rate("10mbps", &value, NULL), <, 0);
     assert_int_equal(units_parse_size("64 KiB", &value, NULL), 0);
     assert_int_equal(value, 65536);
     assert_int_equal(units_parse_size("1500", &value, NULL), 0);
@@ -180,7 +181,7 @@ static void rates_and_sizes(void **state)
     assert_compare(units_parse_size("1500b", &value, NULL), <, 0);
 }
 
-static void drifts_and_integers(void **state)
+static void drifts_and_integers_are_parsed(void **state)
 {
     (void)state;
     int64_t value;
@@ -203,7 +204,7 @@ static void drifts_and_integers(void **state)
         units_parse_integer("99999999999999999999999999", 0, INT64_MAX, "n", &value, NULL), <, 0);
 }
 
-static void a_number_and_a_unit_belong_together(void **state)
+static void a_number_followed_by_a_unit_word_is_recognized(void **state)
 {
     (void)state;
     assert_true(units_belong_together("100", "ms"));
@@ -220,14 +221,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(durations_are_exact),
-        cmocka_unit_test(bad_durations_say_what_to_write),
-        cmocka_unit_test(spreads),
-        cmocka_unit_test(a_number_and_a_unit_belong_together),
+        cmocka_unit_test(invalid_durations_are_refused_with_advice),
+        cmocka_unit_test(durations_with_jitter_are_parsed),
+        cmocka_unit_test(a_number_followed_by_a_unit_word_is_recognized),
         cmocka_unit_test(offsets_have_signs),
-        cmocka_unit_test(probabilities),
-        cmocka_unit_test(shares_of_one_have_a_unit),
-        cmocka_unit_test(rates_and_sizes),
-        cmocka_unit_test(drifts_and_integers),
+        cmocka_unit_test(probabilities_are_parsed_and_formatted),
+        cmocka_unit_test(a_share_of_1_without_a_unit_is_refused),
+        cmocka_unit_test(rates_and_sizes_are_parsed),
+        cmocka_unit_test(drifts_and_integers_are_parsed),
     };
     return cmocka_run_group_tests_name("proxy/base/units", tests, NULL, NULL);
 }

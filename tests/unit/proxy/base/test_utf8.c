@@ -5,7 +5,7 @@
 
 #include "proxy/base/utf8.h"
 
-static void the_limits_of_each_form_are_decoded_unless_truncated(void **state)
+static void boundary_code_points_are_decoded_unless_truncated(void **state)
 {
     (void)state;
     static const struct {
@@ -43,7 +43,7 @@ static void invalid_sequences_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_limits_of_each_form_are_decoded_unless_truncated),
+        cmocka_unit_test(boundary_code_points_are_decoded_unless_truncated),
         cmocka_unit_test(invalid_sequences_are_refused),
     };
     return cmocka_run_group_tests_name("utf8", tests, NULL, NULL);

@@ -9,7 +9,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
 
-static void the_two_waits_differ_only_in_precedence(void **state)
+static void only_wait_input_prefers_data_to_a_timeout_or_abort(void **state)
 {
     (void)state;
     int ready = eventfd(1, 0), idle = eventfd(0, 0);
@@ -30,7 +30,7 @@ static void the_two_waits_differ_only_in_precedence(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_two_waits_differ_only_in_precedence),
+        cmocka_unit_test(only_wait_input_prefers_data_to_a_timeout_or_abort),
     };
     return cmocka_run_group_tests_name("wait", tests, NULL, NULL);
 }
