@@ -7,7 +7,8 @@
 
 /* Returns whether after_ns is over. Without after_ns the time is not compared, because a turn's
  * timestamp may predate the fault. */
-static bool is_time(const struct fault_entry *entry, const struct fault_flow *flow, uint64_t now_ns)
+static bool has_started(const struct fault_entry *entry, const struct fault_flow *flow,
+                        uint64_t now_ns)
 {
     if (entry->spec->after_ns == 0 || !flow->states)
         return true;
@@ -16,16 +17,17 @@ static bool is_time(const struct fault_entry *entry, const struct fault_flow *fl
     return now_ns >= stage_time_add(since_ns, entry->spec->after_ns);
 }
 
-/* Whether the fault acts on this connection now. It is counted in any case. */
-static bool is_meant(const struct fault_entry *entry, const struct fault_flow *flow, uint64_t key,
-                     uint64_t now_ns)
+/* Returns whether the fault applies to this connection now. The connection is counted either
+ * way. */
+static bool applies(const struct fault_entry *entry, const struct fault_flow *flow, uint64_t key,
+                    uint64_t now_ns)
 {
     struct fault_reach reach = fault_reach_meet(entry, flow, key);
     return !fault_reach_spares(&reach, entry->spec) && !ruleset_fault_needs_packets(entry->spec) &&
-           is_time(entry, flow, now_ns);
+           has_started(entry, flow, now_ns);
 }
 
-/* True: it did something. */
+/* Returns whether the fault refused or delayed the connection. */
 static bool admit_one(const struct fault_entry *entry, uint64_t key,
                       struct fault_admission *admission)
 {
@@ -49,7 +51,7 @@ void fault_admit(const struct fault_entry *entries, size_t count, const struct f
         if (!fault_type_of(entry->spec->type)->of_connections)
             continue;
         uint64_t key = random_key_fold(entry->key, flow->ordinal);
-        if (is_meant(entry, flow, key, now_ns) && admit_one(entry, key, admission))
+        if (applies(entry, flow, key, now_ns) && admit_one(entry, key, admission))
             admission->touched[admission->touched_count++] = entry->slot;
     }
 }

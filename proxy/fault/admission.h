@@ -1,26 +1,27 @@
 /* Decides whether faults refuse or delay a connection before it carries any data.
  *
  * This code is pure, like the pipeline, and runs once when a connection starts. At each new plan,
- * the stream plane checks open connections again, but only against rejects that refuse
- * everybody. */
+ * the stream plane checks open connections again, but only against reject faults that refuse all
+ * connections. */
 #ifndef SEVER_FAULT_ADMISSION_H
 #define SEVER_FAULT_ADMISSION_H
 
 #include "proxy/fault/pipeline.h"
 
 struct fault_admission {
-    bool refused;                      /* by a reject fault */
+    bool refused;                      /* A reject fault refused the connection. */
     uint64_t delay_ns;                 /* sum of the accept delays */
-    uint16_t touched[FAULT_CHAIN_MAX]; /* slots of the faults that did one of the two */
+    uint16_t touched[FAULT_CHAIN_MAX]; /* the slots of the faults that refused or delayed it */
     size_t touched_count;
 };
 
-/* entries: the chain of the connection's upstream direction (client->server), as fault_plan_chain
- * gave it. Toxicity, first_connections and after_ns (here: since the fault was set) are heeded;
- * the draw of a reject is keyed by the flow's ordinal. A connection that one fault has refused does
- * not meet those behind it in the chain. Datagrams: nothing is done to the session, since a reject
- * draws for each of them in the pipeline. With flow->states not twice for one connection: it is
- * counted there. */
+/* Applies `entries`, the result of fault_plan_chain for the client->server direction, to a new
+ * connection. It honours toxicity, first_connections and after_ns, which here counts from when the
+ * fault was set. A reject's draw is keyed by the flow's ordinal, and a refused connection skips the
+ * rest of the chain.
+ *
+ * UDP sessions are always admitted, because the pipeline rejects their datagrams one by one. If
+ * flow->states is set, each call counts a connection, so call this only once for each. */
 void fault_admit(const struct fault_entry *entries, size_t count, const struct fault_flow *flow,
                  uint64_t now_ns, struct fault_admission *admission);
 

@@ -10,9 +10,9 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/reach.h"
 
-enum { KEY_BUSY = 1, KEY_USED = 2 /* this bit is set in every real key */ };
+enum { KEY_BUSY = 1, KEY_USED = 2 /* This bit is set in every real key. */ };
 
-/* Both are above every number that a fault gives out. */
+/* Both markers are greater than any real connection number. */
 #define NUMBER_NONE (FAULT_REACH_UNCOUNTED - 1)
 #define NUMBER_BUSY (FAULT_REACH_UNCOUNTED - 2)
 
@@ -44,8 +44,8 @@ static struct fault_connection *find_oldest(struct fault_connection *set)
     return oldest;
 }
 
-/* Whether the packet begins another connection with the same ports. A retransmitted SYN and the
- * reply to a SYN have the same handshake, so they don't. */
+/* Returns whether the packet begins a new connection with the same ports. A retransmitted SYN and a
+ * SYN-ACK do not, because they belong to the same handshake. */
 static bool begins_anew(struct fault_connection *entry, const struct fault_packet *packet,
                         uint64_t now_ns)
 {
@@ -59,9 +59,9 @@ static bool is_start(const struct fault_packet *packet)
     return packet->kind == FAULT_PACKET_SYN || packet->kind == FAULT_PACKET_SESSION;
 }
 
-/* Returns false if another worker was faster. */
-static bool take(struct fault_connection *entry, uint64_t key, const struct fault_packet *packet,
-                 uint64_t now_ns)
+/* Claims the entry for a connection. Returns false if another worker claimed it first. */
+static bool claim_entry(struct fault_connection *entry, uint64_t key,
+                        const struct fault_packet *packet, uint64_t now_ns)
 {
     uint64_t old = LOAD(entry->key);
     if (old == KEY_BUSY || !atomic_compare_exchange_strong(&entry->key, &old, KEY_BUSY))
@@ -80,7 +80,7 @@ static void note_packet(struct fault_connection *entry, const struct fault_packe
 {
     bool ends = packet->kind == FAULT_PACKET_FIN || packet->kind == FAULT_PACKET_RST;
     if (ends || packet->kind != FAULT_PACKET_ACK || LOAD(entry->seen_ns))
-        STORE(entry->seen_ns, ends ? 0 : now_ns); /* the last ACK doesn't revive a connection */
+        STORE(entry->seen_ns, ends ? 0 : now_ns); /* The last ACK does not revive a connection. */
 }
 
 static struct fault_connection *track(struct fault_connections *table, uint64_t fault,
@@ -99,7 +99,7 @@ static struct fault_connection *track(struct fault_connections *table, uint64_t 
             return NULL;
         if (!entry)
             entry = find_oldest(set);
-        if (take(entry, key, packet, now_ns))
+        if (claim_entry(entry, key, packet, now_ns))
             return entry;
     }
     return NULL;
@@ -125,7 +125,8 @@ bool fault_connection_number(struct fault_connection *connection, struct fault_s
     *number = LOAD(connection->number);
     if (*number == NUMBER_NONE &&
         atomic_compare_exchange_strong(&connection->number, number, NUMBER_BUSY)) {
-        uint32_t busy = NUMBER_BUSY; /* it is something else if the entry was replaced meanwhile */
+        /* If the entry is replaced in the meantime, the exchange below fails. */
+        uint32_t busy = NUMBER_BUSY;
         *number = fault_reach_take_number(state);
         atomic_compare_exchange_strong(&connection->number, &busy, *number);
     }

@@ -25,17 +25,17 @@ enum { FAULT_CONNECTION_SETS = 16384, FAULT_CONNECTION_WAYS = 8 };
 enum fault_packet_kind {
     FAULT_PACKET_SESSION, /* a UDP datagram, or an ICMP echo request or reply */
     FAULT_PACKET_SYN,     /* with or without ACK */
-    FAULT_PACKET_ACK,     /* without data */
+    FAULT_PACKET_ACK,     /* an ACK without data */
     FAULT_PACKET_DATA,
     FAULT_PACKET_FIN,
     FAULT_PACKET_RST,
 };
 
-/* What a packet says about its connection. */
+/* Describes a packet for connection tracking. */
 struct fault_packet {
     enum fault_packet_kind kind;
     uint64_t connection; /* a hash that is the same in both directions */
-    uint32_t handshake;  /* of a SYN: the client's initial sequence number */
+    uint32_t handshake;  /* for a SYN, the client's initial sequence number */
     bool refuses;        /* It is the RST that answers a SYN. */
 };
 
@@ -61,14 +61,15 @@ struct fault_connection *fault_connections_track(struct fault_connections *table
                                                  uint64_t now_ns);
 
 /* Creates the entry of a TCP connection for which fault_connections_track returned NULL. It gets no
- * number, and counts as begun at begun_ns. Returns NULL if other workers keep taking the room. */
+ * number, and counts as begun at begun_ns. Returns NULL if other workers win every race for an
+ * entry. */
 struct fault_connection *fault_connections_add_older(struct fault_connections *table,
                                                      uint64_t fault,
                                                      const struct fault_packet *packet,
                                                      uint64_t begun_ns);
 
-/* Stores the connection's number among those that have met the fault, which the first call takes
- * from `state`. Returns false while another worker is taking it. */
+/* Stores the connection's number among those that the fault has seen. The first call allocates it
+ * from `state`. Returns false while another worker is allocating it. */
 bool fault_connection_number(struct fault_connection *connection, struct fault_state *state,
                              uint32_t *number);
 

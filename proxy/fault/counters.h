@@ -18,39 +18,43 @@ typedef _Atomic uint64_t fault_counter;
 enum fault_answer { FAULT_ANSWER_RESET, FAULT_ANSWER_UNREACHABLE, FAULT_ANSWERS };
 
 struct fault_link_counters {
-    fault_counter units;                 /* delivered */
-    fault_counter bytes;                 /* delivered */
-    fault_counter dropped[FAULT_CAUSES]; /* datagrams, chunks, connections (reject), and segments
-                                            that the kernel has dropped for a cut or a loss */
-    fault_counter held_bytes; /* that arrived while the link was cut, or were held when it was */
-    fault_counter held_connections;      /* connections that were begun or open while it was cut */
-    fault_counter connections;           /* opened from->to */
-    fault_counter refused;               /* upstream dials that failed */
+    fault_counter units; /* delivered packets, datagrams or chunks */
+    fault_counter bytes; /* delivered bytes */
+    /* Counts dropped datagrams and chunks, rejected connections, and the segments that the kernel
+     * dropped for a cut or a loss fault. */
+    fault_counter dropped[FAULT_CAUSES];
+    /* Counts the bytes that arrived during a cut, or were queued when it began. */
+    fault_counter held_bytes;
+    fault_counter held_connections;      /* connections that were open or attempted during a cut */
+    fault_counter connections;           /* connections opened in this direction */
+    fault_counter refused;               /* failed attempts to connect to the upstream */
     fault_counter untold[FAULT_ANSWERS]; /* Counts a lab's rate-limited reject replies. */
 };
 
-/* By direction: 0 upstream (client->server), 1 downstream. Received counts when bytes are read from
- * the peer, sent when they are written to the other one. Of a stream, what was received and not
- * sent is held, or was dropped: by a fault, or because a peer went away. */
+/* Index 0 is upstream (client->server), and 1 is downstream. Bytes count as received when they are
+ * read from one peer, and as sent when they are written to the other. On a stream, the difference
+ * is either still queued or was dropped, by a fault or because a peer disconnected. */
 struct fault_route_counters {
     fault_counter received[2]; /* bytes */
     fault_counter sent[2];     /* bytes */
     fault_counter dropped[2];  /* bytes; streams only */
-    fault_counter connections; /* or sessions, ever */
-    fault_counter ended;       /* of these */
+    fault_counter connections; /* all connections or UDP sessions so far */
+    fault_counter ended;       /* the connections or sessions that have ended */
     fault_counter untold;      /* Counts the rate-limited replies to rejected datagrams. */
-    fault_counter refusing;    /* now: 1 while the kernel refuses all connections to its listener,
-                                  because of a reject fault that nobody else can count */
-    fault_counter unfiltered;  /* now: TCP sockets whose filter the kernel refuses, so that a cut is
-                                  a  stall there, and a loss nothing */
+    /* This gauge is 1 while a reject fault makes the kernel refuse all connections to the listener.
+     * Those connections cannot be counted. */
+    fault_counter refusing;
+    /* This gauge counts the TCP sockets whose filter the kernel refused. On them, a cut only stalls
+     * the stream, and loss has no effect. */
+    fault_counter unfiltered;
 };
 
 struct fault_counters {
-    /* [from][to]; the last row and column (index RULESET_NODES_MAX) are for FAULT_NO_NODE */
+    /* The indexes are [from][to]. The last row and column stand for FAULT_NO_NODE. */
     struct fault_link_counters links[RULESET_NODES_MAX + 1][RULESET_NODES_MAX + 1];
-    fault_counter touched[RULESET_FAULTS_MAX];              /* by fault slot */
-    struct fault_route_counters routes[RULESET_ROUTES_MAX]; /* by route slot */
-    fault_counter unfiltered;                               /* of all routes */
+    fault_counter touched[RULESET_FAULTS_MAX];              /* indexed by fault slot */
+    struct fault_route_counters routes[RULESET_ROUTES_MAX]; /* indexed by route slot */
+    fault_counter unfiltered; /* the total of `unfiltered` over all routes */
 };
 
 static inline uint64_t fault_counter_get(const fault_counter *counter)

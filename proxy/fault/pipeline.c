@@ -89,8 +89,7 @@ static void drop(struct fault_pipeline *pipeline, const struct fault_stage *stag
     pipeline->sink.drop(pipeline->sink.context, unit, cause, stage->fault_slot);
 }
 
-/* The unit leaves stage `index` with a copy of it behind, which has its place in the queue until
- * then. */
+/* Forwards the unit from stage `index`, and then its copy, which waits in the queue meanwhile. */
 static void forward_both(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit,
                          struct fault_unit *copy)
 {
@@ -102,8 +101,8 @@ static void forward_both(struct fault_pipeline *pipeline, size_t index, struct f
 }
 
 /* Carries out the stage's verdict. Returns true if the unit goes on to the next stage. */
-static bool obey(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit,
-                 enum stage_verdict verdict, const struct stage_outcome *outcome)
+static bool apply_verdict(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit,
+                          enum stage_verdict verdict, const struct stage_outcome *outcome)
 {
     struct fault_stage *stage = &pipeline->stages[index];
     if (verdict == STAGE_PASS || verdict == STAGE_TOUCH) {
@@ -132,7 +131,7 @@ static bool obey(struct fault_pipeline *pipeline, size_t index, struct fault_uni
     return false;
 }
 
-/* Takes the unit through the stages from `index` on, at its at_ns, as far as it gets. */
+/* Passes the unit through the stages from `index` on, until one holds or drops it. */
 static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_unit *unit)
 {
     for (size_t i = index; i < pipeline->stage_count; i++) {
@@ -144,14 +143,14 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
         enum stage_verdict verdict = decide(pipeline, stage, unit, &outcome);
         if (verdict != STAGE_PASS)
             pipeline_touch(pipeline, stage);
-        if (!obey(pipeline, i, unit, verdict, &outcome))
+        if (!apply_verdict(pipeline, i, unit, verdict, &outcome))
             return;
     }
     pipeline->sink.deliver(pipeline->sink.context, unit);
 }
 
-/* Rings the alarm of stage `index` when it is time (such a stage holds nothing that is ever due),
- * and sends on what it holds and is due by until_ns. */
+/* Fires the alarm of stage `index` if it is due, and forwards the held units that are due by
+ * until_ns. A stage that has an alarm holds no unit with a finite due time. */
 static void release(struct fault_pipeline *pipeline, size_t index, uint64_t until_ns)
 {
     struct fault_stage *stage = &pipeline->stages[index];

@@ -103,26 +103,29 @@
 enum { FAULT_GROWTH_MAX = 28 }; /* A stage can add this many bytes to a datagram. */
 
 struct fault_unit {
-    struct fault_unit *next, *child; /* the stage's queue; not the caller's to touch while inside */
-    uint64_t at_ns;                  /* logical time: arrival, then when each stage releases it */
-    uint64_t due_ns, order;          /* stage-private */
-    uint32_t bytes;    /* > 0 at push; less, and possibly 0, when a stage cut it short */
-    uint32_t segments; /* packets that this unit stands for (loss weighs by it); >= 1 */
-    bool end;   /* set by the caller: the end of a stream; is only ever delayed, carries no bytes */
-    bool alone; /* set by the slicer: to be written by itself */
-    bool last;  /* set by limit_data: the stream is closed behind it */
-    /* Set by ntp, and by corrupt or truncate with `repair`, on what they change: whoever delivers
-     * packets makes the checksums right before it leaves, and the length fields of one cut short
-     * (packet/repair.h). Who delivers payloads (a UDP route) has nothing to do. */
+    struct fault_unit *next, *child; /* queue links, private to the pipeline */
+    uint64_t at_ns;         /* the logical time of arrival, or of release from the latest stage */
+    uint64_t due_ns, order; /* private to the stage that holds the unit */
+    uint32_t bytes;         /* This must be above 0 at push. A stage may reduce it, even to 0. */
+    uint32_t segments;      /* the number of packets in this unit, at least 1; it scales the loss */
+    /* The caller sets this to mark the end of a stream, which has no data and can only be
+     * delayed. */
+    bool end;
+    bool alone; /* The slicer sets this on a unit that needs a write call of its own. */
+    bool last;  /* limit_data sets this to close the stream after this unit. */
+    /* ntp and dns set this on units that they change, as do corrupt and truncate with `repair`. The
+     * packet plane then recomputes checksums and length fields before delivery (packet/repair.h). A
+     * UDP route delivers only payloads, and ignores it. */
     bool repair;
-    /* A stage sets this on a TCP segment. Whoever delivers it resets its connection instead. */
+    /* A stage sets this on a TCP segment to make the caller reset the connection instead of
+     * delivering the segment. */
     bool resets;
     uint16_t reset_by; /* the slot of that fault */
 };
 
 enum fault_medium {
-    FAULT_STREAM,   /* bytes must all arrive, in order: a stage may only delay */
-    FAULT_DATAGRAM, /* a stage may drop */
+    FAULT_STREAM,   /* Bytes must arrive complete and in order. */
+    FAULT_DATAGRAM, /* Stages may drop units. */
 };
 
 enum fault_cause {
@@ -130,41 +133,43 @@ enum fault_cause {
     FAULT_CAUSE_LOSS,
     FAULT_CAUSE_QUEUE,
     FAULT_CAUSE_REJECT,
-    FAULT_CAUSE_DISCARD, /* what a stream loses on purpose: timeout, reset_peer, limit_data */
+    FAULT_CAUSE_DISCARD, /* stream data dropped by timeout, reset_peer or limit_data */
     FAULT_CAUSES
 };
-/* "cut", "loss", "queue", "reject", "discard" */
+/* Returns "cut", "loss", "queue", "reject" or "discard". */
 const char *fault_cause_name(enum fault_cause cause);
 
-/* How a fault ends a connection. */
+/* A fault ends a connection in one of these ways. */
 enum fault_end { FAULT_END_CLOSE, FAULT_END_RESET };
 
 /* Says which rules apply to a packet that is too large for a path. */
 enum fault_ip { FAULT_IP_OTHER, FAULT_IPV4_DONT_FRAGMENT, FAULT_IPV6 };
 
-/* Where units go. Called from push, run, apply and clear, with the unit's at_ns set; ownership
- * returns to the caller. touched: a fault affected a unit (delayed, changed or dropped it), once
- * per unit and fault, before deliver or drop, or its time has come to end the connection; may be
- * NULL. A callback must not call into the pipeline. */
+/* A sink receives the units that leave a pipeline. push, run, apply and clear call it, and its
+ * callbacks must not call back into the pipeline. `deliver` and `drop` return ownership of the
+ * unit, with at_ns set.
+ *
+ * `touched` may be NULL. It is called once for each fault that delays, changes or drops a unit,
+ * before `deliver` or `drop`. It is also called when a fault's timer ends the connection. */
 struct fault_sink {
     void (*deliver)(void *context, struct fault_unit *unit);
     void (*drop)(void *context, struct fault_unit *unit, enum fault_cause cause,
                  uint16_t fault_slot);
     void (*touched)(void *context, uint16_t fault_slot);
-    /* The rest may be NULL where no fault needs it: then that fault does nothing. */
+    /* The other callbacks may be NULL. A fault that needs a missing one has no effect. */
 
-    /* corrupt: flips this bit of the unit's bytes, 0 .. 8 * bytes - 1. (An empty datagram, which
-     * counts as one byte here, has none to flip.) False: the bytes are out of reach. */
+    /* Flips one bit of the unit, numbered from 0 to 8 * bytes - 1. Returns false if the data is not
+     * accessible. An empty datagram counts as one byte here, but has no bit to flip. */
     bool (*flip)(void *context, struct fault_unit *unit, uint64_t bit);
     /* Returns the payload of a UDP datagram for a change in place, or NULL for any other unit. */
     unsigned char *(*payload)(void *context, struct fault_unit *unit, uint32_t *length);
     /* Changes the length of the payload that `payload` has just returned, and returns it again. It
      * can grow by FAULT_GROWTH_MAX bytes. Without room, it returns NULL and changes nothing. */
     unsigned char *(*resize)(void *context, struct fault_unit *unit, uint32_t length);
-    /* duplicate: a unit with the same bytes, the stage's from now on; NULL when there is no memory
-     * (the caller counts that). Datagrams only. */
+    /* Returns a copy of a datagram, which the stage then owns. If memory runs out, it counts the
+     * failure and returns NULL. */
     struct fault_unit *(*copy)(void *context, const struct fault_unit *unit);
-    /* Whether the unit is one that spec->match, which is not empty, means. Datagrams only. */
+    /* Returns whether a datagram matches spec->match, which is never empty here. */
     bool (*matches)(void *context, const struct fault_unit *unit, const struct ruleset_fault *spec,
                     uint16_t fault_slot);
     /* Finds the unit's connection, or returns false if it has none. Required with a table of
@@ -172,80 +177,90 @@ struct fault_sink {
     bool (*identify)(void *context, const struct fault_unit *unit, struct fault_packet *packet);
     /* Reads the IP header of a packet, for the mtu fault. */
     enum fault_ip (*classify)(void *context, const struct fault_unit *unit);
-    /* A stream's connection is to end now, both its directions; from push, run or apply, and at
-     * most once in a pipeline's life. Streams only. */
+    /* Ends both directions of a stream's connection now. push, run or apply may call it, at most
+     * once in the pipeline's lifetime. */
     void (*end)(void *context, enum fault_end how, uint16_t fault_slot);
     void *context;
 };
 
-struct fault_queue { /* queue.h */
+struct fault_queue { /* See queue.h. */
     struct fault_unit *head, *tail, *root;
     uint64_t bytes, inserted;
     uint32_t units;
 };
 
-/* Which flows a fault acts on (reach.h). */
+/* Holds the values that decide whether a fault acts on a flow (reach.h). */
 struct fault_reach {
     uint32_t toxicity_draw; /* 0 .. RANDOM_PPB_ONE - 1 */
-    uint32_t number;        /* of the connection, among those that have met the fault */
+    uint32_t number;        /* the connection's number among those that the fault has seen */
     bool is_later;          /* The connection began after the fault was set. */
 };
 
-/* One fault on one flow. Internal to proxy/fault but for type, fault_slot and idle. */
+/* Holds the state of one fault on one flow. Only type, fault_slot and idle may be used outside
+ * proxy/fault. */
 struct fault_stage {
-    uint64_t key, fault_key; /* the entry's, the first with the flow's ordinal folded in */
+    uint64_t key, fault_key; /* the entry's keys; `key` also includes the flow's ordinal */
     uint64_t sequence;       /* Numbers the next unit, and counts all processed units. */
     enum ruleset_fault_type type;
     uint16_t fault_slot;
-    bool idle; /* this flow is spared, or not among the first: units pass untouched */
-    bool acts; /* faults of this kind do, on a flow of this medium */
+    bool idle; /* The fault spares this flow, so its units pass unchanged. */
+    bool acts; /* The fault's type applies to this flow's medium. */
     uint32_t generation;
-    bool downstream;                  /* the direction of the flow on its route */
-    bool drawn;                       /* last_draw is there */
-    bool per_connection;              /* it decides for each packet's connection */
-    uint64_t tracked_ns;              /* since when it has done so */
-    const struct ruleset_fault *spec; /* owned by the plan last applied, like the table */
+    bool downstream;     /* the direction of the flow on its route */
+    bool drawn;          /* last_draw is valid. */
+    bool per_connection; /* The stage decides separately for each packet's connection. */
+    uint64_t tracked_ns; /* the time at which it began to track connections */
+    const struct ruleset_fault *spec; /* The last applied plan owns this and the table. */
     const struct ruleset_table *table;
     uint64_t table_edition;
     struct fault_queue queue;
     struct fault_reach reach;
-    uint64_t met_ns;      /* since when it has been on the flow, and not idle */
-    uint64_t from_ns;     /* units that come before this pass untouched (after_ns) */
-    uint64_t alarm_ns;    /* when the connection is to end by it; FAULT_NEVER */
-    uint64_t last_due_ns; /* what keeps order */
-    uint64_t last_draw;   /* what a correlated unit repeats */
+    uint64_t met_ns;      /* the time at which the stage was added or stopped being idle */
+    uint64_t from_ns;     /* Units that arrive earlier pass unchanged (after_ns). */
+    uint64_t alarm_ns;    /* the time at which it ends the connection, or FAULT_NEVER */
+    uint64_t last_due_ns; /* To keep order, the next unit must not leave before this time. */
+    uint64_t last_draw;   /* the previous draw, which a correlated unit repeats */
     union {
-        struct fault_rate_clock clock; /* rate: its own, or in which terms its queue is */
+        /* This is a rate stage's own clock. With a shared rate, it records the rate that the
+         * queue's due times assume. */
+        struct fault_rate_clock clock;
         struct {
-            uint64_t origin_ns, next; /* opportunity number */
-            uint32_t left;            /* bytes that it still carries */
+            uint64_t origin_ns, next; /* the trace's start, and the current opportunity */
+            uint32_t left;            /* the unused bytes of that opportunity */
         } trace;
         struct {
-            uint64_t segments; /* so far */
-            uint8_t state;     /* of the model */
+            uint64_t segments; /* the number of segments seen */
+            uint8_t state;     /* the loss model's current state */
         } loss;
-        uint64_t since_ns;      /* flap, ntp: when it was set; timeout, reset_peer: see those */
-        uint64_t position;      /* corrupt: in the stream */
-        uint64_t pushed_before; /* slicer: the pipeline's pushed when it began */
-        uint64_t own[5]; /* for any other type, which names the indexes in its file; starts as 0 */
+        /* For flap and ntp, this is when the fault was set. The files of timeout and reset_peer
+         * explain their use of it. */
+        uint64_t since_ns;
+        uint64_t position;      /* the corrupt stage's offset in the stream */
+        uint64_t pushed_before; /* the value of pipeline->pushed when the slicer was added */
+        /* Any other type keeps its state here, and names the indexes in its file. It starts as
+         * 0. */
+        uint64_t own[5];
     };
 };
 
 /* Describes a flow to its pipeline. */
 struct fault_flow {
     enum fault_medium medium;
-    uint64_t ordinal;       /* of this flow on its link and direction, so that the k-th unit of the
-                               j-th flow draws the same whatever else happens */
-    uint64_t begun_ns;      /* after_ns counts from here */
-    uint64_t begun_version; /* of the plan under which the connection began: first_connections are
-                               those that began under the plan that set the fault, or a later one */
-    struct fault_states *states; /* borrowed; NULL: no fault counts connections or shares a rate,
-                                    and a flap begins when it meets the flow */
-    /* The pipeline of the connection's other direction, so that the two count as one connection;
-     * initialised before either is first applied. NULL: there is none. */
+    /* Numbers the flow on its link and direction, so that the k-th unit of the j-th flow always
+     * gets the same random draws. */
+    uint64_t ordinal;
+    uint64_t begun_ns; /* after_ns counts from this time. */
+    /* The connection began under this version of the plan. first_connections counts it only for
+     * faults that were set in that version or earlier. */
+    uint64_t begun_version;
+    /* This is borrowed. If it is NULL, faults neither count connections nor share a rate, and a
+     * flap starts when it first applies to the flow. */
+    struct fault_states *states;
+    /* Points to the pipeline of the other direction, so that both count as one connection, or is
+     * NULL. Initialise both pipelines before applying a plan to either. */
     const struct fault_pipeline *opposite;
-    /* Borrowed, for a link that carries the packets of many connections; it needs `states`. If it
-     * is NULL, the flow is one connection. */
+    /* A link that carries the packets of many connections borrows this table, and also needs
+     * `states`. If it is NULL, the flow is one connection. */
     struct fault_connections *connections;
 };
 
@@ -255,10 +270,10 @@ bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry
 struct fault_pipeline {
     struct fault_stage stages[FAULT_CHAIN_MAX];
     size_t stage_count;
-    uint64_t pushed;        /* units so far */
-    uint64_t latest_ns;     /* of all times that came in: none goes back behind it */
-    bool ended;             /* sink.end was called */
-    struct fault_flow flow; /* its ordinal is folded into each stage's key */
+    uint64_t pushed;        /* the number of units pushed */
+    uint64_t latest_ns;     /* the latest time passed in; earlier times are raised to it */
+    bool ended;             /* sink.end has been called. */
+    struct fault_flow flow; /* Its ordinal is folded into each stage's key. */
     struct fault_sink sink;
 };
 
@@ -288,7 +303,8 @@ static inline uint32_t fault_path_mtu(const struct ruleset_fault *spec, bool is_
     return is_ipv6 && spec->mtu.bytes < 1280 ? 1280 : (uint32_t)spec->mtu.bytes;
 }
 
-/* False when every stage is idle and will stay so: units may pass by the pipeline. */
+/* Returns false if no stage acts on this flow under the current plan, so that units may bypass the
+ * pipeline. */
 bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);
 
 /* Describes a flow's faults for the log, as in "a partition, lag, loss-1".
@@ -302,28 +318,30 @@ bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint
  * late in a turn has arrived late. */
 void fault_pipeline_push(struct fault_pipeline *pipeline, struct fault_unit *unit, uint64_t now_ns);
 
-/* When run wants to be called next; FAULT_NEVER when nothing is held. */
+/* Returns the time at which fault_pipeline_run is next needed, or FAULT_NEVER. */
 uint64_t fault_pipeline_next_due(const struct fault_pipeline *pipeline);
 
 /* Releases what is due at now_ns. */
 void fault_pipeline_run(struct fault_pipeline *pipeline, uint64_t now_ns);
 
-/* Hands every held unit to drop with `cause` (the flow is going away), with the slot of the fault
- * that held it; nothing counts as touched by it. Stages stay. */
+/* Drops all held units when a flow ends. sink.drop receives `cause` and the slot of the fault that
+ * held each unit. sink.touched is not called, and the stages remain. */
 void fault_pipeline_clear(struct fault_pipeline *pipeline, enum fault_cause cause);
 
 uint64_t fault_pipeline_held_bytes(const struct fault_pipeline *pipeline);
 
-/* How many bytes a stream should push as its next chunk: at most `limit`, at least 1; about 10 ms
- * of the lowest rate in the chain, so that it flows evenly, and no more than the slicer's next
- * piece. A chunk may be shorter (there are no more bytes yet). */
+/* Returns the size of a stream's next chunk, between 1 and `limit`. It is about 10 ms of the lowest
+ * rate in the chain, so that data flows evenly, and is no larger than the slicer's next piece. The
+ * caller may push less if it has less. */
 uint32_t fault_pipeline_next_chunk(const struct fault_pipeline *pipeline, uint32_t limit);
 
-/* Loss where the kernel loses segments for a stream, at random and without a memory (a socket
- * filter): the part of all units that a loss fault takes in the long run; the probability that one
- * of two independent losses happens; and that of all loss faults that act on this flow at now_ns
- * together, with the slot of the first (FAULT_NO_ROUTE: none), and when that will be another one,
- * because an after_ns is over (FAULT_NEVER). */
+/* These support loss on streams, where a socket filter can only drop segments independently at
+ * random.
+ * - fault_loss_mean_ppb returns the long-run loss rate of one fault.
+ * - fault_loss_either_ppb returns the probability of at least one of two independent losses.
+ * - fault_pipeline_loss_ppb combines all loss faults that act on the flow at now_ns. It sets *slot
+ *   to the first of them, or FAULT_NO_ROUTE. It sets *change_ns to the time at which an after_ns
+ *   next changes the result, or FAULT_NEVER. */
 uint32_t fault_loss_mean_ppb(const struct ruleset_fault *spec);
 uint32_t fault_loss_either_ppb(uint32_t a_ppb, uint32_t b_ppb);
 uint32_t fault_pipeline_loss_ppb(const struct fault_pipeline *pipeline, uint64_t now_ns,
@@ -335,9 +353,9 @@ uint32_t fault_pipeline_loss_ppb(const struct fault_pipeline *pipeline, uint64_t
 bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_ns, uint64_t now_ns,
                                uint64_t *next_ns);
 
-/* Whether a shaping stage holds as much as its queue may (queue_bytes, or the same default as for
- * datagrams). A stream should not push before some of it has left, so that its sender feels the
- * rate; a unit that is pushed all the same is held like any other. */
+/* Returns whether the queue of a shaping stage has reached queue_bytes, whose default is the same
+ * as for datagrams. A stream should then stop pushing, so that its sender gets backpressure. A unit
+ * that is pushed anyway is still queued. */
 bool fault_pipeline_is_full(const struct fault_pipeline *pipeline);
 
 #endif

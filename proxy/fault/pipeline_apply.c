@@ -19,11 +19,11 @@
 #include "proxy/fault/reach.h"
 #include "proxy/fault/stage/stage.h"
 
-/* What becomes of the stages that a chain had. */
-struct leavers {
-    struct fault_stage stages[FAULT_CHAIN_MAX]; /* taken out, empty; from the last to the first */
+/* Holds the stages that were removed from the old chain. */
+struct removed {
+    struct fault_stage stages[FAULT_CHAIN_MAX]; /* the emptied stages, in reverse order */
     bool acted[FAULT_CHAIN_MAX];
-    bool acts_on[FAULT_CHAIN_MAX]; /* at another place of the new chain */
+    bool still_acts[FAULT_CHAIN_MAX]; /* The stage still acts, elsewhere in the new chain. */
     size_t count;
 };
 
@@ -33,7 +33,8 @@ static bool is_stage_of(const struct fault_stage *stage, const struct fault_entr
            stage->type == entry->spec->type;
 }
 
-/* Index of the stage of this entry from `from` on; stage_count when there is none. */
+/* Returns the index of the entry's stage, searching from `from`, or stage_count if there is
+ * none. */
 static size_t find_stage(const struct fault_pipeline *pipeline, const struct fault_entry *entry,
                          size_t from)
 {
@@ -49,10 +50,12 @@ static bool is_acting(const struct fault_stage *stage, uint64_t now_ns)
     return stage->acts && !stage->idle && stage->from_ns <= now_ns;
 }
 
-/* What a fault does before the first byte is admission's to decide, and to count. A link
- * that carries packets is not a connection, and is not counted either. */
-static struct fault_reach meet(const struct fault_pipeline *pipeline,
-                               const struct fault_stage *stage, const struct fault_entry *entry)
+/* Makes the fault's draw for this flow, and counts the connection. Faults that act before the first
+ * byte are left to admission.c. A link that carries packets is not a connection, and is not
+ * counted. */
+static struct fault_reach draw_reach(const struct fault_pipeline *pipeline,
+                                     const struct fault_stage *stage,
+                                     const struct fault_entry *entry)
 {
     const struct fault_flow *flow = &pipeline->flow;
     const struct fault_type *type = fault_type_of(stage->type);
@@ -62,9 +65,9 @@ static struct fault_reach meet(const struct fault_pipeline *pipeline,
     return fault_reach_meet(entry, flow, stage->key);
 }
 
-/* Takes a stage in with the parameters of its entry: one that was there before, or a zeroed one. */
-static void adopt(const struct fault_pipeline *pipeline, struct fault_stage *stage,
-                  const struct fault_entry *entry, uint64_t now_ns)
+/* Gives an existing or zeroed stage the parameters of its entry. */
+static void configure(const struct fault_pipeline *pipeline, struct fault_stage *stage,
+                      const struct fault_entry *entry, uint64_t now_ns)
 {
     const struct stage_operations *type = stage_operations_of(entry->spec->type);
     const struct fault_flow *flow = &pipeline->flow;
@@ -81,7 +84,7 @@ static void adopt(const struct fault_pipeline *pipeline, struct fault_stage *sta
     stage->key = random_key_fold(entry->key, flow->ordinal);
     stage->fault_key = entry->fault_key;
     if (is_new)
-        stage->reach = meet(pipeline, stage, entry);
+        stage->reach = draw_reach(pipeline, stage, entry);
     if (!stage->per_connection)
         stage->tracked_ns = now_ns;
     stage->per_connection = pipeline_is_per_connection(pipeline, entry->spec);
@@ -98,15 +101,16 @@ static void adopt(const struct fault_pipeline *pipeline, struct fault_stage *sta
     stage->alarm_ns = has_alarm ? type->alarm(stage) : FAULT_NEVER;
 }
 
-/* The fault acted here and does not any more. */
-static void leave(struct fault_pipeline *pipeline, const struct fault_stage *stage)
+/* Handles a fault that has stopped acting on this flow. */
+static void deactivate(struct fault_pipeline *pipeline, const struct fault_stage *stage)
 {
     const struct stage_operations *type = stage_operations_of(stage->type);
     if (type->leaves_gap && type->leaves_gap(stage))
         pipeline_end(pipeline, stage);
 }
 
-/* Entries claim stages. stays[i]: stage i was claimed; off[i]: and no longer acts. */
+/* Matches the entries to existing stages. Sets stays[i] if stage i was claimed, and also off[i] if
+ * it has stopped acting. */
 static void claim(struct fault_pipeline *pipeline, const struct fault_entry *entries, size_t count,
                   bool *stays, bool *off, uint64_t now_ns)
 {
@@ -116,15 +120,15 @@ static void claim(struct fault_pipeline *pipeline, const struct fault_entry *ent
             continue;
         struct fault_stage *stage = &pipeline->stages[i];
         bool acted = is_acting(stage, now_ns);
-        adopt(pipeline, stage, &entries[e], now_ns);
+        configure(pipeline, stage, &entries[e], now_ns);
         stays[i] = true;
         off[i] = acted && !is_acting(stage, now_ns);
         next = i + 1;
     }
 }
 
-static void let_go(struct fault_pipeline *pipeline, const bool *stays, const bool *off,
-                   struct leavers *leavers, uint64_t now_ns)
+static void release_obsolete(struct fault_pipeline *pipeline, const bool *stays, const bool *off,
+                             struct removed *removed, uint64_t now_ns)
 {
     for (size_t i = pipeline->stage_count; i-- > 0;) {
         struct fault_stage *stage = &pipeline->stages[i];
@@ -133,19 +137,19 @@ static void let_go(struct fault_pipeline *pipeline, const bool *stays, const boo
         pipeline_flush(pipeline, i, now_ns);
         stage->last_due_ns = 0;
         if (stays[i]) {
-            leave(pipeline, stage);
+            deactivate(pipeline, stage);
             continue;
         }
-        leavers->acted[leavers->count] = is_acting(stage, now_ns);
-        leavers->stages[leavers->count++] = *stage;
+        removed->acted[removed->count] = is_acting(stage, now_ns);
+        removed->stages[removed->count++] = *stage;
         pipeline->stage_count--;
         memmove(stage, stage + 1, (pipeline->stage_count - i) * sizeof(*stage));
     }
 }
 
-/* The stages are those that were claimed, in order: puts the others between them. */
+/* Inserts the new and the moved stages between the claimed ones, which are already in order. */
 static void complete(struct fault_pipeline *pipeline, const struct fault_entry *entries,
-                     size_t count, struct leavers *leavers, uint64_t now_ns)
+                     size_t count, struct removed *removed, uint64_t now_ns)
 {
     struct fault_stage old[FAULT_CHAIN_MAX];
     size_t old_count = pipeline->stage_count, taken = 0;
@@ -157,12 +161,12 @@ static void complete(struct fault_pipeline *pipeline, const struct fault_entry *
             continue;
         }
         size_t i = 0;
-        while (i < leavers->count && !is_stage_of(&leavers->stages[i], &entries[e]))
+        while (i < removed->count && !is_stage_of(&removed->stages[i], &entries[e]))
             i++;
-        *stage = i < leavers->count ? leavers->stages[i] : (struct fault_stage){0};
-        adopt(pipeline, stage, &entries[e], now_ns);
-        if (i < leavers->count)
-            leavers->acts_on[i] = is_acting(stage, now_ns);
+        *stage = i < removed->count ? removed->stages[i] : (struct fault_stage){0};
+        configure(pipeline, stage, &entries[e], now_ns);
+        if (i < removed->count)
+            removed->still_acts[i] = is_acting(stage, now_ns);
     }
     assert(taken == old_count);
     pipeline->stage_count = count;
@@ -173,16 +177,16 @@ void fault_pipeline_apply(struct fault_pipeline *pipeline, const struct fault_en
 {
     assert(count <= FAULT_CHAIN_MAX);
     bool stays[FAULT_CHAIN_MAX] = {false}, off[FAULT_CHAIN_MAX] = {false};
-    struct leavers leavers;
-    leavers.count = 0;
-    memset(leavers.acts_on, 0, sizeof(leavers.acts_on));
+    struct removed removed;
+    removed.count = 0;
+    memset(removed.still_acts, 0, sizeof(removed.still_acts));
     now_ns = pipeline_advance(pipeline, now_ns);
     fault_pipeline_run(pipeline, now_ns);
     claim(pipeline, entries, count, stays, off, now_ns);
-    let_go(pipeline, stays, off, &leavers, now_ns);
-    complete(pipeline, entries, count, &leavers, now_ns);
-    for (size_t i = 0; i < leavers.count; i++)
-        if (leavers.acted[i] && !leavers.acts_on[i])
-            leave(pipeline, &leavers.stages[i]);
+    release_obsolete(pipeline, stays, off, &removed, now_ns);
+    complete(pipeline, entries, count, &removed, now_ns);
+    for (size_t i = 0; i < removed.count; i++)
+        if (removed.acted[i] && !removed.still_acts[i])
+            deactivate(pipeline, &removed.stages[i]);
     fault_pipeline_run(pipeline, now_ns);
 }

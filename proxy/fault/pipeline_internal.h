@@ -4,15 +4,15 @@
 
 #include "proxy/fault/stage/stage.h"
 
-/* The later of now_ns and all times before it. */
+/* Advances the pipeline's time to now_ns, unless it is later already, and returns it. */
 uint64_t pipeline_advance(struct fault_pipeline *pipeline, uint64_t now_ns);
-/* Sends what stage `index` holds on from it, at now_ns, and the stage is empty. */
+/* Forwards all units that stage `index` holds, at now_ns. */
 void pipeline_flush(struct fault_pipeline *pipeline, size_t index, uint64_t now_ns);
 /* Counts one effect of the stage's fault. */
 void pipeline_touch(struct fault_pipeline *pipeline, const struct fault_stage *stage);
-/* The fault of this stage ends the connection, unless one has already. */
+/* Ends the connection on behalf of the stage's fault, unless it has already ended. */
 void pipeline_end(struct fault_pipeline *pipeline, const struct fault_stage *stage);
-/* Whether the unit passes the filter of the stage's fault, if that has one. */
+/* Returns whether the unit passes the fault's filter. Without a filter, every unit does. */
 bool pipeline_matches(const struct fault_pipeline *pipeline, const struct fault_stage *stage,
                       const struct fault_unit *unit);
 /* Passes a unit to a stage whose fault applies to it. */
@@ -20,7 +20,7 @@ enum stage_verdict pipeline_push_stage(const struct fault_pipeline *pipeline,
                                        struct fault_stage *stage, struct fault_unit *unit,
                                        struct stage_outcome *outcome);
 
-/* pipeline_packets.c */
+/* These are defined in pipeline_packets.c. */
 
 /* Returns whether the fault must distinguish the connections of this flow. */
 bool pipeline_is_per_connection(const struct fault_pipeline *pipeline,

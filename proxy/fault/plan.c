@@ -28,45 +28,46 @@
 #include "proxy/fault/slots.h"
 
 enum {
-    ANY = RULESET_NODES_MAX, /* "*" as an end */
+    ANY = RULESET_NODES_MAX, /* the slot that stands for the wildcard "*" */
     ENDS = RULESET_NODES_MAX + 1,
     WORD_BITS = 64,
     LIST_END = UINT16_MAX,
-    LISTS_MAX = 5, /* that one chain is merged from */
+    LISTS_MAX = 5, /* A chain is merged from at most this many lists. */
     MS_PER_S = 1000,
 };
 
-/* A list of faults in ruleset order. Item 2f and 2f + 1 belong to fault f: its target, and the
- * reverse of it when it is on both ways. */
+/* Links the faults into lists, in ruleset order. Fault f owns item 2f for its target, and item 2f +
+ * 1 for the reverse link if it applies both ways. */
 struct fault_lists {
-    uint16_t by_link[ENDS][ENDS]; /* first item, by slots of the ends */
-    uint16_t *by_route;           /* first item, by route slot */
-    uint16_t *next;               /* by item */
+    uint16_t by_link[ENDS][ENDS]; /* each list's first item, by source and destination slot */
+    uint16_t *by_route;           /* each list's first item, by route slot */
+    uint16_t *next;               /* each item's successor */
 };
 
-/* A table keeps the edition of its namesake in the previous plan if the values are the same. A
- * trace stage restarts when the edition changes. */
+/* A table keeps its edition from the previous plan if its name and values are unchanged. A trace
+ * stage restarts when the edition changes. */
 struct plan_table {
     struct ruleset_table table;
     uint64_t edition;
-    uint64_t best_second; /* fault_plan_best_second's; 0: not measured */
+    uint64_t best_second; /* the result of fault_plan_best_second, or 0 if not computed */
 };
 
 struct fault_plan {
     uint64_t version;
     uint64_t seed;
-    uint32_t types; /* bits of the fault types that are there */
+    uint32_t types; /* one bit for each fault type in use */
     uint64_t cut[RULESET_NODES_MAX][FAULT_NODE_WORDS];
-    uint64_t cut_with[RULESET_NODES_MAX][FAULT_NODE_WORDS]; /* either way */
-    bool has_cuts;                                          /* any bit of them */
+    uint64_t cut_with[RULESET_NODES_MAX][FAULT_NODE_WORDS]; /* the pairs cut in either direction */
+    bool has_cuts;
     struct slots nodes, routes, faults;
-    struct name_table node_names, route_names, fault_names; /* name -> index in the ruleset */
-    char (*node_name)[RULESET_NAME_MAX];                    /* by index */
-    char (*route_name)[RULESET_NAME_MAX];                   /* by index */
-    struct ruleset_fault *specs;                            /* by index */
-    struct plan_table *tables;                              /* by index */
+    /* These map a name to its index in the ruleset. The four arrays below use the same indexes. */
+    struct name_table node_names, route_names, fault_names;
+    char (*node_name)[RULESET_NAME_MAX];
+    char (*route_name)[RULESET_NAME_MAX];
+    struct ruleset_fault *specs;
+    struct plan_table *tables;
     size_t table_count;
-    uint64_t editions; /* of tables that there have been, in this plan and those before it */
+    uint64_t editions; /* the number of table editions in this and all earlier plans */
     struct fault_lists lists;
 };
 
@@ -78,7 +79,7 @@ static bool same_target(const struct ruleset_fault *a, const struct ruleset_faul
            strcmp(a->route, b->route) == 0 && a->open_now == b->open_now;
 }
 
-/* The slot of `name` in a plan's slots, SLOTS_NONE when it has none. */
+/* Returns the name's slot, or SLOTS_NONE. */
 static uint16_t slot_by_name(const struct slots *slots, const struct name_table *names,
                              const char *name)
 {
@@ -157,7 +158,7 @@ static const struct plan_table *find_table(const struct fault_plan *plan, const 
     return NULL;
 }
 
-/* The most opportunities of a trace within any second. */
+/* Returns the largest number of delivery opportunities in any one second of a trace. */
 static uint64_t best_second(const struct ruleset_table *trace)
 {
     const int32_t *values = trace->values;
@@ -165,7 +166,7 @@ static uint64_t best_second(const struct ruleset_table *trace)
     if (period_ms <= MS_PER_S)
         return (MS_PER_S + period_ms - 1) / period_ms * trace->count;
     for (size_t first = 0, end = 0; first < trace->count; first++) {
-        while (end < first + trace->count && /* it goes on in the next round */
+        while (end < first + trace->count && /* The window may wrap around. */
                (uint64_t)values[end % trace->count] + end / trace->count * period_ms <
                    (uint64_t)values[first] + MS_PER_S)
             end++;
@@ -194,7 +195,7 @@ static int take_tables(struct fault_plan *plan, const struct ruleset *ruleset,
     return 0;
 }
 
-/* Only of tables that a trace plays: others may be distributions. */
+/* Measures only the tables that a trace fault uses, because the others may be distributions. */
 static void measure_traces(struct fault_plan *plan, size_t fault_count)
 {
     for (size_t i = 0; i < fault_count; i++) {
@@ -207,7 +208,7 @@ static void measure_traces(struct fault_plan *plan, size_t fault_count)
     }
 }
 
-/* Slot of a link's end; a link's ends are known (ruleset_check). */
+/* Returns the slot of a link's endpoint. ruleset_check has verified that it exists. */
 static uint16_t end_slot(const struct fault_plan *plan, const char *name)
 {
     if (strcmp(name, "*") == 0)
@@ -217,7 +218,7 @@ static uint16_t end_slot(const struct fault_plan *plan, const char *name)
     return slot;
 }
 
-/* A link that ruleset_check has let pass has known ends. */
+/* ruleset_check has verified that the endpoints of all links exist. */
 static int compile_cuts(struct fault_plan *plan, const struct ruleset *ruleset)
 {
     for (size_t p = 0; p < ruleset->partition_count; p++) {
@@ -253,7 +254,7 @@ static int compile_lists(struct fault_plan *plan)
     lists->next = malloc((2 * count + 1) * sizeof(*lists->next));
     if (!lists->by_route || !lists->next)
         return -ENOMEM;
-    memset(lists->by_link, 0xff, sizeof(lists->by_link)); /* LIST_END */
+    memset(lists->by_link, 0xff, sizeof(lists->by_link)); /* This fills the array with LIST_END. */
     memset(lists->by_route, 0xff, (plan->routes.size + 1) * sizeof(*lists->by_route));
     for (size_t f = count; f-- > 0;) {
         const struct ruleset_fault *spec = &plan->specs[f];
@@ -271,7 +272,8 @@ static int compile_lists(struct fault_plan *plan)
     return 0;
 }
 
-/* Indexes of the faults that a unit meets, in ruleset order; at most `limit`. */
+/* Stores the indexes of up to `limit` faults that apply to a unit, in ruleset order. Returns their
+ * number. */
 static size_t find_faults(const struct fault_plan *plan, uint16_t from, uint16_t to, uint16_t route,
                           enum ruleset_direction direction, uint16_t *faults, size_t limit)
 {
@@ -288,7 +290,7 @@ static size_t find_faults(const struct fault_plan *plan, uint16_t from, uint16_t
         heads[list_count++] = lists->by_route[route];
     while (count < limit) {
         size_t first = 0;
-        for (size_t i = 1; i < list_count; i++) /* LIST_END is above every item */
+        for (size_t i = 1; i < list_count; i++) /* LIST_END is greater than every item. */
             first = heads[i] < heads[first] ? i : first;
         if (list_count == 0 || heads[first] == LIST_END)
             break;
@@ -301,7 +303,7 @@ static size_t find_faults(const struct fault_plan *plan, uint16_t from, uint16_t
     return count;
 }
 
-/* -E2BIG when the chain at this place is too long. */
+/* Returns -E2BIG if the chain for this link, route and direction is too long. */
 static int check_chain(const struct fault_plan *plan, uint16_t from, uint16_t to, uint16_t route,
                        enum ruleset_direction direction, struct error *error)
 {
@@ -324,8 +326,8 @@ static int check_chain(const struct fault_plan *plan, uint16_t from, uint16_t to
                         FAULT_CHAIN_MAX, where);
 }
 
-/* A route's chains: alone, and with each link that its connections can be on. Its dialling node
- * is known, or any node. */
+/* Checks a route's chains, both alone and combined with each link that its connections can use. If
+ * the route names no source node, every node is tried. */
 static int check_route_chains(const struct fault_plan *plan, const struct ruleset_route *route,
                               struct error *error)
 {
@@ -531,7 +533,7 @@ static uint64_t chain_key(const struct fault_plan *plan, uint16_t from, uint16_t
     return random_key_fold(key, (uint64_t)direction);
 }
 
-/* The table that a fault names; NULL: none. */
+/* Returns the table that the fault uses, or NULL. */
 static const struct plan_table *table_of(const struct fault_plan *plan,
                                          const struct ruleset_fault *spec)
 {

@@ -15,66 +15,70 @@
 #include "proxy/base/error.h"
 #include "proxy/fault/ruleset.h"
 
-#define FAULT_NO_NODE UINT16_MAX  /* peer or upstream that is no node of the ruleset */
-#define FAULT_NO_ROUTE UINT16_MAX /* unit that crosses no route */
+#define FAULT_NO_NODE UINT16_MAX  /* The peer or upstream is not a node of the ruleset. */
+#define FAULT_NO_ROUTE UINT16_MAX /* The unit does not travel on a route. */
 
-enum { FAULT_CHAIN_MAX = 16 }; /* stages on one flow direction; more is refused at create */
+enum { FAULT_CHAIN_MAX = 16 }; /* the maximum number of stages in one direction of a flow */
 
-struct fault_plan; /* opaque */
+struct fault_plan;
 
-/* Compiles a checked ruleset. previous: the plan whose slots to keep, or NULL.
- * -E2BIG when more than FAULT_CHAIN_MAX faults meet on one link and route direction; -ENOMEM. */
+/* Compiles a validated ruleset, and keeps the slots of `previous`, which may be NULL. Returns 0,
+ * -ENOMEM, or -E2BIG if more than FAULT_CHAIN_MAX faults apply to one direction of a flow. */
 int fault_plan_create(const struct ruleset *ruleset, const struct fault_plan *previous,
                       struct fault_plan **plan, struct error *error);
-void fault_plan_destroy(struct fault_plan *plan); /* NULL is fine */
+void fault_plan_destroy(struct fault_plan *plan); /* Accepts NULL. */
 
 uint64_t fault_plan_version(const struct fault_plan *plan);
 
-/* Slots by name; FAULT_NO_NODE / FAULT_NO_ROUTE when unknown. Not for the data path. */
+/* These return the name's slot, or FAULT_NO_NODE or FAULT_NO_ROUTE if it is unknown. Do not call
+ * them on the data path. */
 uint16_t fault_plan_node_slot(const struct fault_plan *plan, const char *name);
 uint16_t fault_plan_route_slot(const struct fault_plan *plan, const char *name);
-/* Slot of a fault, UINT16_MAX when unknown. generation may be NULL. */
+/* Returns the fault's slot, or UINT16_MAX if it is unknown. `generation` may be NULL. */
 uint16_t fault_plan_fault_slot(const struct fault_plan *plan, const char *name,
                                uint32_t *generation);
-/* And back, for the log: "" when no fault has the slot; "n1 to n2", or "route r, n1 to no node". */
+/* These convert slots to text for the log. The first returns "" for an unused slot. The second
+ * writes "n1 to n2" or "route r, n1 to an unknown node". */
 const char *fault_plan_fault_name(const struct fault_plan *plan, uint16_t slot);
 enum { FAULT_PLACE_MAX = 4 * RULESET_NAME_MAX };
 const char *fault_plan_place(const struct fault_plan *plan, uint16_t route, uint16_t from,
                              uint16_t to, char text[FAULT_PLACE_MAX]);
-/* Generation of a node, route or fault slot (changes when the slot is given to another name). */
+/* These return a slot's generation, which changes whenever the slot is reassigned. */
 uint32_t fault_plan_node_generation(const struct fault_plan *plan, uint16_t slot);
 uint32_t fault_plan_route_generation(const struct fault_plan *plan, uint16_t slot);
 uint32_t fault_plan_fault_generation(const struct fault_plan *plan, uint16_t slot);
 
-/* The link matrix: true when some partition holds from->to. One load and one shift. False for
- * FAULT_NO_NODE. */
+/* Returns whether a partition cuts the link from->to, which costs one load and one shift. It
+ * returns false for FAULT_NO_NODE. */
 bool fault_plan_is_cut(const struct fault_plan *plan, uint16_t from, uint16_t to);
-/* The nodes that this one's links are cut with, either way: bit n % 64 of word n / 64 for slot n.
- */
+/* Stores the set of nodes whose link with `node` is cut in either direction. Slot n is bit n % 64
+ * of word n / 64. */
 enum { FAULT_NODE_WORDS = RULESET_NODES_MAX / 64 };
 void fault_plan_cut_with(const struct fault_plan *plan, uint16_t node,
                          uint64_t nodes[FAULT_NODE_WORDS]);
-bool fault_plan_has_cuts(const struct fault_plan *plan); /* whether any link is */
+bool fault_plan_has_cuts(const struct fault_plan *plan);
 
 /* One compiled fault on a flow direction. */
 struct fault_entry {
-    const struct ruleset_fault *spec;  /* lives as long as the plan */
-    const struct ruleset_table *table; /* that the spec names; NULL: none */
-    uint64_t table_edition;            /* another number when its values are others; 0: none */
-    uint64_t key;       /* seed, ends, route, direction and fault name folded in; no slot is */
-    uint64_t fault_key; /* seed and fault name alone: the same wherever the fault is */
-    uint16_t slot;      /* counters */
+    const struct ruleset_fault *spec;  /* owned by the plan */
+    const struct ruleset_table *table; /* the table that the fault uses, or NULL */
+    uint64_t table_edition; /* This changes with the table's values, and is 0 without a table. */
+    /* Hashes the seed and the names of the endpoints, route, direction and fault, but no slot. */
+    uint64_t key;
+    uint64_t fault_key; /* Hashes only the seed and the fault's name, so all flows share it. */
+    uint16_t slot;      /* the index of the fault's counters */
     uint32_t generation;
-    enum ruleset_direction direction; /* as asked for */
+    enum ruleset_direction direction; /* the direction passed to fault_plan_chain */
 };
 
-/* Whether there is a fault of this type anywhere. */
+/* Returns whether the plan has any fault of this type. */
 bool fault_plan_has_type(const struct fault_plan *plan, enum ruleset_fault_type type);
-/* Index in the ruleset of the fault in this slot, UINT16_MAX for a slot that no fault has; and how
- * many slots there are. */
+/* The first returns the ruleset index of the fault in a slot, or UINT16_MAX if the slot is free.
+ * The second returns the number of fault slots. */
 uint16_t fault_plan_fault_of_slot(const struct fault_plan *plan, uint16_t slot);
 size_t fault_plan_fault_slots(const struct fault_plan *plan);
-/* table: of the entry of a trace. The most opportunities that it has within any second. */
+/* Returns the largest number of delivery opportunities in any one second. `table` must come from
+ * the entry of a trace fault. */
 uint64_t fault_plan_best_second(const struct ruleset_table *table);
 
 /* Lists, in ruleset order, the faults for a unit on link from->to and on `route` (FAULT_NO_ROUTE

@@ -29,7 +29,7 @@ static bool is_before(const struct fault_unit *a, const struct fault_unit *b)
     return a->due_ns < b->due_ns || (a->due_ns == b->due_ns && a->order < b->order);
 }
 
-/* One heap of two; neither has siblings. */
+/* Merges two heaps whose roots have no siblings. */
 static struct fault_unit *merge(struct fault_unit *a, struct fault_unit *b)
 {
     struct fault_unit *first = is_before(b, a) ? b : a, *second = first == a ? b : a;
@@ -38,7 +38,8 @@ static struct fault_unit *merge(struct fault_unit *a, struct fault_unit *b)
     return first;
 }
 
-/* One heap of a list of siblings: pairs from left to right, then all from right to left. */
+/* Merges a list of siblings into one heap, first in pairs from left to right, and then the pairs
+ * from right to left. */
 static struct fault_unit *merge_all(struct fault_unit *list)
 {
     struct fault_unit *pairs = NULL, *root = NULL;

@@ -8,13 +8,14 @@
 
 #include "proxy/fault/pipeline.h"
 
-/* Behind all that were appended before; none of them is due later. O(1). */
+/* Appends a unit to the list in O(1). It must not be due before the units already there. */
 void queue_append(struct fault_queue *queue, struct fault_unit *unit);
-/* Leaves when it is due; of those that are due at once, the one that came first. O(1). */
+/* Inserts a unit into the heap in O(1). Units with equal due times leave in insertion order. */
 void queue_insert(struct fault_queue *queue, struct fault_unit *unit);
-/* The next one that leaves; NULL when nothing is held. */
+/* Returns the unit that is due first, or NULL if the queue is empty. */
 struct fault_unit *queue_peek(const struct fault_queue *queue);
-/* Takes it off; not for an empty queue. O(log n), amortized, for those inserted. */
+/* Removes and returns the unit that is due first. The queue must not be empty. Removal from the
+ * heap takes amortized O(log n) time. */
 struct fault_unit *queue_pop(struct fault_queue *queue);
 
 #endif

@@ -6,8 +6,8 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/stage/stage.h"
 
-/* The number that the opposite direction of the connection got; FAULT_REACH_UNCOUNTED when it has
- * not met the fault. */
+/* Returns the number that the fault gave to the connection's opposite direction, or
+ * FAULT_REACH_UNCOUNTED if it has not seen that direction. */
 static uint32_t number_of_opposite(const struct fault_entry *entry, const struct fault_flow *flow)
 {
     const struct fault_pipeline *opposite = flow->opposite;
@@ -31,7 +31,8 @@ bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry
 /* The counter stops far above every first_connections, so that it never wraps. */
 uint32_t fault_reach_take_number(struct fault_state *state)
 {
-    static_assert(RULESET_CONNECTIONS_MAX < FAULT_REACH_UNCOUNTED / 2, "a number is never above");
+    static_assert(RULESET_CONNECTIONS_MAX < FAULT_REACH_UNCOUNTED / 2,
+                  "the counter stops too early");
     if (atomic_load_explicit(&state->connections, memory_order_relaxed) > FAULT_REACH_UNCOUNTED / 2)
         return FAULT_REACH_UNCOUNTED;
     return atomic_fetch_add_explicit(&state->connections, 1, memory_order_relaxed);

@@ -9,18 +9,18 @@
 
 #include "proxy/fault/pipeline.h"
 
-/* A connection that began before the fault was set: no number. */
+/* Marks a connection that has no number, because it began before the fault was set. */
 #define FAULT_REACH_UNCOUNTED UINT32_MAX
 
-/* The flow and the fault of this entry meet. key: the entry's, with the flow's ordinal folded in.
- * Every connection that began since the fault was set counts, spared by its toxicity or not; one
- * that meets it in both directions counts once (flow->opposite). */
+/* Draws and numbers a flow when a fault first sees it. `key` is the entry's key with the flow's
+ * ordinal folded in. Every connection that began after the fault was set gets a number, even if the
+ * toxicity spares it. Its two directions share that number (flow->opposite). */
 struct fault_reach fault_reach_meet(const struct fault_entry *entry, const struct fault_flow *flow,
                                     uint64_t key);
-/* The two halves of that: the toxicity_draw of a key, and the number of the next connection. */
+/* These are the two steps of fault_reach_meet: the toxicity draw, and the numbering. */
 uint32_t fault_reach_draw(uint64_t key);
 uint32_t fault_reach_take_number(struct fault_state *state);
-/* Whether the fault leaves the connection alone. */
+/* Returns whether the connection is exempt from the fault. */
 bool fault_reach_spares(const struct fault_reach *reach, const struct ruleset_fault *spec);
 
 #endif

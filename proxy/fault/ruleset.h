@@ -19,31 +19,31 @@
 #include "proxy/fault/type_list.h"
 
 enum {
-    RULESET_NAME_MAX = 64,        /* bytes with the NUL */
-    RULESET_FAULT_NAME_MAX = 128, /* the same; "ROUTE/TOXIC" for what the Toxiproxy API sets */
+    RULESET_NAME_MAX = 64,        /* Text sizes are in bytes, and include the NUL. */
+    RULESET_FAULT_NAME_MAX = 128, /* Toxiproxy's API names its faults "ROUTE/TOXIC". */
     RULESET_ADDRESS_MAX = 272,    /* "host:port", "[v6]:port", "unix:/path" */
-    RULESET_MATCH_MAX = 256,      /* a libpcap expression with the NUL */
+    RULESET_MATCH_MAX = 256,      /* a libpcap filter expression */
     RULESET_NODES_MAX = 128,
     RULESET_NODE_ADDRESSES_MAX = 4,
     RULESET_ROUTES_MAX = 4096,
     RULESET_FAULTS_MAX = 16384,
     RULESET_PARTITIONS_MAX = 1024,
-    RULESET_LINKS_MAX = 1 << 18, /* over all partitions: bounds memory */
+    RULESET_LINKS_MAX = 1 << 18, /* the total over all partitions, to bound memory */
     RULESET_OWN_MAX = 8,         /* the number of elements in ruleset_fault.own */
     RULESET_TABLES_MAX = 64,
-    RULESET_VALUES_MAX = 1 << 22, /* over all tables */
+    RULESET_VALUES_MAX = 1 << 22, /* the total over all tables */
 };
 
-/* The ranges of parameters (ruleset_check). */
-#define RULESET_DELAY_NS_MAX UINT64_C(3600000000000)         /* delay and jitter: one hour */
-#define RULESET_PROBABILITY_MAX UINT32_C(1000000000)         /* parts per billion: always */
+/* ruleset_check enforces these limits on parameters. */
+#define RULESET_DELAY_NS_MAX UINT64_C(3600000000000)         /* one hour, for delay and jitter */
+#define RULESET_PROBABILITY_MAX UINT32_C(1000000000)         /* 100 %, in parts per billion */
 #define RULESET_RATE_MAX UINT64_C(1000000000000)             /* bytes per second */
 #define RULESET_BURST_MAX (UINT64_C(1) << 30)                /* bytes */
 #define RULESET_QUEUE_MAX (UINT64_C(1) << 30)                /* bytes */
-#define RULESET_PACKETS_MAX UINT32_C(1000000)                /* in a queue */
+#define RULESET_PACKETS_MAX UINT32_C(1000000)                /* packets in a queue */
 #define RULESET_PIECE_MAX (UINT64_C(1) << 30)                /* bytes of a slicer's piece */
 #define RULESET_LIMIT_MAX (UINT64_C(1) << 62)                /* bytes of limit_data */
-#define RULESET_CONNECTIONS_MAX UINT32_C(1000000000)         /* of first_connections */
+#define RULESET_CONNECTIONS_MAX UINT32_C(1000000000)         /* the limit of first_connections */
 #define RULESET_SPAN_NS_MAX (UINT64_C(365) * 86400000000000) /* a year */
 
 enum ruleset_node_kind { RULESET_NODE_MEMBER, RULESET_NODE_CLIENT };
@@ -51,13 +51,14 @@ enum ruleset_node_kind { RULESET_NODE_MEMBER, RULESET_NODE_CLIENT };
 struct ruleset_node {
     char name[RULESET_NAME_MAX];
     enum ruleset_node_kind kind;
-    /* Source addresses (no port) by which routes know that this node is dialling. */
+    /* Routes recognize the node's connections by these source addresses, which have no port. */
     char addresses[RULESET_NODE_ADDRESSES_MAX][RULESET_ADDRESS_MAX];
     size_t address_count;
 };
 
-/* A directed link between two different nodes, written "n1->n2". In a fault's target either end may
- * be "*": any node (so "*->n1" is every link to n1). What a node sends to itself is on no link. */
+/* A link is directed, joins two different nodes, and is written "n1->n2". In a fault's target, "*"
+ * stands for any node, so "*->n1" means every link to n1. Traffic from a node to itself uses no
+ * link. */
 struct ruleset_link {
     char from[RULESET_NAME_MAX];
     char to[RULESET_NAME_MAX];
@@ -70,29 +71,30 @@ struct ruleset_route {
     enum ruleset_protocol protocol;
     char listen[RULESET_ADDRESS_MAX];
     char upstream[RULESET_ADDRESS_MAX];
-    /* The dialling node: "" means it is found by the peer's source address among all nodes'
-     * addresses; a peer found nowhere is on no link, and only the route's own faults touch it. */
+    /* Names the connecting node. If it is "", the peer's source address identifies the node. A peer
+     * with an unknown address is on no link, so only the route's own faults affect it. */
     char from[RULESET_NAME_MAX];
-    char to[RULESET_NAME_MAX]; /* the node behind the upstream address; "" when it is no node */
+    char to[RULESET_NAME_MAX]; /* the node at the upstream address, or "" */
     bool enabled;
-    /* Every worker listens (SO_REUSEPORT) and has a share of the connections, by the kernel's hash
-     * of their addresses. Without it the route lives on one worker, which accepts in order, so that
-     * the k-th connection is the same in each run. Not for unix sockets. */
+    /* If this is set, every worker listens (SO_REUSEPORT), and the kernel distributes connections
+     * by a hash of their addresses. Otherwise one worker accepts them in order, so the k-th
+     * connection is the same in each run. Unix sockets cannot be spread. */
     bool spread;
-    /* A connection whose upstream can't be reached ends with FIN, so that the peer's connect always
-     * succeeds. Without it, with RST, which connect may fail with already. Not for UDP. */
+    /* If this is set, a connection whose upstream is unreachable ends with FIN, so the peer's
+     * connect always succeeds. Otherwise it ends with RST, which may make connect fail. UDP routes
+     * cannot set it. */
     bool close_unreached;
 };
 
-/* For how long something is set: severd takes it back itself, whoever has set it. */
+/* Limits the lifetime of a fault or partition. severd removes it when it expires. */
 struct ruleset_span {
-    uint64_t for_ns;  /* 0: until it is taken back */
-    uint64_t ends_ns; /* on the monotonic clock; filled by severd, 0: not yet; in no document */
+    uint64_t for_ns;  /* the lifetime, or 0 for no expiry */
+    uint64_t ends_ns; /* the monotonic expiry time, or 0 until severd sets it; never serialized */
 };
 
-/* A partition: a named set of cut links. A link is open only while no partition holds it. A split
- * of many nodes has thousands, so each is a pair of indexes into the nodes that they name: concrete
- * ones only, no "*"; each once, and none that no link names. */
+/* A partition is a named set of cut links. A link is open only if no partition contains it. A split
+ * of many nodes has thousands of links, so each is stored as a pair of indexes into `ends`. That
+ * array lists each node of those links once, and never contains "*". */
 struct ruleset_partition {
     char name[RULESET_NAME_MAX];
     char (*ends)[RULESET_NAME_MAX];
@@ -101,8 +103,9 @@ struct ruleset_partition {
         uint32_t from, to;
     } * links;
     size_t link_count;
-    char set_by[RULESET_NAME_MAX]; /* who asked: "severctl", "sever", "api"; filled by severd */
-    int64_t set_at_ns;             /* wall clock, filled by severd */
+    /* severd records the requester here: "severctl", "sever" or "api". */
+    char set_by[RULESET_NAME_MAX];
+    int64_t set_at_ns; /* the wall-clock time, set by severd */
     struct ruleset_span span;
 };
 
@@ -113,7 +116,7 @@ enum ruleset_distribution {
     RULESET_NORMAL,
     RULESET_PARETO,
     RULESET_PARETONORMAL,
-    RULESET_TABLE, /* of the ruleset's tables: netem's format, 8192 is one jitter */
+    RULESET_TABLE, /* a table of the ruleset in netem's format, where 8192 means 1 * jitter */
     RULESET_DISTRIBUTIONS
 };
 enum ruleset_loss_model {
@@ -130,7 +133,7 @@ enum ruleset_reply {
     RULESET_REPLY_NETWORK_UNREACHABLE,
     RULESET_REPLIES
 };
-/* On a route: upstream is client->server, downstream server->client. */
+/* On a route, upstream means client->server, and downstream means server->client. */
 enum ruleset_direction { RULESET_BOTH, RULESET_UPSTREAM, RULESET_DOWNSTREAM };
 
 /* Probabilities are parts per billion (_ppb), at most RULESET_PROBABILITY_MAX. A correlation is how
@@ -138,64 +141,74 @@ enum ruleset_direction { RULESET_BOTH, RULESET_UPSTREAM, RULESET_DOWNSTREAM };
 struct ruleset_fault {
     char name[RULESET_FAULT_NAME_MAX]; /* unique in the ruleset */
     enum ruleset_fault_type type;
-    /* Where: on a link when route is "", else on that route in that direction. */
+    /* The target is `link` if `route` is "", and otherwise that route in `direction`. */
     struct ruleset_link link;
-    bool both_ways; /* link written "n1<->n2": each direction has the fault, drawn independently */
+    bool both_ways; /* The link is written "n1<->n2". Each direction draws independently. */
     char route[RULESET_NAME_MAX];
     enum ruleset_direction direction;
 
-    /* For which connections (UDP: sessions), from when, for which units. */
-    uint32_t spared_ppb; /* 1 - toxicity: it leaves this part of the connections alone, decided once
-                            per connection and direction, from the seed */
-    uint32_t first_connections; /* only so many that begin after it was set; 0: all */
-    bool open_now;              /* It affects only the connections that began before it was set. */
-    uint64_t after_ns;          /* for each connection: only from this long after it began */
-    char match[RULESET_MATCH_MAX]; /* libpcap filter expression; "": every unit; not for streams */
+    /* These restrict the fault to certain connections (or UDP sessions), times and units. */
+    /* The fault spares this share of connections (1 - toxicity). The seed decides it once for each
+     * connection and direction. */
+    uint32_t spared_ppb;
+    /* It affects only this many new connections, or all if this is 0. */
+    uint32_t first_connections;
+    bool open_now;     /* It affects only the connections that began before it was set. */
+    uint64_t after_ns; /* It affects a connection only once that has been open for this long. */
+    /* This libpcap expression selects packets or datagrams, but not streams. "" selects all. */
+    char match[RULESET_MATCH_MAX];
 
     union {
         struct {
             uint64_t delay_ns;
-            uint64_t jitter_ns; /* uniform: half-width; normal: sigma; the others: netem's scale */
+            /* This is the half-width for uniform, sigma for normal, and netem's scale for the
+             * others. */
+            uint64_t jitter_ns;
             enum ruleset_distribution distribution;
-            char table[RULESET_NAME_MAX]; /* with RULESET_TABLE */
-            uint32_t correlation_ppb;     /* of the jitter */
-            bool reorder; /* datagrams leave when they are due, even before those in front */
+            char table[RULESET_NAME_MAX]; /* used only with RULESET_TABLE */
+            uint32_t correlation_ppb;     /* the correlation of successive jitter draws */
+            bool reorder;                 /* Datagrams may overtake earlier ones. */
         } latency;
         struct {
             enum ruleset_loss_model model;
-            uint32_t probability_ppb; /* random */
-            uint32_t correlation_ppb; /* random */
-            /* Gilbert-Elliott: chance to go from good to bad and back, and of a loss in each. */
+            uint32_t probability_ppb; /* used by the random model */
+            uint32_t correlation_ppb; /* used by the random model */
+            /* The Gilbert-Elliott model has two transition probabilities, and a loss probability
+             * for each state. */
             uint32_t to_bad_ppb, to_good_ppb, lost_in_bad_ppb, lost_in_good_ppb;
-            /* Markov: transitions between 1 good, 2 good in a burst, 3 lost in a burst, 4 lost
-             * alone (Salsano, Ludovici, Ordine 2009). */
+            /* These are the Markov model's transition probabilities. State 1 is good, 2 is good
+             * within a burst, 3 is lost within a burst, and 4 is an isolated loss (Salsano,
+             * Ludovici, Ordine 2009). */
             uint32_t p13_ppb, p31_ppb, p32_ppb, p23_ppb, p14_ppb;
-            uint32_t every; /* n >= 1 */
+            uint32_t every; /* Every n-th unit is lost, where n >= 1. */
         } loss;
         struct {
-            uint64_t bytes_per_s;   /* 0: nothing passes */
-            uint64_t burst_bytes;   /* 0: none, units leave exactly at the rate */
-            uint64_t queue_bytes;   /* datagrams: tail drop above this; streams: no more is
-                                       read ahead; 0: default */
-            uint32_t queue_packets; /* datagrams: so many wait at most, in place of the default in
-                                       bytes or beside queue_bytes; 0: any number. Not shared. */
-            bool shared; /* all connections of the route share it; else each has it for itself */
+            uint64_t bytes_per_s; /* At 0, nothing passes. */
+            uint64_t burst_bytes; /* At 0, units leave exactly at the rate. */
+            /* Above this backlog, datagrams are dropped and streams are not read. 0 selects the
+             * default. */
+            uint64_t queue_bytes;
+            /* Limits the number of queued datagrams, unless it is 0. It replaces the default limit
+             * in bytes, but not an explicit queue_bytes. A shared rate cannot use it. */
+            uint32_t queue_packets;
+            bool shared; /* The rate is the total for the route, and not per connection. */
         } rate;
         struct {
-            char table[RULESET_NAME_MAX]; /* milliseconds of delivery opportunities, mahimahi's */
-            uint64_t queue_bytes;         /* as rate's; 0: default */
-            uint32_t queue_packets;       /* as rate's */
+            char table[RULESET_NAME_MAX]; /* a mahimahi trace of delivery times in ms */
+            uint64_t queue_bytes;         /* See rate.queue_bytes. */
+            uint32_t queue_packets;       /* See rate.queue_packets. */
         } trace;
         struct {
             uint64_t up_ns,
-                down_ns;        /* > 0: for so long it is up, then down, from when it was set */
-            uint64_t jitter_ns; /* each change is up to this earlier or later; at most half of
-                                   the shorter of the two */
+                down_ns; /* Both are above 0. The link starts up when the fault is set. */
+            /* Each change comes up to this much early or late. It is at most half the shorter of
+             * up_ns and down_ns. */
+            uint64_t jitter_ns;
         } flap;
         struct {
-            uint32_t probability_ppb; /* datagrams: of each; streams: of each block of 1460 bytes */
+            uint32_t probability_ppb; /* per datagram, or per 1460-byte block of a stream */
             uint32_t correlation_ppb;
-            bool repair; /* packets: checksums are made right afterwards; on routes always */
+            bool repair; /* Packet checksums are recomputed. On routes they are always valid. */
         } corrupt;
         struct {
             uint32_t probability_ppb;
@@ -204,38 +217,40 @@ struct ruleset_fault {
         struct {
             uint32_t probability_ppb;
             uint32_t correlation_ppb;
-            uint64_t delay_ns; /* > 0: how long a chosen one is held while others pass */
+            uint64_t delay_ns; /* the time for which a selected datagram is held, above 0 */
         } reorder;
         struct {
             uint32_t probability_ppb;
-            uint64_t bytes; /* what is left of a chosen one, at most */
-            bool repair;    /* as corrupt's; and length fields */
+            uint64_t bytes; /* the maximum length of a selected datagram */
+            bool repair;    /* Packet checksums and length fields are recomputed. */
         } truncate;
         struct {
-            uint64_t average_bytes;   /* 0: not sliced */
-            uint64_t variation_bytes; /* pieces are average +- variation, at least 1 */
-            uint64_t delay_ns;        /* between two pieces */
+            uint64_t average_bytes;   /* 0 disables slicing. */
+            uint64_t variation_bytes; /* A piece has average +- variation bytes, at least 1. */
+            uint64_t delay_ns;        /* the pause between pieces */
         } slicer;
         struct {
             uint64_t delay_ns; /* how long the end of the stream is held */
         } slow_close;
         struct {
-            uint64_t timeout_ns; /* all data is dropped; the connection is closed this long after
-                                    the fault met it; 0: never. Removing it closes it too. */
+            /* All data is dropped, and the connection is closed this long after the fault first
+             * applies, or never for 0. Removing the fault also closes it. */
+            uint64_t timeout_ns;
             bool idle; /* Data restarts the timeout, and the end of the stream closes at once. */
         } timeout;
         struct {
-            uint64_t timeout_ns; /* the connection is reset this long after the fault met it */
-            bool wait_for_data;  /* The timeout starts with the first data or the stream's end. */
+            /* The connection is reset this long after the fault first applies. */
+            uint64_t timeout_ns;
+            bool wait_for_data; /* The timeout starts with the first data or the stream's end. */
         } reset_peer;
         struct {
-            uint64_t bytes; /* pass, in one direction of a connection, then it is closed */
+            uint64_t bytes; /* A connection is closed after this many bytes in one direction. */
         } limit_data;
         struct {
-            uint64_t delay_ns; /* between accepting a connection and dialling for it */
+            uint64_t delay_ns; /* the time between accepting and connecting to the upstream */
         } accept_delay;
         struct {
-            uint32_t probability_ppb; /* of each new connection, or datagram */
+            uint32_t probability_ppb; /* per new connection or datagram */
             enum ruleset_reply with;
         } reject;
         struct {
@@ -261,12 +276,14 @@ struct ruleset_fault {
     struct ruleset_span span;
 };
 
-/* A named list of numbers: a delay distribution (netem's .dist: at least two values, each within
- * -32768..32767, sorted or not), or a link trace (mahimahi's: milliseconds, not falling, the last
- * above 0; it begins anew when it ends; each opportunity carries 1500 bytes). */
+/* A table is a named list of numbers, of one of two kinds.
+ * - A delay distribution (netem's .dist) has at least two values from -32768 to 32767, in any
+ *   order.
+ * - A link trace (mahimahi) lists non-decreasing times in milliseconds, the last above 0. Each is
+ *   an opportunity to send 1500 bytes, and the trace repeats when it ends. */
 struct ruleset_table {
     char name[RULESET_NAME_MAX];
-    int32_t *values; /* of a ruleset's table: shared with its copies, never written to */
+    int32_t *values; /* Inside a ruleset, these are read-only and shared with its copies. */
     size_t count;
 };
 
@@ -276,28 +293,28 @@ struct ruleset_clock {
 };
 
 struct ruleset {
-    uint64_t version; /* of the ruleset; severd sets it, each change adds one */
-    uint64_t seed;    /* of every random decision */
+    uint64_t version; /* severd increments this with each change. */
+    uint64_t seed;    /* the seed for all random decisions */
     struct ruleset_node *nodes;
     size_t node_count;
     struct ruleset_route *routes;
     size_t route_count;
     struct ruleset_partition *partitions;
     size_t partition_count;
-    struct ruleset_fault *faults; /* in this order they are chained */
+    struct ruleset_fault *faults; /* Faults are chained in this order. */
     size_t fault_count;
-    struct ruleset_clock *clocks; /* at most one a node */
+    struct ruleset_clock *clocks; /* at most one per node */
     size_t clock_count;
     struct ruleset_table *tables;
     size_t table_count;
 };
 
-void ruleset_free(struct ruleset *ruleset);                        /* leaves it empty */
-void ruleset_copy(struct ruleset *to, const struct ruleset *from); /* deep; to is overwritten */
+void ruleset_free(struct ruleset *ruleset); /* Leaves the ruleset empty. */
+/* Overwrites *to with a deep copy. */
+void ruleset_copy(struct ruleset *to, const struct ruleset *from);
 
-/* Append a copy; return the element inside the ruleset (links and values are copied too), valid
- * until the next append or removal. They do not check anything: ruleset_check does, for the whole.
- */
+/* These append a deep copy and return a pointer to it, which is valid until the next append or
+ * removal. They validate nothing, so call ruleset_check afterwards. */
 struct ruleset_node *ruleset_add_node(struct ruleset *ruleset, const struct ruleset_node *node);
 struct ruleset_route *ruleset_add_route(struct ruleset *ruleset, const struct ruleset_route *route);
 struct ruleset_fault *ruleset_add_fault(struct ruleset *ruleset, const struct ruleset_fault *fault);
@@ -308,7 +325,7 @@ struct ruleset_table *ruleset_set_table(struct ruleset *ruleset, const struct ru
 /* Replaces the node's clock, or adds it. A clock of true time is removed. */
 void ruleset_set_clock(struct ruleset *ruleset, const struct ruleset_clock *clock);
 
-/* NULL when there is none. */
+/* These return NULL if the name is not found. */
 struct ruleset_node *ruleset_find_node(const struct ruleset *ruleset, const char *name);
 struct ruleset_route *ruleset_find_route(const struct ruleset *ruleset, const char *name);
 struct ruleset_fault *ruleset_find_fault(const struct ruleset *ruleset, const char *name);
@@ -316,40 +333,40 @@ struct ruleset_partition *ruleset_find_partition(const struct ruleset *ruleset, 
 const struct ruleset_clock *ruleset_find_clock(const struct ruleset *ruleset, const char *node);
 struct ruleset_table *ruleset_find_table(const struct ruleset *ruleset, const char *name);
 
-/* The same but for who set it and when (but for how long; and, of partitions, in the same order of
- * links). The name does not count. */
+/* These compare two entries, including their lifetime (for_ns) and the order of a partition's
+ * links. They ignore the name, set_by and set_at_ns. */
 bool ruleset_same_fault(const struct ruleset_fault *a, const struct ruleset_fault *b);
 bool ruleset_same_partition(const struct ruleset_partition *a, const struct ruleset_partition *b);
 bool ruleset_same_table(const struct ruleset_table *a, const struct ruleset_table *b);
 
-/* Fills *error with "there is no node 'n9' (nodes: n1, n2)", naming at most some of the nodes, and
- * returns code. */
+/* Fills *error with "there is no node 'n9' (nodes: n1, n2)", and returns `code`. A long list of
+ * nodes is shortened. */
 int ruleset_no_such_node(const struct ruleset *ruleset, const char *name, int code,
                          const char *place, struct error *error);
 
-/* True when removed. Removing a node fails a later ruleset_check while something names it. */
+/* These return whether the entry existed. ruleset_check fails if anything still refers to a removed
+ * node. */
 bool ruleset_remove_node(struct ruleset *ruleset, const char *name);
 bool ruleset_remove_route(struct ruleset *ruleset, const char *name);
 bool ruleset_remove_fault(struct ruleset *ruleset, const char *name);
 bool ruleset_remove_partition(struct ruleset *ruleset, const char *name);
 bool ruleset_remove_table(struct ruleset *ruleset, const char *name);
 
-/* A partition by itself, zeroed but for its name to begin with. A link that is there already is not
- * added by _add_link; _add_links looks at none. A removed node takes its links along. _copy: *to
- * may be a plain copy of *from, and gets its own links. */
+/* These edit a single partition, which starts zeroed except for its name. _add_link skips a
+ * duplicate link, but _add_links does not check for them. _remove_node also removes the node's
+ * links. _copy gives *to its own arrays, even if it was a shallow copy of *from. */
 void ruleset_partition_add_link(struct ruleset_partition *partition, const char *from,
                                 const char *to);
 void ruleset_partition_add_links(struct ruleset_partition *partition,
                                  const struct ruleset_link *links, size_t count);
 void ruleset_partition_remove_node(struct ruleset_partition *partition, const char *node);
 void ruleset_partition_copy(struct ruleset_partition *to, const struct ruleset_partition *from);
-void ruleset_partition_free(struct ruleset_partition *partition); /* its links: it has none then */
+void ruleset_partition_free(struct ruleset_partition *partition); /* Leaves it without links. */
 struct ruleset_link ruleset_partition_link(const struct ruleset_partition *partition, size_t index);
 
-/* Fills *partition (zeroed by the caller but for its name) with the links that separate the groups
- * from each other, both ways; nodes that are in no group are untouched.
- * groups: group_count arrays of node names. -EINVAL: fewer than two groups, an empty group, an
- * unknown node, or a node in two groups; *partition is then unchanged. */
+/* Fills *partition, which must be zeroed except for its name, with the links between the groups in
+ * both directions. Nodes outside all groups are unaffected. Returns -EINVAL and changes nothing if
+ * there are fewer than two groups, a group is empty, or a node is unknown or in two groups. */
 struct ruleset_group {
     const char *const *names;
     size_t count;
@@ -357,27 +374,29 @@ struct ruleset_group {
 int ruleset_partition_split(const struct ruleset *ruleset, const struct ruleset_group *groups,
                             size_t group_count, struct ruleset_partition *partition,
                             struct error *error);
-/* The links between `name` and every other member, both ways. -EINVAL: unknown node, or no other
- * member. */
+/* Fills *partition with the links between `name` and every other member, in both directions.
+ * Returns -EINVAL if the node is unknown or there is no other member. */
 int ruleset_partition_isolate(const struct ruleset *ruleset, const char *name,
                               struct ruleset_partition *partition, struct error *error);
 
-/* Checks the whole value: names, limits, references, duplicates, parameter ranges.
- * 0, or -EINVAL / -EEXIST (a name, address, link or clock that is there already) / -E2BIG with
- * place as a JSON path such as "faults[2].link" or "partitions[0].links[3]"; -ENOMEM. Refused
- * besides the obvious: a link from a node to itself, a partition without links, a fault on a link
- * that has a direction (a direction belongs to a route), a fault on a link and a route. */
+/* Validates all names, limits, references and parameter ranges. Returns 0, -EINVAL, -E2BIG,
+ * -ENOMEM, or -EEXIST for a duplicate name, address, link or clock. The error's place is a JSON
+ * path such as "faults[2].link".
+ *
+ * It also rejects a link from a node to itself, a partition without links, a fault with a direction
+ * but no route, and a fault with both a link and a route. */
 int ruleset_check(const struct ruleset *ruleset, struct error *error);
 
-/* "n1->n2" (both_ways false) or "n1<->n2" (true). "*" is accepted as an end. -EINVAL otherwise. */
+/* Parses "n1->n2", or "n1<->n2", which sets *both_ways. Either end may be "*". Returns 0 or
+ * -EINVAL. */
 int ruleset_parse_link(const char *text, struct ruleset_link *link, bool *both_ways,
                        struct error *error);
-/* Writes it back. buffer: RULESET_LINK_TEXT_MAX bytes. Returns buffer. */
+/* Formats a link into a buffer of RULESET_LINK_TEXT_MAX bytes, and returns the buffer. */
 enum { RULESET_LINK_TEXT_MAX = 2 * RULESET_NAME_MAX + 4 };
 const char *ruleset_format_link(const struct ruleset_link *link, bool both_ways, char *buffer);
 
-/* Whether the fault can act on routes of this protocol (streams: tcp and unix). Loss acts on tcp
- * only where the kernel lets severd drop segments. */
+/* Returns whether the fault type can act on routes of this protocol. Unix sockets count as TCP.
+ * Loss acts on TCP only if the kernel lets severd drop segments. */
 bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol protocol);
 
 /* Returns whether faults of this type act on a link that carries packets. */
@@ -385,8 +404,8 @@ bool fault_acts_on_packets(enum ruleset_fault_type type);
 /* Returns whether a parameter keeps the fault from acting on streams: a match or an ICMP reply. */
 bool ruleset_fault_needs_packets(const struct ruleset_fault *fault);
 
-/* Names of the enumerations ("latency", "loss", ...; "uniform", ...; "tcp", ...), and back:
- * -EINVAL with the list of what is allowed. */
+/* These convert enumerations to and from their names, such as "latency", "uniform" and "tcp". For
+ * an unknown name, the parsers return -EINVAL and list the valid ones. */
 const char *ruleset_fault_type_name(enum ruleset_fault_type type);
 const char *ruleset_distribution_name(enum ruleset_distribution distribution);
 const char *ruleset_loss_model_name(enum ruleset_loss_model model);

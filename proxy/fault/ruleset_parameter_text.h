@@ -15,23 +15,25 @@
 extern const struct ruleset_parameter ruleset_reach[];
 extern const size_t ruleset_reach_count;
 
-/* The key without its unit: "delay" of delay_ns, "burst" of burst_bytes; "rate" of bytes_per_s.
- * Returns its length; the characters are at *name. */
+/* Points *name at the parameter's key without its unit, and returns that name's length. For
+ * example, delay_ns becomes "delay", and bytes_per_s becomes "rate". */
 size_t ruleset_parameter_name(const struct ruleset_parameter *parameter, const char **name);
 
-/* By its key or by its name, length bytes, among the type's and those of every fault. NULL when
- * there is none such. */
+/* Finds a parameter of this type, or one that all faults have, by its key or its short name.
+ * Returns NULL if there is none. */
 const struct ruleset_parameter *ruleset_parameter_find(enum ruleset_fault_type type,
                                                        const char *name, size_t length);
-/* Appends "delay, jitter, ..." of the type, and what every fault has. */
+/* Appends the type's parameter names ("delay, jitter, ..."), and then those that all faults
+ * have. */
 void ruleset_parameter_list(enum ruleset_fault_type type, struct text *text);
 
-/* The number, flag (0, 1) or enumeration that the text is, in its range; not for tables and
- * matches. -EINVAL otherwise. */
+/* Parses a number, a flag (as 0 or 1) or an enumeration, and checks its range. It does not handle
+ * strings. Returns 0 or -EINVAL. */
 int ruleset_parameter_parse(const struct ruleset_parameter *parameter, const char *text,
                             uint64_t *value, struct error *error);
 
-/* Sets what the text is, whatever row of the two tables it is of. -EINVAL, then nothing is set. */
+/* Parses the text and stores it in the fault. It handles every parameter, including those of
+ * ruleset_reach. Returns -EINVAL and changes nothing if the text is invalid. */
 int ruleset_parameter_write(const struct ruleset_parameter *parameter, struct ruleset_fault *fault,
                             const char *text, struct error *error);
 

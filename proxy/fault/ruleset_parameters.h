@@ -17,7 +17,7 @@ enum ruleset_parameter_kind {
     RULESET_PARAMETER_DRIFT,        /* int64_t, parts per billion */
     RULESET_PARAMETER_BYTES,        /* uint64_t */
     RULESET_PARAMETER_RATE,         /* uint64_t, bytes per second */
-    RULESET_PARAMETER_PROBABILITY,  /* uint32_t, parts per billion; a document has 0 to 1 */
+    RULESET_PARAMETER_PROBABILITY,  /* uint32_t, parts per billion; 0 to 1 in JSON */
     RULESET_PARAMETER_COUNT,        /* uint32_t */
     RULESET_PARAMETER_FLAG,         /* bool */
     RULESET_PARAMETER_DISTRIBUTION, /* enum ruleset_distribution, by name */
@@ -28,26 +28,26 @@ enum ruleset_parameter_kind {
 };
 
 struct ruleset_parameter {
-    const char *key; /* with its unit: "delay_ns" */
+    const char *key; /* the name with its unit, such as "delay_ns" */
     enum ruleset_parameter_kind kind;
-    size_t offset; /* in struct ruleset_fault */
+    size_t offset; /* the field's offset in struct ruleset_fault */
     uint64_t minimum, maximum;
-    bool required;     /* in a new fault */
-    unsigned models;   /* of loss: bits of the models that have it; 0: always there */
-    const char *range; /* what is allowed, as a sentence for people */
+    bool required;     /* A new fault must specify it. */
+    unsigned models;   /* one bit for each loss model that uses it, or 0 if it always applies */
+    const char *range; /* the error message for a value out of range */
 };
 
-/* The parameters of a type, in the order in which documents have them. */
+/* Returns the type's parameters in the order in which they are serialized. */
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count);
-/* Whether this fault has it (some belong to one loss model only). */
+/* Returns whether the parameter applies to this fault. Some belong to only one loss model. */
 bool ruleset_parameter_is_there(const struct ruleset_parameter *parameter,
                                 const struct ruleset_fault *fault);
 
-/* Whether it is in range. Signed values, and their ranges, are in two's complement throughout. */
+/* Returns whether the value is in range. Signed values and their limits are in two's complement. */
 bool ruleset_parameter_allows(const struct ruleset_parameter *parameter, uint64_t value);
 
-/* Numbers, flags (0, 1) and enumerations as a number; not for tables. set: the caller has checked
- * the range. */
+/* These read and write a number, a flag (as 0 or 1) or an enumeration, but not a string. The caller
+ * must check the range before it sets a value. */
 uint64_t ruleset_parameter_get(const struct ruleset_parameter *parameter,
                                const struct ruleset_fault *fault);
 void ruleset_parameter_set(const struct ruleset_parameter *parameter, struct ruleset_fault *fault,
@@ -61,7 +61,7 @@ const char *ruleset_parameter_text(const struct ruleset_parameter *parameter,
 char *ruleset_parameter_text_field(const struct ruleset_parameter *parameter,
                                    struct ruleset_fault *fault);
 
-/* True when all parameters of the two, which are of one type, are the same. */
+/* Returns whether two faults, which must have the same type, have equal parameters. */
 bool ruleset_same_parameters(const struct ruleset_fault *a, const struct ruleset_fault *b);
 
 #endif

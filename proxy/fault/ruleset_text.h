@@ -5,11 +5,13 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* 1 to RULESET_NAME_MAX - 1 bytes of [A-Za-z0-9_.-], the first not '-', and not only
- * dots: names become file names and arguments. */
+/* Node names become file names and command arguments. They must therefore have 1 to
+ * RULESET_NAME_MAX - 1 bytes of [A-Za-z0-9_.-], and must neither begin with '-' nor consist only of
+ * dots. */
 bool ruleset_text_is_node_name(const char *text, size_t length);
 
-/* Well-formed UTF-8 (RFC 3629) without control characters (C0, DEL, C1). True for no bytes. */
+/* Returns whether the text is well-formed UTF-8 (RFC 3629) without control characters (C0, DEL,
+ * C1). An empty text qualifies. */
 bool ruleset_text_is_printable(const char *text, size_t length);
 
 #endif

@@ -28,27 +28,28 @@ void slots_free(struct slots *slots)
     *slots = (struct slots){0};
 }
 
-static void give(struct slots *slots, size_t element, size_t slot)
+static void assign(struct slots *slots, size_t element, size_t slot)
 {
     assert(slots->element_of[slot] == SLOTS_NONE);
     slots->slot_of[element] = (uint16_t)slot;
     slots->element_of[slot] = (uint16_t)element;
 }
 
-/* Gives free slots from *from on to the elements that have none yet, from *element on. resting:
- * slots that are in use in this plan of the previous one (NULL: take any). */
-static void give_free(struct slots *slots, const uint16_t *kept, size_t *element, size_t limit,
-                      const struct slots *resting)
+/* Assigns free slots to the elements that have none, starting at *element. It skips the slots that
+ * are in use in `avoided`, which may be NULL. */
+static void assign_free(struct slots *slots, const uint16_t *kept, size_t *element, size_t limit,
+                        const struct slots *avoided)
 {
     for (size_t slot = 0; slot < limit; slot++) {
         while (*element < slots->count && kept[*element] != SLOTS_NONE)
             ++*element;
         if (*element == slots->count)
             return;
-        bool rests = resting && slot < resting->size && resting->element_of[slot] != SLOTS_NONE;
-        if (slots->element_of[slot] != SLOTS_NONE || rests)
+        bool is_avoided =
+            avoided && slot < avoided->size && avoided->element_of[slot] != SLOTS_NONE;
+        if (slots->element_of[slot] != SLOTS_NONE || is_avoided)
             continue;
-        give(slots, *element, slot);
+        assign(slots, *element, slot);
         slots->generation[slot]++;
         if (slot >= slots->size)
             slots->size = slot + 1;
@@ -71,11 +72,11 @@ int slots_assign(struct slots *slots, const struct slots *previous, const uint16
         memcpy(slots->generation, previous->generation, used * sizeof(*slots->generation));
     for (size_t i = 0; i < count; i++)
         if (kept[i] != SLOTS_NONE)
-            give(slots, i, kept[i]);
+            assign(slots, i, kept[i]);
     size_t element = 0;
     if (previous)
-        give_free(slots, kept, &element, room, previous);
-    give_free(slots, kept, &element, room, NULL);
+        assign_free(slots, kept, &element, room, previous);
+    assign_free(slots, kept, &element, room, NULL);
     while (element < count && kept[element] != SLOTS_NONE)
         element++;
     assert(element == count);

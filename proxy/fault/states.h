@@ -17,20 +17,20 @@
 struct fault_rate_clock {
     uint64_t filled_ns;                /* when the bucket will be full again */
     uint64_t remainder;                /* a fraction of a nanosecond beyond it, in 1/bytes_per_s */
-    uint64_t bytes_per_s, burst_bytes; /* that the rest is counted in */
-    uint64_t stopped_ns;               /* rate 0: when the clock was stopped */
+    uint64_t bytes_per_s, burst_bytes; /* the parameters that the other members assume */
+    uint64_t stopped_ns;               /* the time at which the rate became 0 */
 };
 
-/* A rate that several flows share; one worker's alone. */
+/* Several flows share this rate, but they all run on one worker. */
 struct fault_shared_rate {
-    uint32_t generation; /* of the fault's slot that the clock belongs to */
+    uint32_t generation; /* the generation of the fault that owns the clock */
     struct fault_rate_clock clock;
 };
 
 struct fault_state {
-    _Atomic uint64_t since_ns;         /* monotonic: when the fault was set */
-    _Atomic uint64_t since_version;    /* of the plan that set it */
-    _Atomic uint32_t connections;      /* that have met it and began since */
+    _Atomic uint64_t since_ns;         /* the monotonic time at which the fault was set */
+    _Atomic uint64_t since_version;    /* the version of the plan that set it */
+    _Atomic uint32_t connections;      /* the number of new connections that it has seen */
     struct fault_shared_rate rates[2]; /* upstream, downstream */
 };
 
@@ -39,9 +39,9 @@ struct fault_states {
     struct fault_state by_slot[RULESET_FAULTS_MAX];
 };
 
-/* Starts the slots that `plan` gives to faults which `states` does not know yet. now_ns: monotonic.
- * Control thread, when nothing can keep the plan from being published any more, and before it is.
- * A fault that changes in its parameters alone goes on. */
+/* Resets the slots of the faults that are new in `plan`. A fault keeps its state if only its
+ * parameters change. now_ns is monotonic. The control thread calls this just before it publishes
+ * the plan, once nothing can fail any more. */
 void fault_states_take(struct fault_states *states, const struct fault_plan *plan, uint64_t now_ns);
 
 #endif

@@ -16,10 +16,9 @@ enum table_text_kind { TABLE_TEXT_DISTRIBUTION, TABLE_TEXT_TRACE };
 
 enum { TABLE_TEXT_BYTES_MAX = 32 << 20 };
 
-/* Sets table->values (the caller's from then on, to free) and ->count; the name is left alone.
- * -EINVAL with place "line 3" (lines count from 1) or "" when something is missing; -E2BIG: more
- * than TABLE_TEXT_BYTES_MAX bytes, or than RULESET_VALUES_MAX values. *table is then as it
- * was. */
+/* Sets table->values, which the caller frees, and table->count. Returns -EINVAL for invalid text,
+ * with a place such as "line 3" (counted from 1) if one line is at fault. Returns -E2BIG for more
+ * than TABLE_TEXT_BYTES_MAX bytes or RULESET_VALUES_MAX values. On failure, *table is unchanged. */
 int table_text_parse(enum table_text_kind kind, const char *text, size_t length,
                      struct ruleset_table *table, struct error *error);
 

@@ -25,11 +25,11 @@ struct checker {
     const struct ruleset *ruleset;
     struct error *error;
     struct name_table nodes, routes, faults, partitions, clocks, tables, addresses;
-    /* By table: its values have been found to be those of a trace, of a distribution. */
+    /* These record which tables have already been validated as a trace or as a distribution. */
     bool is_trace[RULESET_TABLES_MAX], is_distribution[RULESET_TABLES_MAX];
 };
 
-/* error_set_at with a fixed message and a printf place. */
+/* Works like error_set_at, but formats the place instead of the message. */
 static int __attribute__((format(printf, 4, 5)))
 refuse(struct checker *checker, int code, const char *message, const char *place_format, ...)
 {
@@ -101,16 +101,17 @@ static void destroy_tables(struct checker *checker)
     name_table_destroy(&checker->addresses);
 }
 
-/* Text in a field of `size` bytes: ends there, printable, and not empty unless `empty_allowed`. */
-static bool text_is_fine(const char *text, size_t size, bool empty_allowed)
+/* Returns whether the text is printable and terminated within `size` bytes. It may be empty only
+ * with `empty_allowed`. */
+static bool text_is_valid(const char *text, size_t size, bool empty_allowed)
 {
     size_t length = strnlen(text, size);
     return length < size && (length > 0 || empty_allowed) &&
            ruleset_text_is_printable(text, length);
 }
 
-/* Says where the error is that a check below reported without a place; returns code. Places are
- * written only when they are needed: a split has thousands of links. */
+/* Adds a place to an error that has none, and returns `code`. Places are formatted only after a
+ * failure, because a split has thousands of links. */
 static int __attribute__((format(printf, 3, 4)))
 locate(struct checker *checker, int code, const char *place_format, ...)
 {
@@ -123,12 +124,12 @@ locate(struct checker *checker, int code, const char *place_format, ...)
     return code;
 }
 
-/* A name that is printable and new in `names`. size: of its field; array: "faults", for the place.
- */
+/* Checks that a name is printable and unique, and adds it to `names`. `size` is the size of its
+ * field. `array`, such as "faults", begins the error's place. */
 static int check_name(struct checker *checker, struct name_table *names, const char *name,
                       size_t size, const char *array, size_t index)
 {
-    if (!text_is_fine(name, size, false) || name[0] == '-')
+    if (!text_is_valid(name, size, false) || name[0] == '-')
         return locate(
             checker,
             error_set(
@@ -144,7 +145,7 @@ static int check_name(struct checker *checker, struct name_table *names, const c
     return 0;
 }
 
-/* The index of the node of this name, or -EINVAL. */
+/* Returns the node's index, or -EINVAL. */
 static int find_node(struct checker *checker, const char *name)
 {
     if (strnlen(name, RULESET_NAME_MAX) < RULESET_NAME_MAX) {
@@ -172,7 +173,7 @@ static int check_node(struct checker *checker, const struct ruleset_node *node, 
         return refuse(checker, -E2BIG, "a node can have at most 4 addresses",
                       "nodes[%zu].addresses", index);
     for (size_t i = 0; i < node->address_count; i++) {
-        if (!text_is_fine(node->addresses[i], RULESET_ADDRESS_MAX, false))
+        if (!text_is_valid(node->addresses[i], RULESET_ADDRESS_MAX, false))
             return refuse(checker, -EINVAL, "an address must be printable text",
                           "nodes[%zu].addresses[%zu]", index, i);
         if (name_table_add(&checker->addresses, node->addresses[i], (uint32_t)index) !=
@@ -192,7 +193,7 @@ static int check_route(struct checker *checker, const struct ruleset_route *rout
     if (route->protocol != RULESET_TCP && route->protocol != RULESET_UDP)
         return refuse(checker, -EINVAL, "a route's protocol must be tcp or udp",
                       "routes[%zu].protocol", index);
-    if (!text_is_fine(route->listen, sizeof(route->listen), false))
+    if (!text_is_valid(route->listen, sizeof(route->listen), false))
         return refuse(checker, -EINVAL,
                       "expected an address to listen on, as host:port or unix:/path",
                       "routes[%zu].listen", index);
@@ -203,7 +204,7 @@ static int check_route(struct checker *checker, const struct ruleset_route *rout
     if (route->close_unreached && route->protocol == RULESET_UDP)
         return refuse(checker, -EINVAL, "a udp route has no connections to close",
                       "routes[%zu].close_unreached", index);
-    if (!text_is_fine(route->upstream, sizeof(route->upstream), false))
+    if (!text_is_valid(route->upstream, sizeof(route->upstream), false))
         return refuse(checker, -EINVAL,
                       "expected an address to connect to, as host:port or unix:/path",
                       "routes[%zu].upstream", index);
@@ -225,7 +226,7 @@ static int refuse_loop(struct checker *checker, const char *node)
                      "a link must join two different nodes, not '%s' with itself", node);
 }
 
-/* A fault's link has two different ends that are known; either may also be "*". */
+/* Checks that each end is "*" or a known node, and that the two nodes differ. */
 static int check_link(struct checker *checker, const struct ruleset_link *link)
 {
     int from = is_any(link->from) ? -1 : find_node(checker, link->from);
@@ -268,7 +269,7 @@ static int check_fault_target(struct checker *checker, const struct ruleset_faul
     return 0;
 }
 
-/* The table that a parameter names: there, and with values that its use can take. */
+/* Checks that the table exists and that its values suit the fault's type. */
 static int check_named_table(struct checker *checker, const struct ruleset_fault *fault,
                              const char *name, size_t index)
 {
@@ -338,7 +339,7 @@ static int check_parameters(struct checker *checker, const struct ruleset_fault 
     return check_tables_of(checker, fault, index);
 }
 
-/* What only the type itself knows of its parameters. */
+/* Runs the fault type's own check, which covers combinations of parameters. */
 static int check_together(struct checker *checker, const struct ruleset_fault *fault, size_t index)
 {
     const struct fault_type *type = fault_type_of(fault->type);
@@ -346,7 +347,7 @@ static int check_together(struct checker *checker, const struct ruleset_fault *f
     return problem ? refuse(checker, -EINVAL, problem, "faults[%zu].%s", index, key) : 0;
 }
 
-/* A queue in packets is one flow's, and has packets. */
+/* A queue limit in packets is invalid on a TCP route and for a shared rate. */
 static int check_queue(struct checker *checker, const struct ruleset_fault *fault,
                        const struct ruleset_route *route, size_t index)
 {
@@ -364,9 +365,9 @@ static int check_queue(struct checker *checker, const struct ruleset_fault *faul
     return 0;
 }
 
-/* What some faults ask of where they are. route: NULL on a link. */
-static int check_place(struct checker *checker, const struct ruleset_fault *fault,
-                       const struct ruleset_route *route, size_t index)
+/* Checks that the fault suits its target. `route` is NULL for a fault on a link. */
+static int check_suits_target(struct checker *checker, const struct ruleset_fault *fault,
+                              const struct ruleset_route *route, size_t index)
 {
     if (fault_type_of(fault->type)->of_connections && route && route->protocol == RULESET_TCP &&
         fault->direction == RULESET_DOWNSTREAM)
@@ -380,7 +381,7 @@ static int check_place(struct checker *checker, const struct ruleset_fault *faul
     return check_queue(checker, fault, route, index);
 }
 
-/* For which connections and units. */
+/* Checks the fields that select which connections and units the fault affects. */
 static int check_reach(struct checker *checker, const struct ruleset_fault *fault, size_t index)
 {
     const struct ruleset_route *route =
@@ -402,7 +403,7 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
                       index);
     if (fault->span.for_ns > RULESET_SPAN_NS_MAX)
         return refuse(checker, -EINVAL, span_range, "faults[%zu].for_ns", index);
-    if (!text_is_fine(fault->match, sizeof(fault->match), true))
+    if (!text_is_valid(fault->match, sizeof(fault->match), true))
         return refuse(checker, -EINVAL, "a match must be printable text of at most 255 bytes",
                       "faults[%zu].match", index);
     if (route && fault_type_of(fault->type)->on_packets)
@@ -426,7 +427,7 @@ static int check_reach(struct checker *checker, const struct ruleset_fault *faul
                       "a TCP route can refuse a connection only with a reset; an ICMP error needs "
                       "a lab or adopted nodes",
                       "faults[%zu].with", index);
-    return check_place(checker, fault, route, index);
+    return check_suits_target(checker, fault, route, index);
 }
 
 static int check_fault(struct checker *checker, const struct ruleset_fault *fault, size_t index)
@@ -440,7 +441,7 @@ static int check_fault(struct checker *checker, const struct ruleset_fault *faul
     code = check_fault_target(checker, fault, index);
     if (code < 0)
         return code;
-    if (!text_is_fine(fault->set_by, sizeof(fault->set_by), true))
+    if (!text_is_valid(fault->set_by, sizeof(fault->set_by), true))
         return refuse(checker, -EINVAL, "set_by must be printable text of at most 63 bytes",
                       "faults[%zu].set_by", index);
     code = check_parameters(checker, fault, index);
@@ -461,7 +462,7 @@ static int check_table(struct checker *checker, const struct ruleset_table *tabl
     return 0;
 }
 
-/* The ends of a partition by index of the node, UNKNOWN until one is looked up. */
+/* find_end caches the node index of each endpoint. This marks one that it has not looked up yet. */
 enum { UNKNOWN = -1 };
 
 static int find_end(struct checker *checker, const struct ruleset_partition *partition, int *nodes,
@@ -478,7 +479,7 @@ static int find_end(struct checker *checker, const struct ruleset_partition *par
     return node;
 }
 
-/* seen: a bit for each link; nodes: of find_end. */
+/* `seen` has one bit for each link, and `nodes` is the cache of find_end. */
 static int check_cut(struct checker *checker, const struct ruleset_partition *partition,
                      size_t index, int *nodes, uint64_t *seen)
 {
@@ -505,7 +506,8 @@ static int check_cuts(struct checker *checker, const struct ruleset_partition *p
     int *nodes = malloc((partition->end_count + 1) * sizeof(*nodes));
     if (!nodes)
         return out_of_memory(checker);
-    memset(nodes, 0xff, partition->end_count * sizeof(*nodes)); /* UNKNOWN */
+    /* This fills the array with UNKNOWN. */
+    memset(nodes, 0xff, partition->end_count * sizeof(*nodes));
     int code = 0;
     size_t i = 0;
     while (i < partition->link_count && code == 0)
@@ -523,7 +525,7 @@ static int check_partition(struct checker *checker, const struct ruleset_partiti
         return code;
     if (partition->span.for_ns > RULESET_SPAN_NS_MAX)
         return refuse(checker, -EINVAL, span_range, "partitions[%zu].for_ns", index);
-    if (!text_is_fine(partition->set_by, sizeof(partition->set_by), true))
+    if (!text_is_valid(partition->set_by, sizeof(partition->set_by), true))
         return refuse(checker, -EINVAL, "set_by must be printable text of at most 63 bytes",
                       "partitions[%zu].set_by", index);
     if (partition->link_count == 0)

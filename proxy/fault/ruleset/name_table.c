@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* FNV-1a with a final mix, so that the low bits depend on every byte. */
+/* Computes FNV-1a with a final mix, so that the low bits depend on every byte. */
 static uint32_t hash_name(const char *name)
 {
     uint32_t hash = 2166136261u;
@@ -31,8 +31,8 @@ void name_table_destroy(struct name_table *table)
     *table = (struct name_table){0};
 }
 
-/* The entry that holds the name, or the free one where it would go. The table is at most half
- * full, so the probe ends. */
+/* Returns the entry that holds the name, or the free one where it belongs. The table is at most
+ * half full, so the probe always ends. */
 static struct name_table_entry *probe(const struct name_table *table, const char *name,
                                       uint32_t hash)
 {

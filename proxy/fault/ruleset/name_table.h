@@ -9,7 +9,7 @@
 #define NAME_TABLE_NONE UINT32_MAX
 
 struct name_table_entry {
-    const char *name; /* NULL: free */
+    const char *name; /* NULL if the entry is free */
     uint32_t hash;
     uint32_t value;
 };
@@ -19,15 +19,15 @@ struct name_table {
     uint32_t mask;
 };
 
-/* Room for `count` names. 0 or -ENOMEM. */
+/* Creates a table for up to `count` names. Returns 0 or -ENOMEM. */
 int name_table_create(struct name_table *table, size_t count);
-void name_table_destroy(struct name_table *table); /* zero-initialised is fine */
+void name_table_destroy(struct name_table *table); /* Accepts a zeroed table. */
 
-/* Adds name -> value and returns NAME_TABLE_NONE; when the name is there already, returns the value
- * that it has and changes nothing. name must outlive the table. */
+/* Adds the name with its value, and returns NAME_TABLE_NONE. If the name already exists, returns
+ * its value and changes nothing. The name must outlive the table. */
 uint32_t name_table_add(struct name_table *table, const char *name, uint32_t value);
 
-/* The value, or NAME_TABLE_NONE. */
+/* Returns the name's value, or NAME_TABLE_NONE. */
 uint32_t name_table_find(const struct name_table *table, const char *name);
 
 #endif

@@ -33,7 +33,7 @@ static const char *const node_kind_names[] = {
 
 #define COUNT(names) (sizeof(names) / sizeof((names)[0]))
 
-/* Index of text, or -EINVAL with "what must be one of a, b, c". */
+/* Returns the index of `text` in `names`, or -EINVAL with a message that lists them. */
 static int parse(const char *text, const char *what, const char *const *names, size_t count,
                  struct error *error)
 {
@@ -120,7 +120,7 @@ static bool is_link_end(const char *text, size_t length)
 int ruleset_parse_link(const char *text, struct ruleset_link *link, bool *both_ways,
                        struct error *error)
 {
-    /* '>' and '<' are in no node name, '-' may be: the first '>' ends the arrow. */
+    /* A node name may contain '-' but not '<' or '>', so the first '>' ends the arrow. */
     const char *head = strchr(text, '>');
     if (!head || head == text || head[-1] != '-')
         return error_set(error, -EINVAL, "write a link as n1->n2 or n1<->n2, not '%.*s'",
@@ -146,7 +146,7 @@ int ruleset_parse_link(const char *text, struct ruleset_link *link, bool *both_w
 const char *ruleset_format_link(const struct ruleset_link *link, bool both_ways, char *buffer)
 {
     const char *parts[] = {link->from, both_ways ? "<->" : "->", link->to};
-    char *end = buffer; /* by hand: a split has thousands of links */
+    char *end = buffer; /* This avoids snprintf, because a split has thousands of links. */
     for (size_t i = 0; i < COUNT(parts); i++) {
         size_t length = strnlen(parts[i], RULESET_NAME_MAX - 1);
         memcpy(end, parts[i], length);

@@ -87,7 +87,7 @@ static int parse_flag(const char *text, uint64_t *value, struct error *error)
     return 0;
 }
 
-/* A toxicity is 0 to 1, as Toxiproxy's; all others are a part of the traffic. */
+/* A toxicity may be a bare 1, as in Toxiproxy. For other probabilities that is ambiguous. */
 static int parse_probability(const struct ruleset_parameter *parameter, const char *text,
                              uint64_t *value, struct error *error)
 {
@@ -140,7 +140,7 @@ static int parse_any(const struct ruleset_parameter *parameter, const char *text
         return units_parse_duration(text, value, error);
     case RULESET_PARAMETER_BYTES:
         return units_parse_size(text, value, error);
-    case RULESET_PARAMETER_RATE: /* "0" is a rate too */
+    case RULESET_PARAMETER_RATE: /* Unlike units_parse_rate, this accepts "0". */
         if (strcmp(text, "0") == 0 || units_parse_rate(text, value, NULL) == 0)
             return 0;
         return error_set(error, -EINVAL,
@@ -195,7 +195,7 @@ int ruleset_parameter_write(const struct ruleset_parameter *parameter, struct ru
     if (code)
         return code;
     if (parameter->offset == AT(spared_ppb))
-        value = RULESET_PROBABILITY_MAX - value; /* a toxicity is what isn't spared */
+        value = RULESET_PROBABILITY_MAX - value; /* The field stores 1 - toxicity. */
     ruleset_parameter_set(parameter, fault, value);
     return 0;
 }

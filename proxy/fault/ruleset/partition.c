@@ -26,7 +26,7 @@ static void reserve_links(struct ruleset_partition *partition, size_t more)
                       sizeof(*partition->links));
 }
 
-/* What follows needs room that is reserved. */
+/* The caller of the next three functions must have reserved room. */
 
 static uint32_t put_end(struct ruleset_partition *partition, const char *name)
 {
@@ -62,7 +62,8 @@ void ruleset_partition_add_link(struct ruleset_partition *partition, const char 
     put_link(partition, ends[0], ends[1]);
 }
 
-/* The index of the end of this name, which is new to `known` or not; name outlives that. */
+/* Returns the index of the endpoint with this name, and adds it if it is new. The name must outlive
+ * `known`. */
 static uint32_t index_of(struct ruleset_partition *partition, struct name_table *known,
                          const char *name)
 {
@@ -81,7 +82,8 @@ void ruleset_partition_add_links(struct ruleset_partition *partition,
     int code = name_table_create(&known, partition->end_count + 2 * count);
     memory_must(code < 0 ? NULL : known.entries);
     reserve_links(partition, count);
-    ruleset_partition_copy(&before, partition); /* whose names stay where they are */
+    /* `known` points into this copy, because partition->ends may move as it grows. */
+    ruleset_partition_copy(&before, partition);
     for (uint32_t i = 0; i < before.end_count; i++)
         name_table_add(&known, before.ends[i], i);
     for (size_t i = 0; i < count; i++) {
@@ -92,7 +94,6 @@ void ruleset_partition_add_links(struct ruleset_partition *partition,
     ruleset_partition_free(&before);
 }
 
-/* Takes out the ends that no link names. */
 static void drop_unused_ends(struct ruleset_partition *partition)
 {
     uint32_t *moved = memory_allocate_zeroed(partition->end_count + 1, sizeof(*moved));
@@ -162,7 +163,7 @@ bool ruleset_same_partition(const struct ruleset_partition *a, const struct rule
     return true;
 }
 
-/* Each grouped node must be known and in one group only. `known`: the ruleset's nodes. */
+/* Checks that each node of a group is in `known`, the ruleset's nodes, and in no other group. */
 static int check_groups(const struct ruleset *ruleset, const struct ruleset_group *groups,
                         size_t group_count, const struct name_table *known, struct error *error)
 {

@@ -15,7 +15,7 @@
 #include "proxy/fault/ruleset/shared_values.h"
 #include "proxy/fault/ruleset_parameters.h"
 
-enum { NODES_LISTED = 6 }; /* about so many names in a message, more when they are short */
+enum { NODES_LISTED = 6 }; /* Sizes the list of nodes in an error message. */
 
 static void *copy_array(const void *array, size_t count, size_t size)
 {
@@ -204,7 +204,8 @@ int ruleset_no_such_node(const struct ruleset *ruleset, const char *name, int co
                         name, ruleset->node_count ? "nodes: " : "there are no nodes", known);
 }
 
-/* Takes the element that is at `element` (NULL: there is none) out of array. */
+/* Removes `element` from the array, and returns true from the calling function. Returns false if
+ * `element` is NULL. */
 #define REMOVE(array, count, element)                                                              \
     do {                                                                                           \
         if (!(element))                                                                            \

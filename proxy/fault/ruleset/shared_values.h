@@ -7,11 +7,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A copy of count numbers, for one user. */
+/* Returns a copy of the values with a reference count of 1. */
 int32_t *shared_values_create(const int32_t *values, size_t count);
-/* One more user of what shared_values_create returned. Returns it. */
+/* Adds a reference, and returns `values`. */
 int32_t *shared_values_take(int32_t *values);
-/* One less; the last one frees them. */
+/* Releases a reference. The last one frees the values. */
 void shared_values_drop(int32_t *values);
 
 #endif

@@ -8,7 +8,7 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset_text.h"
 
-enum { SHOWN_BYTES = 20 }; /* of what is no number, in a message */
+enum { SHOWN_BYTES = 20 }; /* An error message quotes at most this much of an invalid token. */
 
 struct reader {
     enum table_text_kind kind;
@@ -27,7 +27,7 @@ static bool is_blank(char c)
 
 #define refuse(from, code, ...) error_set_line((from)->error, code, NULL, (from)->line, __VA_ARGS__)
 
-/* To the next number; false: there is none. */
+/* Advances to the next token. Returns false at the end of the text. */
 static bool find_number(struct reader *reader)
 {
     for (bool comment = false; reader->next < reader->end; reader->next++) {
@@ -45,7 +45,7 @@ static bool find_number(struct reader *reader)
     return false;
 }
 
-/* The text from reader->next to the next blank, line end or comment. */
+/* Returns the distance from reader->next to the next blank, line end or comment. */
 static size_t token_length(const struct reader *reader)
 {
     const char *c = reader->next;
@@ -54,7 +54,7 @@ static size_t token_length(const struct reader *reader)
     return (size_t)(c - reader->next);
 }
 
-/* A sign and digits, within 32 bits. False: it is none. */
+/* Parses a signed 32-bit decimal number. Returns false for any other text. */
 static bool parse_number(const char *text, size_t length, int64_t *value)
 {
     bool negative = text[0] == '-';

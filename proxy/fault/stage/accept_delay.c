@@ -1,4 +1,5 @@
-/* The accept_delay fault waits between accepting a connection and dialling (admission.c). */
+/* The accept_delay fault waits between accepting a connection and connecting to the upstream
+ * (admission.c). */
 #include "proxy/fault/stage/parameter_rows.h"
 #include "proxy/fault/type.h"
 

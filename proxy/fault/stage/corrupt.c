@@ -22,7 +22,7 @@ static enum stage_verdict push_datagram(struct fault_stage *stage, const struct 
     return flipped ? STAGE_TOUCH : STAGE_PASS;
 }
 
-/* The draw of a block is made where it begins, and is the last one until it ends. */
+/* A block's draw is made at its first byte, and stays in last_draw until the block ends. */
 static enum stage_verdict push_stream(struct fault_stage *stage, const struct fault_sink *sink,
                                       struct fault_unit *unit)
 {

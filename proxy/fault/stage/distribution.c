@@ -8,7 +8,7 @@
 
 enum { INDEX_SHIFT = 54, FRACTION_SHIFT = 22, FRACTION_BITS = 32 };
 
-/* The quantile, in 1 / (DISTRIBUTION_ONE * 2^FRACTION_BITS). */
+/* Returns the quantile in units of 1 / (DISTRIBUTION_ONE * 2^FRACTION_BITS). */
 static int64_t quantile(const int32_t *table, uint64_t bits)
 {
     uint64_t index = bits >> INDEX_SHIFT;

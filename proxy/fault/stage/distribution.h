@@ -12,12 +12,13 @@ enum {
     DISTRIBUTION_TABLE_ONE = 8192, /* 1.0 in a ruleset's table (netem's NETEM_DIST_SCALE) */
 };
 
-/* Quantiles at i / DISTRIBUTION_INTERVALS, linear in between (distribution_table.c). */
+/* Entry i is the quantile at i / DISTRIBUTION_INTERVALS. Values in between are interpolated
+ * linearly. */
 extern const int32_t distribution_normal[DISTRIBUTION_INTERVALS + 1];
 extern const int32_t distribution_pareto[DISTRIBUTION_INTERVALS + 1];
 
-/* jitter_ns times the draw X of pipeline.h, in nanoseconds, rounded towards zero.
- * bits: 64 random bits. jitter_ns: at most RULESET_DELAY_NS_MAX. */
+/* Converts 64 random bits to the variate X of pipeline.h, and returns jitter_ns * X, rounded
+ * towards zero. jitter_ns must be at most RULESET_DELAY_NS_MAX. */
 int64_t distribution_draw(enum ruleset_distribution distribution, uint64_t bits,
                           uint64_t jitter_ns);
 

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Prints distribution_table.c: quantiles of the standard normal distribution and of netem's Pareto
-distribution. test_distribution.c holds every entry against the formulas."""
+distribution. test_distribution.c checks every entry against the formulas."""
 from statistics import NormalDist
 
 INTERVALS = 1024
 ONE = 65536
-END = 4.0  # of both tables, as in pipeline.h
+END = 4.0  # Both distributions are clamped to this value (pipeline.h).
 
 
 def normal(p: float) -> float:

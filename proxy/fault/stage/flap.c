@@ -11,16 +11,16 @@
 #include "proxy/fault/stage/parameter_rows.h"
 #include "proxy/fault/stage/stage.h"
 
-static uint64_t turn_ns(const struct ruleset_fault *spec)
+static uint64_t cycle_ns(const struct ruleset_fault *spec)
 {
     return spec->flap.up_ns + spec->flap.down_ns;
 }
 
-/* When the edge is, after the fault was set. */
+/* Returns the time of an edge, counted from when the fault was set. */
 static unsigned __int128 edge_ns(const struct ruleset_fault *spec, uint64_t key, uint64_t edge)
 {
     uint64_t jitter_ns = spec->flap.jitter_ns;
-    unsigned __int128 at_ns = (unsigned __int128)(edge / 2) * turn_ns(spec);
+    unsigned __int128 at_ns = (unsigned __int128)(edge / 2) * cycle_ns(spec);
     at_ns += edge % 2 ? spec->flap.up_ns : 0;
     if (edge == 0 || jitter_ns == 0)
         return at_ns;
@@ -28,15 +28,15 @@ static unsigned __int128 edge_ns(const struct ruleset_fault *spec, uint64_t key,
     return at_ns - jitter_ns + random_below(draw, 2 * jitter_ns + 1);
 }
 
-/* Until when the link is down at now_ns; 0: it is up. The last edge that is over is looked for from
- * the one before the turn of now_ns, which is over whatever was drawn for it. */
+/* Returns the time at which the link comes back up, or 0 if it is up at now_ns. The search starts
+ * at the last edge of the previous cycle, which has passed whatever its jitter. */
 static uint64_t down_until(const struct fault_stage *stage, const struct ruleset_fault *spec,
                            uint64_t key, uint64_t now_ns)
 {
     uint64_t since_ns = stage->since_ns;
-    uint64_t gone_ns = now_ns > since_ns ? now_ns - since_ns : 0;
-    uint64_t turn = gone_ns / turn_ns(spec), last = turn ? 2 * turn - 1 : 0;
-    while (edge_ns(spec, key, last + 1) <= gone_ns)
+    uint64_t elapsed_ns = now_ns > since_ns ? now_ns - since_ns : 0;
+    uint64_t cycle = elapsed_ns / cycle_ns(spec), last = cycle ? 2 * cycle - 1 : 0;
+    while (edge_ns(spec, key, last + 1) <= elapsed_ns)
         last++;
     if (last % 2 == 0)
         return 0;
@@ -57,7 +57,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     return unit->due_ns > unit->at_ns ? STAGE_HOLD : STAGE_PASS;
 }
 
-/* What is held waits for the next edge of the new turns. */
+/* Reschedules the held units for the time at which the link is next up under the new parameters. */
 static void change(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                    const struct fault_entry *after, uint64_t now_ns)
 {
@@ -107,7 +107,7 @@ const struct fault_type fault_type_flap = {
     .name = "flap",
     .on_streams = true,
     .on_datagrams = true,
-    .takes_whole = fault_type_always /* up or down for all of it */,
+    .takes_whole = fault_type_always /* All segments of a GSO packet see the same state. */,
     .check = check,
     .quiet_ns = up_at_first_ns,
     .stream_note = "on tcp routes: held while it is down, as by a cut that stalls",

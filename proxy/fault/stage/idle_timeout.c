@@ -29,7 +29,8 @@ static enum stage_verdict push_segment(const struct fault_stage *stage, struct f
 {
     if (!segment->connection)
         return STAGE_PASS;
-    _Atomic uint64_t *active = &segment->connection->active_ns; /* FAULT_NEVER: it is forgotten */
+    /* The value FAULT_NEVER marks a forgotten connection. */
+    _Atomic uint64_t *active = &segment->connection->active_ns;
     uint64_t active_ns = atomic_load_explicit(active, memory_order_relaxed);
     bool passes =
         segment->kind == FAULT_PACKET_SYN ||

@@ -9,7 +9,7 @@
 /* Both stateful models use these states. A flow starts in GOOD. */
 enum { GOOD, BAD, GOOD_IN_BURST, LOST_IN_BURST, LOST_ALONE };
 
-/* Lost by the state it meets, then the state changes. */
+/* The current state decides whether the segment is lost, and then the state changes. */
 static bool step_gilbert_elliott(struct fault_stage *stage, uint64_t segment)
 {
     const struct ruleset_fault *spec = stage->spec;
@@ -21,7 +21,7 @@ static bool step_gilbert_elliott(struct fault_stage *stage, uint64_t segment)
     return random_hits(random_draw(stage->key, segment, STAGE_DRAW_CHOICE), lost_ppb);
 }
 
-/* The state changes, and the new one is a loss or not. */
+/* The state changes first, and the new state decides whether the segment is lost. */
 static bool step_markov(struct fault_stage *stage, uint64_t segment)
 {
     const struct ruleset_fault *spec = stage->spec;
@@ -56,7 +56,7 @@ static bool step_correlated(struct fault_stage *stage, uint64_t segment)
                        stage->spec->loss.probability_ppb);
 }
 
-/* Whether one of `count` segments from `first` on is lost. All of them are stepped through. */
+/* Advances the model by all `count` segments from `first`, and returns whether any is lost. */
 static bool step_all(struct fault_stage *stage, uint64_t first, uint64_t count,
                      bool (*step)(struct fault_stage *stage, uint64_t segment))
 {
@@ -98,7 +98,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     return STAGE_DROP;
 }
 
-/* Another model has other states. */
+/* A change of model resets the state, because each model has its own states. */
 static void change(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                    const struct fault_entry *after, uint64_t now_ns)
 {
@@ -130,7 +130,7 @@ static const struct ruleset_parameter parameters[] = {
      "every must be between 1 and 4294967295"},
 };
 
-/* The chances of the Markov model that leave a state together. */
+/* The probabilities of leaving one state of the Markov model must add up to at most 1. */
 static const char *check(const struct ruleset_fault *fault, const char **key)
 {
     if (fault->loss.model != RULESET_LOSS_MARKOV)

@@ -2,13 +2,13 @@
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline.h"
 
-/* part / whole in parts per billion; nothing of nothing is nothing. */
+/* Returns part / whole in parts per billion, or 0 if `whole` is 0. */
 static uint32_t ratio_ppb(unsigned __int128 part, unsigned __int128 whole)
 {
     return whole == 0 ? 0 : (uint32_t)(part * RANDOM_PPB_ONE / whole);
 }
 
-/* In the good state at first, and for good when no way leads out of it. */
+/* The model starts in the good state, and never leaves it if to_bad is 0. */
 static uint32_t gilbert_elliott_ppb(const struct ruleset_fault *spec)
 {
     uint64_t to_bad = spec->loss.to_bad_ppb, to_good = spec->loss.to_good_ppb;
@@ -19,12 +19,13 @@ static uint32_t gilbert_elliott_ppb(const struct ruleset_fault *spec)
                   (to_bad + to_good));
 }
 
-/* The weights of the states of the chain 1 <-> 3 <-> 2, 1 <-> 4 in balance: w1 p13 = w3 p31, w3 p32
- * = w2 p23, w4 = w1 p14; units are lost in 3 and 4. */
+/* The chain has the transitions 1 <-> 3 <-> 2 and 1 <-> 4. Its stationary weights satisfy w1 p13 =
+ * w3 p31, w3 p32 = w2 p23 and w4 = w1 p14. Units are lost in states 3 and 4. */
 static uint32_t markov_ppb(const struct ruleset_fault *spec)
 {
     uint64_t p13 = spec->loss.p13_ppb, p31 = spec->loss.p31_ppb, p32 = spec->loss.p32_ppb;
-    uint64_t p23 = p32 ? spec->loss.p23_ppb : RANDOM_PPB_ONE; /* 2 is never entered: any will do */
+    /* If p32 is 0, state 2 is never entered, and any p23 above 0 gives the same result. */
+    uint64_t p23 = p32 ? spec->loss.p23_ppb : RANDOM_PPB_ONE;
     if (p13 == 0)
         return ratio_ppb(spec->loss.p14_ppb, RANDOM_PPB_ONE + (uint64_t)spec->loss.p14_ppb);
     unsigned __int128 one = (unsigned __int128)p31 * p23, two = (unsigned __int128)p13 * p32;

@@ -10,7 +10,8 @@ enum { OFFSET, DRIFT }; /* indexes of ruleset_fault.own */
 
 enum { STRATUM = 1, REFERENCE = 16, RECEIVE = 32, TRANSMIT = 40, HEADER_BYTES = 48 };
 enum { MODE_SERVER = 4, VERSION_MAX = 4, STRATUM_MAX = 15 };
-/* Between receive and transmit time: in interleaved mode as much as a poll interval. */
+/* Limits the difference between the receive and transmit timestamps. In interleaved mode, it can be
+ * a whole poll interval. */
 #define APART_MAX (UINT64_C(2048) << 32)
 
 static uint64_t get_time(const unsigned char *bytes)
@@ -21,7 +22,7 @@ static uint64_t get_time(const unsigned char *bytes)
     return stamp;
 }
 
-/* Zero means that there is none. */
+/* A timestamp of zero means "not set", and stays zero. */
 static void shift_time(unsigned char *bytes, uint64_t shift)
 {
     uint64_t stamp = get_time(bytes);
@@ -29,7 +30,7 @@ static void shift_time(unsigned char *bytes, uint64_t shift)
         bytes[i] = (unsigned char)((stamp + shift) >> (56 - 8 * i));
 }
 
-static bool is_answer(const unsigned char *bytes, uint32_t length)
+static bool is_response(const unsigned char *bytes, uint32_t length)
 {
     if (length < HEADER_BYTES || length % 4 != 0)
         return false;
@@ -47,7 +48,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     uint32_t length = 0;
     unsigned char *bytes = sink->payload ? sink->payload(sink->context, unit, &length) : NULL;
     (void)outcome;
-    if (!bytes || !is_answer(bytes, length))
+    if (!bytes || !is_response(bytes, length))
         return STAGE_PASS;
     int64_t gained_ns =
         clock_gain((int64_t)(unit->at_ns - stage->since_ns), stage->spec->own[DRIFT].drift_ppb);
@@ -65,7 +66,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
 static const struct stage_operations stage = {
     .on_datagrams = true, .begin = stage_note_since, .push = push};
 
-/* A client takes what is more than 68 years ahead for the past. */
+/* A client would interpret a time more than 68 years ahead as being in the past. */
 #define OFFSET_NS_MAX (UINT64_C(68) * 365 * 86400000000000)
 
 static const struct ruleset_parameter parameters[] = {

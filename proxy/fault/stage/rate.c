@@ -28,17 +28,17 @@
 enum {
     QUEUE_BYTES_MIN = 64 * 1024,
     STOPPED_RATE = 1000000,
-    CHUNKS_PER_S = 100, /* so that a stream flows evenly */
+    CHUNKS_PER_S = 100, /* Small chunks make a stream flow evenly. */
     STOPPED_CHUNK = 4096,
 };
 
-/* Bytes per second of a clock, stopped or not. */
+/* Returns the clock's rate in bytes per second, or STOPPED_RATE if it is stopped. */
 static uint64_t speed(const struct fault_rate_clock *clock)
 {
     return clock->bytes_per_s ? clock->bytes_per_s : STOPPED_RATE;
 }
 
-/* Where a clock is at now_ns. */
+/* Returns the clock's reading at now_ns. */
 static uint64_t position(const struct fault_rate_clock *clock, uint64_t now_ns)
 {
     return clock->bytes_per_s ? now_ns : clock->stopped_ns;
@@ -49,7 +49,7 @@ static uint64_t ahead(uint64_t then_ns, uint64_t now_ns)
     return then_ns > now_ns ? then_ns - now_ns : 0;
 }
 
-/* The time to fill the bucket, rounded up. */
+/* Returns the time that an empty bucket takes to fill, rounded up. */
 static uint64_t fill_time(const struct fault_rate_clock *clock)
 {
     static_assert(RULESET_BURST_MAX < UINT64_MAX / NS_PER_S / 2, "burst times 1e9 fits in 64 bits");
@@ -57,7 +57,8 @@ static uint64_t fill_time(const struct fault_rate_clock *clock)
     return (clock->burst_bytes * NS_PER_S + speed(clock) - 1) / speed(clock);
 }
 
-/* What is sent in `ns`, in billionths of a byte, and the time for it, rounded up. */
+/* These two convert between a time and the data sent in it, in billionths of a byte. Times are
+ * rounded up. */
 static unsigned __int128 sent_in(uint64_t ns, uint64_t bytes_per_s)
 {
     return (unsigned __int128)ns * bytes_per_s;
@@ -69,7 +70,7 @@ static uint64_t time_for(unsigned __int128 billionths, uint64_t bytes_per_s)
     return ns < FAULT_NEVER ? (uint64_t)ns : FAULT_NEVER;
 }
 
-/* A full bucket. */
+/* Returns a clock whose bucket is full. */
 static struct fault_rate_clock new_clock(const struct ruleset_fault *spec, uint64_t now_ns)
 {
     return (struct fault_rate_clock){.bytes_per_s = spec->rate.bytes_per_s,
@@ -77,7 +78,7 @@ static struct fault_rate_clock new_clock(const struct ruleset_fault *spec, uint6
                                      .stopped_ns = now_ns};
 }
 
-/* The clock by which this stage sends: its own, or the one that it shares with other flows. */
+/* Returns the stage's own clock, or the shared one if the rate is shared. */
 static struct fault_rate_clock *clock_of(struct fault_stage *stage,
                                          const struct fault_pipeline *pipeline,
                                          const struct ruleset_fault *spec, uint64_t now_ns)
@@ -98,8 +99,9 @@ static void begin(struct fault_stage *stage, const struct fault_pipeline *pipeli
     stage->clock = *clock_of(stage, pipeline, stage->spec, stage->met_ns);
 }
 
-/* Takes the bytes out of the bucket at at_ns. When they may leave. */
-static uint64_t take(struct fault_rate_clock *clock, uint64_t bytes, uint64_t at_ns)
+/* Takes tokens for the bytes from the bucket at at_ns, and returns the time at which they may
+ * leave. */
+static uint64_t take_tokens(struct fault_rate_clock *clock, uint64_t bytes, uint64_t at_ns)
 {
     if (clock->filled_ns < at_ns) {
         clock->filled_ns = at_ns;
@@ -129,7 +131,7 @@ static uint64_t datagram_limit(const struct ruleset_fault *spec)
     return in_packets ? RULESET_QUEUE_MAX : queue_limit(spec);
 }
 
-/* Bytes that wait for this clock, of whatever flow, rounded up. */
+/* Returns the bytes that all flows have queued on this clock, rounded up. */
 static uint64_t backlog(const struct fault_rate_clock *clock, uint64_t at_ns)
 {
     unsigned __int128 missing =
@@ -148,10 +150,10 @@ static bool is_full(const struct fault_stage *stage, const struct fault_rate_clo
            (waiting > 0 && waiting + unit->bytes > datagram_limit(stage->spec));
 }
 
-/* The unit's place at the end of the queue. A conversion rounds up, so that the tail may be ahead
- * by a hair. */
-static void place(struct fault_stage *stage, const struct fault_rate_clock *clock,
-                  struct fault_unit *unit, uint64_t due_ns)
+/* Sets the unit's due time, but not earlier than the tail's. A change of rate rounds up, so the
+ * tail may be due slightly later than the clock implies. */
+static void set_due_time(struct fault_stage *stage, const struct fault_rate_clock *clock,
+                         struct fault_unit *unit, uint64_t due_ns)
 {
     const struct fault_unit *tail = stage->queue.tail;
     bool stopped = clock->bytes_per_s == 0;
@@ -161,7 +163,7 @@ static void place(struct fault_stage *stage, const struct fault_rate_clock *cloc
     unit->due_ns = stopped ? FAULT_NEVER : due_ns;
 }
 
-/* What the queue holds, in the terms of `to` as that is at now_ns. */
+/* Converts the due times of the queued units to the rate of `to`, as of now_ns. */
 static void convert_queue(struct fault_stage *stage, const struct fault_rate_clock *to,
                           uint64_t now_ns)
 {
@@ -180,15 +182,15 @@ static void convert_queue(struct fault_stage *stage, const struct fault_rate_clo
     }
 }
 
-/* Missing from a full bucket are the tokens that were taken, and the bytes that wait for tokens.
- * The tokens that are there stay, as many as fit in the new bucket. */
+/* Converts the clock to a new rate and burst. Its deficit consists of the spent tokens and the
+ * bytes that wait for tokens. Remaining tokens are kept, up to the size of the new bucket. */
 static void convert_clock(struct fault_rate_clock *clock, const struct ruleset_fault *after,
                           uint64_t now_ns)
 {
     struct fault_rate_clock from = *clock, to = new_clock(after, now_ns);
     if (from.bytes_per_s == to.bytes_per_s && from.burst_bytes == to.burst_bytes)
         return;
-    if (from.bytes_per_s == 0 && to.bytes_per_s == 0) /* what is held is counted from there */
+    if (from.bytes_per_s == 0 && to.bytes_per_s == 0) /* Held units refer to the old stop time. */
         to.stopped_ns = from.stopped_ns;
     unsigned __int128 missing =
         sent_in(ahead(from.filled_ns, position(&from, now_ns)), speed(&from));
@@ -202,12 +204,12 @@ static void convert_clock(struct fault_rate_clock *clock, const struct ruleset_f
     *clock = to;
 }
 
-/* Everything that is held, anew by this clock: the flow has left another one. */
+/* Reschedules all held units after the flow has switched between its own and the shared clock. */
 static void requeue(struct fault_stage *stage, struct fault_rate_clock *clock, uint64_t now_ns)
 {
     uint64_t at_ns = position(clock, now_ns), last_ns = at_ns;
     for (struct fault_unit *unit = stage->queue.head; unit; unit = unit->next) {
-        uint64_t due_ns = take(clock, unit->end ? 0 : unit->bytes, at_ns);
+        uint64_t due_ns = take_tokens(clock, unit->end ? 0 : unit->bytes, at_ns);
         last_ns = due_ns > last_ns ? due_ns : last_ns;
         unit->order = last_ns;
         unit->due_ns = clock->bytes_per_s ? last_ns : FAULT_NEVER;
@@ -246,8 +248,8 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
         outcome->cause = FAULT_CAUSE_QUEUE;
         return STAGE_DROP;
     }
-    uint64_t due_ns = take(clock, unit->end ? 0 : unit->bytes, position(clock, unit->at_ns));
-    place(stage, clock, unit, due_ns);
+    uint64_t due_ns = take_tokens(clock, unit->end ? 0 : unit->bytes, position(clock, unit->at_ns));
+    set_due_time(stage, clock, unit, due_ns);
     return unit->due_ns > unit->at_ns ? STAGE_HOLD : STAGE_PASS;
 }
 

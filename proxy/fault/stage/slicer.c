@@ -46,7 +46,7 @@ static uint64_t pause_of(const struct ruleset_fault *spec)
     return spec->slicer.average_bytes ? spec->slicer.delay_ns : 0;
 }
 
-/* What waits is spaced anew, from the piece that left last. */
+/* Reschedules the held pieces with the new pause, counting from the piece that left last. */
 static void change(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                    const struct fault_entry *after, uint64_t now_ns)
 {

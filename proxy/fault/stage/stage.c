@@ -9,7 +9,7 @@ const struct stage_operations *stage_operations_of(enum ruleset_fault_type type)
     return operations ? operations : &nothing;
 }
 
-/* A match is an expression over packets: nothing of a stream matches. */
+/* A match expression applies to packets, so a fault that has one never acts on a stream. */
 bool stage_acts(const struct fault_stage *stage, const struct fault_pipeline *pipeline)
 {
     const struct stage_operations *operations = stage_operations_of(stage->type);

@@ -33,7 +33,7 @@ static void change(struct fault_stage *stage, const struct fault_pipeline *pipel
         stage->since_ns = now_ns;
 }
 
-/* Removing a timeout closes what it was on, as Toxiproxy's users know it. */
+/* Removing a timeout closes the affected connections, as it does in Toxiproxy. */
 static bool always(const struct fault_stage *stage)
 {
     (void)stage;

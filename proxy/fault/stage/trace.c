@@ -20,7 +20,7 @@ static uint64_t period_ns(const struct ruleset_table *table)
     return (uint64_t)table->values[table->count - 1] * NS_PER_MS;
 }
 
-/* When opportunity `number` is. */
+/* Returns the time of the opportunity with this number. */
 static uint64_t time_of(const struct fault_stage *stage, uint64_t number)
 {
     const struct ruleset_table *table = stage->table;
@@ -29,15 +29,15 @@ static uint64_t time_of(const struct fault_stage *stage, uint64_t number)
     return stage_time_add(stage->trace.origin_ns, ns < FAULT_NEVER ? (uint64_t)ns : FAULT_NEVER);
 }
 
-/* The first one at now_ns or later. One round ends when the next one begins: what is at that time
- * is looked up in the former. */
+/* Returns the first opportunity at or after now_ns. A time on the boundary between two repetitions
+ * of the trace belongs to the earlier one. */
 static uint64_t find_from(const struct fault_stage *stage, uint64_t now_ns)
 {
     const struct ruleset_table *table = stage->table;
     uint64_t origin_ns = stage->trace.origin_ns, period = period_ns(table);
-    uint64_t gone_ns = now_ns > origin_ns ? now_ns - origin_ns : 0;
-    uint64_t rounds = gone_ns > 0 ? (gone_ns - 1) / period : 0;
-    uint64_t rest_ns = gone_ns - rounds * period;
+    uint64_t elapsed_ns = now_ns > origin_ns ? now_ns - origin_ns : 0;
+    uint64_t rounds = elapsed_ns > 0 ? (elapsed_ns - 1) / period : 0;
+    uint64_t rest_ns = elapsed_ns - rounds * period;
     size_t low = SORTED_SEARCH(middle, 0, table->count - 1,
                                (uint64_t)table->values[middle] * NS_PER_MS < rest_ns);
     return rounds * table->count + low;
@@ -56,7 +56,8 @@ static void begin(struct fault_stage *stage, const struct fault_pipeline *pipeli
     start(stage, stage_acts_since(stage));
 }
 
-/* When the unit has been carried that comes at at_ns. */
+/* Consumes opportunities for a unit that arrives at at_ns, and returns the time at which it
+ * leaves. */
 static uint64_t carry(struct fault_stage *stage, const struct fault_unit *unit, uint64_t at_ns)
 {
     uint64_t bytes = unit->end ? 0 : unit->bytes;
@@ -75,8 +76,8 @@ static uint64_t carry(struct fault_stage *stage, const struct fault_unit *unit, 
     return bytes == 0 ? at_ns : time_of(stage, stage->trace.next);
 }
 
-/* By default what the trace can carry in a second, its best one: a smaller queue would run empty
- * within a burst of opportunities, and a sender far away could not use them. */
+/* The default is the capacity of the trace's busiest second. A smaller queue would run empty during
+ * a burst of opportunities, and a distant sender could not refill it in time. */
 static uint64_t queue_limit(const struct fault_stage *stage)
 {
     uint64_t limit = stage->spec->trace.queue_bytes;
@@ -113,7 +114,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
     return unit->due_ns > unit->at_ns ? STAGE_HOLD : STAGE_PASS;
 }
 
-/* Another table begins now, for what is held as well. */
+/* A changed table restarts the trace now, and the held units are rescheduled. */
 static void change(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                    const struct fault_entry *after, uint64_t now_ns)
 {
@@ -130,8 +131,8 @@ static void change(struct fault_stage *stage, const struct fault_pipeline *pipel
     }
 }
 
-/* What leaves at the same time as what waits last, so that reading it at once is as exact as
- * reading 1500 bytes at a time; never less than those. */
+/* Returns how many more bytes would leave at the same time as the last queued unit, but at least
+ * 1500. Reading them at once is as accurate as reading 1500 bytes at a time. */
 static uint64_t chunk(const struct fault_stage *stage, const struct fault_pipeline *pipeline)
 {
     (void)pipeline;

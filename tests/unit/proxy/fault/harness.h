@@ -1,4 +1,5 @@
-/* Shared by the tests of proxy/fault: building rulesets in a line, and a pipeline that records. */
+/* Provides ruleset builders, and a pipeline that records its output, for the tests of
+ * proxy/fault. */
 #ifndef SEVER_TESTS_FAULT_HARNESS_H
 #define SEVER_TESTS_FAULT_HARNESS_H
 
@@ -23,7 +24,7 @@ static inline void put(char *field, const char *text)
     snprintf(field, RULESET_NAME_MAX, "%s", text);
 }
 
-/* All parameters zero, on n1->n2. */
+/* Returns a fault on n1->n2 whose parameters are all zero. */
 static inline struct ruleset_fault fault_of(const char *name, enum ruleset_fault_type type)
 {
     struct ruleset_fault fault = {.type = type, .link = {.from = "n1", .to = "n2"}};
@@ -51,7 +52,7 @@ static inline void add_route(struct ruleset *ruleset, const char *name, const ch
     ruleset_add_route(ruleset, &route);
 }
 
-/* A latency of delay_ns on a link ("n1->n2") or, when that has no arrow, on a route. */
+/* Returns a latency fault. `target` is a link such as "n1->n2", or the name of a route. */
 static inline struct ruleset_fault latency(const char *name, const char *target, uint64_t delay_ns)
 {
     struct ruleset_fault fault = {.type = RULESET_LATENCY, .latency.delay_ns = delay_ns};
@@ -90,15 +91,15 @@ static inline struct ruleset_fault rate(const char *name, uint64_t bytes_per_s, 
 }
 
 struct test_unit {
-    struct fault_unit unit; /* first, so that a pointer to it is one to the whole */
+    struct fault_unit unit; /* This comes first, so that its pointer can be cast to test_unit. */
     uint32_t id;
     bool copy;
 };
 
 struct record {
-    uint32_t id; /* of a copy: that of the unit */
+    uint32_t id; /* A copy has the ID of its original. */
     uint64_t at_ns;
-    enum fault_cause cause; /* FAULT_CAUSES: delivered */
+    enum fault_cause cause; /* FAULT_CAUSES if the unit was delivered */
     uint16_t fault_slot;
     uint32_t bytes;
     bool end, alone, last, copy, repair;
@@ -111,14 +112,14 @@ struct flip {
 
 enum { TOUCH_SLOTS = 64 };
 
-/* A pipeline with entries that the test writes itself, and what came out of it. */
+/* Holds a pipeline whose entries the test supplies, and a record of its output. */
 struct harness {
     struct fault_pipeline pipeline;
     struct test_unit *units;
     struct record *records;
     struct flip *flips;
     size_t unit_count, record_count, flip_count, copy_count, capacity;
-    size_t copies_left; /* how many more the sink has memory for */
+    size_t copies_left; /* The sink runs out of memory after this many more copies. */
     uint64_t touched[TOUCH_SLOTS];
     size_t end_count, records_at_end;
     enum fault_end end;
@@ -180,7 +181,7 @@ static inline struct fault_unit *harness_copy(void *context, const struct fault_
     return &copy->unit;
 }
 
-/* Of the one expression that tests have: "large" is 1000 bytes and more. */
+/* Implements the tests' only match expression, "large", which means at least 1000 bytes. */
 static inline bool harness_matches(void *context, const struct fault_unit *unit,
                                    const struct ruleset_fault *spec, uint16_t slot)
 {
@@ -199,7 +200,7 @@ static inline void harness_end(void *context, enum fault_end how, uint16_t slot)
     harness->records_at_end = harness->record_count;
 }
 
-/* capacity: units to push, copies, records and flips. */
+/* `capacity` limits the number of units, of copies, of records and of bit flips. */
 static inline struct harness *harness_create_flow(const struct fault_flow *flow, size_t capacity)
 {
     struct harness *harness = calloc(1, sizeof(*harness));
@@ -227,8 +228,8 @@ static inline struct harness *harness_create_flow(const struct fault_flow *flow,
 static inline struct harness *harness_create(enum fault_medium medium, uint64_t flow,
                                              size_t capacity)
 {
-    struct fault_flow told = {.medium = medium, .ordinal = flow};
-    return harness_create_flow(&told, capacity);
+    struct fault_flow description = {.medium = medium, .ordinal = flow};
+    return harness_create_flow(&description, capacity);
 }
 
 static inline void harness_free(struct harness *harness)
@@ -239,7 +240,7 @@ static inline void harness_free(struct harness *harness)
     free(harness);
 }
 
-/* Faults in chain order; the slot of each is its index here, the key its name's. */
+/* Applies the faults as a chain. Each fault's slot and key are derived from its index. */
 static inline void harness_apply(struct harness *harness, const struct ruleset_fault *faults,
                                  size_t count, uint64_t now_ns)
 {
@@ -250,7 +251,7 @@ static inline void harness_apply(struct harness *harness, const struct ruleset_f
     fault_pipeline_apply(&harness->pipeline, entries, count, now_ns);
 }
 
-/* Pushes the next unit; ids count from 0. */
+/* Pushes the next unit. IDs count from 0. */
 static inline void harness_push_segments(struct harness *harness, uint32_t bytes, uint32_t segments,
                                          uint64_t now_ns)
 {
@@ -267,7 +268,7 @@ static inline void harness_push(struct harness *harness, uint32_t bytes, uint64_
     harness_push_segments(harness, bytes, 1, now_ns);
 }
 
-/* The end of a stream, as one byte, as the stream plane does. */
+/* Pushes the end of a stream as a one-byte unit, as the stream plane does. */
 static inline void harness_push_end(struct harness *harness, uint64_t now_ns)
 {
     assert_compare(harness->unit_count, <, harness->capacity);
@@ -280,7 +281,7 @@ static inline void harness_run(struct harness *harness, uint64_t now_ns)
     fault_pipeline_run(&harness->pipeline, now_ns);
 }
 
-/* The next record must be this unit's, delivered with this logical time. */
+/* Asserts that record `index` is the delivery of this unit at this logical time. */
 #define expect_delivered(harness, index, unit_id, time_ns)                                         \
     do {                                                                                           \
         assert_compare((harness)->record_count, >, (index));                                       \

@@ -1,5 +1,5 @@
-/* A random fault of a type, each parameter drawn within its range by the table of parameters, so
- * that a new row is tested without being written down again. */
+/* Generates random faults from each type's parameter table, so that new parameters are tested
+ * automatically. */
 #ifndef SEVER_TESTS_FAULT_RANDOM_FAULT_H
 #define SEVER_TESTS_FAULT_RANDOM_FAULT_H
 
@@ -10,7 +10,7 @@
 
 static const char random_distribution_table[] = "table of jitter", random_trace_table[] = "trace";
 
-/* The two tables that random faults name. */
+/* Adds the two tables that random faults refer to. */
 static inline void random_add_tables(struct ruleset *ruleset)
 {
     int32_t jitter[] = {-32768, 0, 7, 32767}, trace[] = {0, 5, 5, 100000};
@@ -26,7 +26,7 @@ static inline uint64_t random_within(struct random_stream *dice, uint64_t low, u
     return low + random_below(random_next(dice), high - low + 1);
 }
 
-/* What one parameter may be depends on another one in these. */
+/* Adjusts the parameters whose valid range depends on another parameter. */
 static inline void random_make_consistent(struct ruleset_fault *fault)
 {
     if (fault->type == RULESET_TRACE)
@@ -50,7 +50,7 @@ static inline void random_make_consistent(struct ruleset_fault *fault)
         fault->rate.queue_packets = 0;
 }
 
-/* Everything that the type decides; a rate is shared only when that is allowed. */
+/* Draws all parameters of the type. A rate is shared only with `may_share`. */
 static inline struct ruleset_fault random_fault_of(struct random_stream *dice,
                                                    enum ruleset_fault_type type, bool may_share)
 {
@@ -69,7 +69,7 @@ static inline struct ruleset_fault random_fault_of(struct random_stream *dice,
     return fault;
 }
 
-/* For whom and when, each as often absent as not. */
+/* Sets each restriction on connections and time with a probability of one half. */
 static inline void random_reach(struct random_stream *dice, struct ruleset_fault *fault)
 {
     if (random_below(random_next(dice), 2))

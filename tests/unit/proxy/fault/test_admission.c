@@ -1,4 +1,4 @@
-/* What a connection meets before it carries a byte. */
+/* Tests the faults that refuse or delay a new connection. */
 #include "tests/unit/proxy/fault/world.h"
 
 #include <math.h>
@@ -25,16 +25,16 @@ static struct fault_admission admit(struct world *world, enum fault_medium mediu
 {
     struct fault_entry entries[FAULT_CHAIN_MAX];
     struct fault_admission admission;
-    struct fault_flow told = world_tell(world, medium, ordinal);
+    struct fault_flow description = world_describe_flow(world, medium, ordinal);
     const struct fault_plan *plan = world->plan;
     size_t count =
         fault_plan_chain(plan, fault_plan_node_slot(plan, "n1"), fault_plan_node_slot(plan, "n2"),
                          fault_plan_route_slot(plan, "r"), RULESET_UPSTREAM, entries);
-    fault_admit(entries, count, &told, world->now_ns, &admission);
+    fault_admit(entries, count, &description, world->now_ns, &admission);
     return admission;
 }
 
-static void other_faults_refuse_nobody(void **state)
+static void latency_and_noop_do_not_affect_admission(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -48,7 +48,7 @@ static void other_faults_refuse_nobody(void **state)
     world_free(world);
 }
 
-static void delays_add_up_until_one_refuses(void **state)
+static void accept_delays_add_up_until_a_fault_rejects(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -73,7 +73,7 @@ static void delays_add_up_until_one_refuses(void **state)
     world_free(world);
 }
 
-static void refusals_are_drawn_by_ordinal(void **state)
+static void rejection_is_deterministic_for_each_connection_number(void **state)
 {
     (void)state;
     enum { CONNECTIONS = 20000 };
@@ -96,7 +96,7 @@ static void refusals_are_drawn_by_ordinal(void **state)
     world_free(world);
 }
 
-static void the_first_connections_are_refused(void **state)
+static void first_connections_limits_how_many_are_refused(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -107,7 +107,7 @@ static void the_first_connections_are_refused(void **state)
     for (uint64_t k = 0; k < 5; k++) {
         assert_int_equal(admit(world, FAULT_STREAM, k).refused, k < 2);
         if (k >= 2)
-            world_connect(world, "n1", "r", k); /* its pipelines don't count it again */
+            world_connect(world, "n1", "r", k); /* Its pipelines must not count it again. */
     }
     world_fault(world, "x")->first_connections = 7;
     world_publish(world);
@@ -116,7 +116,7 @@ static void the_first_connections_are_refused(void **state)
     world_free(world);
 }
 
-static void toxicity_and_window_are_heeded(void **state)
+static void admission_honours_toxicity_and_after_ns(void **state)
 {
     (void)state;
     enum { CONNECTIONS = 400 };
@@ -131,21 +131,21 @@ static void toxicity_and_window_are_heeded(void **state)
     assert_compare(hits, >, 160);
     assert_compare(hits, <, 240);
     world_fault(world, "x")->spared_ppb = 0;
-    world_fault(world, "x")->after_ns = 5 * MS; /* since it was set */
+    world_fault(world, "x")->after_ns = 5 * MS; /* It counts from when the fault was set. */
     world_publish(world);
     assert_false(admit(world, FAULT_STREAM, 0).refused);
     world->now_ns += 5 * MS - 1;
     assert_false(admit(world, FAULT_STREAM, 1).refused);
     world->now_ns += 1;
     assert_true(admit(world, FAULT_STREAM, 2).refused);
-    world->now_ns = 0; /* a turn that began before the fault was set, under the plan that has it */
+    world->now_ns = 0; /* A turn's timestamp can predate a fault in its current plan. */
     world_fault(world, "x")->after_ns = 0;
     world_publish(world);
     assert_true(admit(world, FAULT_STREAM, 3).refused);
     world_free(world);
 }
 
-static void a_session_is_admitted(void **state)
+static void a_udp_session_is_always_admitted(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -157,19 +157,19 @@ static void a_session_is_admitted(void **state)
     world_add(world, fault);
     world_publish(world);
     assert_false(admit(world, FAULT_DATAGRAM, 0).refused);
-    assert_true(admit(world, FAULT_STREAM, 0).refused); /* it was not counted */
+    assert_true(admit(world, FAULT_STREAM, 0).refused); /* The UDP session was not counted. */
     world_free(world);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(other_faults_refuse_nobody),
-        cmocka_unit_test(delays_add_up_until_one_refuses),
-        cmocka_unit_test(refusals_are_drawn_by_ordinal),
-        cmocka_unit_test(the_first_connections_are_refused),
-        cmocka_unit_test(toxicity_and_window_are_heeded),
-        cmocka_unit_test(a_session_is_admitted),
+        cmocka_unit_test(latency_and_noop_do_not_affect_admission),
+        cmocka_unit_test(accept_delays_add_up_until_a_fault_rejects),
+        cmocka_unit_test(rejection_is_deterministic_for_each_connection_number),
+        cmocka_unit_test(first_connections_limits_how_many_are_refused),
+        cmocka_unit_test(admission_honours_toxicity_and_after_ns),
+        cmocka_unit_test(a_udp_session_is_always_admitted),
     };
     return cmocka_run_group_tests_name("proxy/fault/admission", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The table of the connections on links that carry packets. */
+/* Tests the connection table for links that carry packets. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -58,7 +58,7 @@ static void a_session_ends_when_it_is_idle(void **state)
     assert_int_equal(track(FAULT_PACKET_SESSION, 7, 0, 4 * FAULT_SESSION_IDLE_NS + 1), 1);
 }
 
-static void ended_connections_make_room_before_silent_ones(void **state)
+static void closed_connections_are_evicted_before_idle_ones(void **state)
 {
     (void)state;
     assert_int_equal(track(FAULT_PACKET_SYN, 0, 0, 1), 0);
@@ -79,7 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(only_a_new_handshake_begins_a_connection),
         TEST(a_session_ends_when_it_is_idle),
-        TEST(ended_connections_make_room_before_silent_ones),
+        TEST(closed_connections_are_evicted_before_idle_ones),
     };
     return cmocka_run_group_tests_name("proxy/fault/connections", tests, NULL, NULL);
 }

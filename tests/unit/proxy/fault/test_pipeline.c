@@ -1,4 +1,4 @@
-/* The pipeline under virtual time, to the nanosecond. */
+/* Tests the exact timing of the pipeline in virtual time. */
 #include "tests/unit/proxy/fault/harness.h"
 
 static void an_empty_pipeline_passes_at_once(void **state)
@@ -16,7 +16,7 @@ static void an_empty_pipeline_passes_at_once(void **state)
     harness_free(harness);
 }
 
-static void a_sink_need_not_hear_of_touches(void **state)
+static void the_touched_callback_is_optional(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 4);
@@ -54,7 +54,7 @@ static void latency_delays_each_unit_from_its_arrival(void **state)
     harness_free(harness);
 }
 
-static void no_delay_touches_nothing(void **state)
+static void zero_latency_is_not_counted_as_an_effect(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 2);
@@ -66,7 +66,7 @@ static void no_delay_touches_nothing(void **state)
     harness_free(harness);
 }
 
-static void rate_sends_one_after_the_other(void **state)
+static void a_rate_limit_spaces_chunks_by_their_size(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -77,7 +77,7 @@ static void rate_sends_one_after_the_other(void **state)
     harness_run(harness, SECOND);
     for (uint32_t i = 0; i < 3; i++)
         expect_delivered(harness, i, i, 7 + (i + 1) * 100 * US);
-    harness_push(harness, 100, 2 * SECOND); /* idle time earns nothing */
+    harness_push(harness, 100, 2 * SECOND); /* Without a burst, idle time earns no tokens. */
     harness_run(harness, 3 * SECOND);
     expect_delivered(harness, 3, 3, 2 * SECOND + 100 * US);
     assert_int_equal(harness->touched[0], 4);
@@ -110,13 +110,14 @@ static void a_burst_passes_and_refills_at_the_rate(void **state)
     harness_apply(harness, &fault, 1, 0);
     for (int i = 0; i < 5; i++)
         harness_push(harness, 100, 0);
-    /* three from the full bucket, two as tokens come */
+    /* Three units use the full bucket, and two wait for tokens. */
     assert_int_equal(harness->record_count, 3);
     assert_int_equal(harness->touched[0], 2);
     harness_run(harness, SECOND);
     for (uint32_t i = 0; i < 5; i++)
         expect_delivered(harness, i, i, i < 3 ? 0 : (i - 2) * 100 * US);
-    /* at 200 us it was empty; at 350 us it has 150 tokens: one passes, the next waits 50 us */
+    /* The bucket is empty at 200 us, and has 150 tokens at 350 us. One unit passes, and the next
+     * waits 50 us. */
     struct harness *again = harness_create(FAULT_STREAM, 0, 16);
     harness_apply(again, &fault, 1, 0);
     for (int i = 0; i < 5; i++)
@@ -126,13 +127,13 @@ static void a_burst_passes_and_refills_at_the_rate(void **state)
     harness_run(again, SECOND);
     expect_delivered(again, 5, 5, 350 * US);
     expect_delivered(again, 6, 6, 400 * US);
-    /* a long pause fills it to 300, no more */
+    /* A long pause refills the bucket to only 300 tokens. */
     for (int i = 0; i < 4; i++)
         harness_push(again, 100, 5 * SECOND);
     harness_run(again, 6 * SECOND);
     expect_delivered(again, 9, 9, 5 * SECOND);
     expect_delivered(again, 10, 10, 5 * SECOND + 100 * US);
-    /* a unit above the burst waits for what is missing */
+    /* A unit larger than the burst waits for the missing tokens. */
     harness_push(again, 400, 10 * SECOND);
     harness_run(again, 11 * SECOND);
     expect_delivered(again, 11, 11, 10 * SECOND + 100 * US);
@@ -157,12 +158,12 @@ static void a_full_queue_drops_datagrams_at_its_tail(void **state)
     }
     assert_int_equal(harness->touched[0], 4);
     assert_int_equal(fault_pipeline_held_bytes(&harness->pipeline), 200);
-    harness_push(harness, 100, 100 * US); /* the first leaves just then */
+    harness_push(harness, 100, 100 * US); /* The first unit leaves at this moment. */
     expect_delivered(harness, 2, 0, 100 * US);
     harness_run(harness, SECOND);
     expect_delivered(harness, 3, 1, 200 * US);
     expect_delivered(harness, 4, 4, 300 * US);
-    harness_push(harness, 1000, SECOND); /* an empty queue takes any unit */
+    harness_push(harness, 1000, SECOND); /* An empty queue accepts a unit of any size. */
     harness_push(harness, 1, SECOND);
     assert_int_equal(harness->records[5].id, 6);
     assert_int_equal(harness->records[5].cause, FAULT_CAUSE_QUEUE);
@@ -192,7 +193,7 @@ static void the_default_queue_is_a_second_or_64_kib(void **state)
     }
 }
 
-static void no_queue_is_above_a_gibibyte(void **state)
+static void the_default_queue_is_capped_at_one_gibibyte(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 4);
@@ -224,7 +225,7 @@ static void streams_are_never_dropped(void **state)
     harness_free(harness);
 }
 
-static void loss_of_one_drops_all_and_of_zero_none(void **state)
+static void full_loss_drops_every_datagram_and_zero_loss_drops_none(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 200);
@@ -246,8 +247,8 @@ static void loss_of_one_drops_all_and_of_zero_none(void **state)
     harness_free(harness);
 }
 
-/* latency then rate and rate then latency: the same here, since both keep gaps of 100 us. */
-static void chains_add_up_in_both_orders(void **state)
+/* Both orders give the same times here, because latency preserves the gaps of 100 us. */
+static void latency_and_rate_delays_add_up_in_either_order(void **state)
 {
     (void)state;
     struct ruleset_fault delay = latency("l", "n1->n2", 10 * MS);
@@ -269,8 +270,7 @@ static void chains_add_up_in_both_orders(void **state)
     }
 }
 
-/* Whatever the timer does, the logical times are those of a punctual one; queue drops included. */
-static void late_runs_do_not_add_up(void **state)
+static void late_timers_change_neither_logical_times_nor_drops(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {jitter("a", 3 * MS, MS, RULESET_NORMAL),
@@ -312,7 +312,7 @@ static void late_runs_do_not_add_up(void **state)
     harness_free(late);
 }
 
-static void new_parameters_are_for_new_units(void **state)
+static void a_changed_latency_applies_only_to_new_chunks(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -322,8 +322,8 @@ static void new_parameters_are_for_new_units(void **state)
     harness_push(harness, 1, 0);
     harness_push(harness, 1, 5 * MS);
     harness_apply(harness, &after, 1, 6 * MS);
-    memset(&before, 0xee, sizeof(before)); /* the old plan may go */
-    harness_push(harness, 1, 7 * MS);      /* due at 9 ms, but never before the one ahead */
+    memset(&before, 0xee, sizeof(before)); /* The old plan may be freed now. */
+    harness_push(harness, 1, 7 * MS);      /* It is due at 9 ms, but must not overtake. */
     harness_push(harness, 1, 14 * MS);
     harness_run(harness, SECOND);
     expect_delivered(harness, 0, 0, 10 * MS);
@@ -333,7 +333,7 @@ static void new_parameters_are_for_new_units(void **state)
     harness_free(harness);
 }
 
-static void a_new_rate_drains_what_is_queued(void **state)
+static void a_changed_rate_applies_to_queued_chunks(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -341,7 +341,7 @@ static void a_new_rate_drains_what_is_queued(void **state)
     harness_apply(harness, &slow, 1, 0);
     for (int i = 0; i < 3; i++)
         harness_push(harness, 1000, 0);
-    /* at 0.5 s, 500 bytes of the first are left */
+    /* At 0.5 s, 500 bytes of the first unit remain. */
     harness_apply(harness, &fast, 1, SECOND / 2);
     harness_push(harness, 1000, SECOND / 2);
     harness_run(harness, SECOND);
@@ -349,7 +349,7 @@ static void a_new_rate_drains_what_is_queued(void **state)
     expect_delivered(harness, 1, 1, SECOND / 2 + 1500 * US);
     expect_delivered(harness, 2, 2, SECOND / 2 + 2500 * US);
     expect_delivered(harness, 3, 3, SECOND / 2 + 3500 * US);
-    /* and back: 1000 bytes at a thousandth of the rate */
+    /* Lowering the rate also applies to a queued unit. */
     harness_push(harness, 1000, 2 * SECOND);
     harness_apply(harness, &slow, 1, 2 * SECOND);
     harness_run(harness, 10 * SECOND);
@@ -357,17 +357,17 @@ static void a_new_rate_drains_what_is_queued(void **state)
     harness_free(harness);
 }
 
-static void a_new_burst_keeps_the_tokens_that_are_there(void **state)
+static void changing_the_burst_keeps_existing_tokens(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 16);
     struct ruleset_fault large = rate("r", 1000000, 1000, 0), small = rate("r", 1000000, 300, 0);
     harness_apply(harness, &large, 1, 0);
     harness_push(harness, 500, 0);
-    harness_apply(harness, &small, 1, 0); /* 500 tokens are there, 300 fit */
+    harness_apply(harness, &small, 1, 0); /* Only 300 of the 500 tokens fit. */
     harness_push(harness, 300, 0);
     harness_push(harness, 100, 0);
-    harness_apply(harness, &large, 1, 0); /* none there, 100 bytes wait; no gift */
+    harness_apply(harness, &large, 1, 0); /* A larger bucket adds no tokens. */
     harness_push(harness, 50, 0);
     harness_run(harness, SECOND);
     expect_delivered(harness, 0, 0, 0);
@@ -397,7 +397,7 @@ static void a_huge_change_of_rate_keeps_order(void **state)
     harness_free(harness);
 }
 
-static void the_end_of_time_is_no_problem(void **state)
+static void due_times_saturate_instead_of_overflowing(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 16);
@@ -413,7 +413,7 @@ static void the_end_of_time_is_no_problem(void **state)
     harness_free(harness);
 }
 
-/* Slots as the plan would give them: faults[i] has slot slots[i]. */
+/* Applies a chain in which faults[i] has the slot slots[i]. */
 static void apply_slots(struct harness *harness, const struct ruleset_fault *const *faults,
                         const uint16_t *slots, size_t count, uint64_t now_ns)
 {
@@ -433,7 +433,7 @@ static void a_removed_stage_flushes_into_the_next(void **state)
     apply_slots(harness, (const struct ruleset_fault *[]){&a, &b, &c}, (uint16_t[]){1, 2, 3}, 3, 0);
     harness_push(harness, 1, 0);
     harness_push(harness, 1, 5 * MS);
-    harness_run(harness, 100 * MS); /* unit 0 is in b now, due at 110 ms */
+    harness_run(harness, 100 * MS); /* Unit 0 is now in stage b, and due at 110 ms. */
     harness_push(harness, 1, 101 * MS);
     apply_slots(harness, (const struct ruleset_fault *[]){&c}, (uint16_t[]){3}, 1, 103 * MS);
     memset(&a, 0xee, sizeof(a));
@@ -445,12 +445,12 @@ static void a_removed_stage_flushes_into_the_next(void **state)
     for (uint32_t i = 0; i < 3; i++)
         expect_delivered(harness, i, i, 104 * MS);
     assert_int_equal(harness->touched[1], 3);
-    assert_int_equal(harness->touched[2], 1); /* a's flush goes past b, which goes as well */
+    assert_int_equal(harness->touched[2], 1); /* Units from a bypass b, which was also removed. */
     assert_int_equal(harness->touched[3], 3);
     harness_free(harness);
 }
 
-static void removing_all_delivers_in_order(void **state)
+static void removing_all_faults_delivers_held_chunks_in_order(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -467,19 +467,20 @@ static void removing_all_delivers_in_order(void **state)
     harness_free(harness);
 }
 
-static void what_is_due_leaves_before_a_change(void **state)
+static void overdue_chunks_leave_before_a_plan_change(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
     struct ruleset_fault fault = latency("a", "n1->n2", 10 * MS);
     harness_apply(harness, &fault, 1, 0);
     harness_push(harness, 1, 0);
-    harness_apply(harness, NULL, 0, 20 * MS); /* the timer was late: its time is still 10 ms */
+    /* The timer is late, but the logical time is 10 ms. */
+    harness_apply(harness, NULL, 0, 20 * MS);
     expect_delivered(harness, 0, 0, 10 * MS);
     harness_free(harness);
 }
 
-static void a_slot_that_changed_hands_is_a_new_stage(void **state)
+static void a_reassigned_slot_gets_a_new_stage(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -507,7 +508,7 @@ static void new_stages_do_not_disturb_old_ones(void **state)
                 MS);
     harness_push(harness, 1, MS);
     harness_run(harness, SECOND);
-    expect_delivered(harness, 0, 0, 12 * MS); /* in a since 0, then through the new c */
+    expect_delivered(harness, 0, 0, 12 * MS); /* It finishes stage a, and then passes through c. */
     expect_delivered(harness, 1, 1, 14 * MS);
     assert_int_equal(harness->pipeline.stages[1].sequence, 2);
     harness_free(harness);
@@ -536,7 +537,7 @@ static void stages_that_swap_keep_order_and_sequence(void **state)
     harness_free(harness);
 }
 
-static void a_stage_that_let_go_holds_nobody_back(void **state)
+static void a_flushed_stage_forgets_its_last_due_time(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -547,12 +548,12 @@ static void a_stage_that_let_go_holds_nobody_back(void **state)
     apply_slots(harness, (const struct ruleset_fault *[]){&b, &a}, (uint16_t[]){2, 1}, 2, MS);
     harness_push(harness, 1, 2 * MS);
     harness_run(harness, SECOND);
-    expect_delivered(harness, 0, 0, 7 * MS); /* let go at 1 ms, b, and a once more */
+    expect_delivered(harness, 0, 0, 7 * MS); /* It is released at 1 ms, and passes b and then a. */
     expect_delivered(harness, 1, 1, 8 * MS);
     harness_free(harness);
 }
 
-static void clear_hands_everything_back_in_order(void **state)
+static void clear_drops_all_held_datagrams_in_order(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 8);
@@ -572,7 +573,7 @@ static void clear_hands_everything_back_in_order(void **state)
     assert_int_equal(harness->touched[0] + harness->touched[1], touched);
     assert_int_equal(fault_pipeline_held_bytes(&harness->pipeline), 0);
     assert_int_equal(fault_pipeline_next_due(&harness->pipeline), FAULT_NEVER);
-    harness_push(harness, 1, 20 * MS); /* the stages are still there */
+    harness_push(harness, 1, 20 * MS); /* The stages remain after a clear. */
     assert_int_equal(harness->record_count, 4);
     fault_pipeline_clear(&harness->pipeline, FAULT_CAUSE_CUT);
     harness_free(harness);
@@ -585,7 +586,7 @@ static void clear_at_first_delivery(void *context, struct fault_unit *unit)
     fault_pipeline_clear(&harness->pipeline, FAULT_CAUSE_CUT);
 }
 
-/* As a relay does when its peer is gone: from run, from push and from apply. */
+/* A relay does this when its peer has closed. The delivery may come from run, push or apply. */
 static void clear_may_be_called_from_deliver(void **state)
 {
     (void)state;
@@ -596,7 +597,7 @@ static void clear_may_be_called_from_deliver(void **state)
         harness_apply(harness, faults, 2, 0);
         for (uint64_t i = 0; i < 5; i++)
             harness_push(harness, 10, i);
-        harness_run(harness, 10 * MS + 1); /* two in b, three in a */
+        harness_run(harness, 10 * MS + 1); /* Stage b holds two units, and a holds three. */
         assert_int_equal(harness->record_count, 0);
         if (way == 0)
             harness_run(harness, SECOND);
@@ -633,7 +634,7 @@ static void chunks_are_ten_milliseconds_of_the_lowest_rate(void **state)
     harness_free(harness);
 }
 
-static void causes_have_names(void **state)
+static void drop_causes_have_names(void **state)
 {
     (void)state;
     assert_string_equal(fault_cause_name(FAULT_CAUSE_CUT), "cut");
@@ -646,35 +647,35 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_empty_pipeline_passes_at_once),
-        cmocka_unit_test(a_sink_need_not_hear_of_touches),
+        cmocka_unit_test(the_touched_callback_is_optional),
         cmocka_unit_test(latency_delays_each_unit_from_its_arrival),
-        cmocka_unit_test(no_delay_touches_nothing),
-        cmocka_unit_test(rate_sends_one_after_the_other),
+        cmocka_unit_test(zero_latency_is_not_counted_as_an_effect),
+        cmocka_unit_test(a_rate_limit_spaces_chunks_by_their_size),
         cmocka_unit_test(rate_loses_nothing_by_rounding),
         cmocka_unit_test(a_burst_passes_and_refills_at_the_rate),
         cmocka_unit_test(a_full_queue_drops_datagrams_at_its_tail),
         cmocka_unit_test(the_default_queue_is_a_second_or_64_kib),
-        cmocka_unit_test(no_queue_is_above_a_gibibyte),
+        cmocka_unit_test(the_default_queue_is_capped_at_one_gibibyte),
         cmocka_unit_test(streams_are_never_dropped),
-        cmocka_unit_test(loss_of_one_drops_all_and_of_zero_none),
-        cmocka_unit_test(chains_add_up_in_both_orders),
-        cmocka_unit_test(late_runs_do_not_add_up),
-        cmocka_unit_test(new_parameters_are_for_new_units),
-        cmocka_unit_test(a_new_rate_drains_what_is_queued),
-        cmocka_unit_test(a_new_burst_keeps_the_tokens_that_are_there),
+        cmocka_unit_test(full_loss_drops_every_datagram_and_zero_loss_drops_none),
+        cmocka_unit_test(latency_and_rate_delays_add_up_in_either_order),
+        cmocka_unit_test(late_timers_change_neither_logical_times_nor_drops),
+        cmocka_unit_test(a_changed_latency_applies_only_to_new_chunks),
+        cmocka_unit_test(a_changed_rate_applies_to_queued_chunks),
+        cmocka_unit_test(changing_the_burst_keeps_existing_tokens),
         cmocka_unit_test(a_huge_change_of_rate_keeps_order),
-        cmocka_unit_test(the_end_of_time_is_no_problem),
+        cmocka_unit_test(due_times_saturate_instead_of_overflowing),
         cmocka_unit_test(a_removed_stage_flushes_into_the_next),
-        cmocka_unit_test(removing_all_delivers_in_order),
-        cmocka_unit_test(what_is_due_leaves_before_a_change),
-        cmocka_unit_test(a_slot_that_changed_hands_is_a_new_stage),
+        cmocka_unit_test(removing_all_faults_delivers_held_chunks_in_order),
+        cmocka_unit_test(overdue_chunks_leave_before_a_plan_change),
+        cmocka_unit_test(a_reassigned_slot_gets_a_new_stage),
         cmocka_unit_test(new_stages_do_not_disturb_old_ones),
         cmocka_unit_test(stages_that_swap_keep_order_and_sequence),
-        cmocka_unit_test(a_stage_that_let_go_holds_nobody_back),
-        cmocka_unit_test(clear_hands_everything_back_in_order),
+        cmocka_unit_test(a_flushed_stage_forgets_its_last_due_time),
+        cmocka_unit_test(clear_drops_all_held_datagrams_in_order),
         cmocka_unit_test(clear_may_be_called_from_deliver),
         cmocka_unit_test(chunks_are_ten_milliseconds_of_the_lowest_rate),
-        cmocka_unit_test(causes_have_names),
+        cmocka_unit_test(drop_causes_have_names),
     };
     return cmocka_run_group_tests_name("proxy/fault/pipeline", tests, NULL, NULL);
 }

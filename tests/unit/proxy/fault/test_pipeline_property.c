@@ -1,5 +1,5 @@
-/* Many trials of random chains of faults (trial.h). A failure prints the seed;
- * `test_pipeline_property SEED [COUNT]` runs COUNT (1) seeds from that one. */
+/* Runs many trials of random fault chains (trial.h). A failure prints its seed.
+ * `test_pipeline_property SEED [COUNT]` runs COUNT seeds from that one, or one by default. */
 #include "tests/unit/proxy/fault/trial.h"
 
 #include "tests/lib/seeds.h"
@@ -12,7 +12,7 @@ static void run_seed(uint64_t seed)
     run_trial(&trial);
 }
 
-static void invariants_hold(void **state)
+static void random_fault_chains_keep_the_pipeline_invariants(void **state)
 {
     (void)state;
     seeds_run(run_seed);
@@ -20,7 +20,8 @@ static void invariants_hold(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test_teardown(invariants_hold, seeds_tell)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(random_fault_chains_keep_the_pipeline_invariants, seeds_tell)};
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/fault/pipeline_property", tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Plans: slots and generations over changes, cuts, and which faults a flow meets with which keys.
- */
+/* Tests a plan's slots, generations, cuts, fault chains and random keys. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
@@ -18,7 +17,7 @@ static struct fault_plan *compile(const struct ruleset *ruleset, const struct fa
     return plan;
 }
 
-/* Compiles and lets the previous plan go, as the daemon does. */
+/* Compiles a plan and frees the previous one, as the daemon does. */
 static void recompile(const struct ruleset *ruleset, struct fault_plan **plan)
 {
     struct fault_plan *next = compile(ruleset, *plan);
@@ -54,7 +53,7 @@ static struct ruleset three_nodes(void)
     return ruleset;
 }
 
-static void an_empty_plan_knows_nothing(void **state)
+static void lookups_in_an_empty_plan_find_nothing(void **state)
 {
     (void)state;
     struct ruleset ruleset = {.version = 9, .seed = 10};
@@ -107,13 +106,15 @@ static void names_keep_their_slots(void **state)
     assert_int_equal(fault_plan_node_slot(plan, "n3"), n3);
     assert_int_equal(fault_plan_route_slot(plan, "r2"), r2);
 
-    add_node(&ruleset, "n4"); /* n1's slot is free since the plan before, and changes hands */
+    /* n1's slot was already free in the previous plan, so n4 reuses it. */
+    add_node(&ruleset, "n4");
     recompile(&ruleset, &plan);
     assert_int_equal(fault_plan_node_slot(plan, "n4"), n1);
     assert_int_equal(fault_plan_node_generation(plan, n1), generation + 1);
     assert_int_equal(fault_plan_node_generation(plan, n2), generation);
 
-    /* gone and come in one step: counters of n4 may still be written, so n5 gets another slot */
+    /* n5 replaces n4 in one step. It gets another slot, because workers may still write n4's
+     * counters. */
     ruleset_remove_node(&ruleset, "n4");
     add_node(&ruleset, "n5");
     recompile(&ruleset, &plan);
@@ -123,7 +124,7 @@ static void names_keep_their_slots(void **state)
     ruleset_free(&ruleset);
 }
 
-static void the_last_slot_is_reused_at_once(void **state)
+static void a_freed_slot_is_reused_at_once_if_no_other_is_free(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0};
@@ -183,9 +184,9 @@ static void a_fault_keeps_its_slot_while_type_and_target_stay(void **state)
     ruleset_free(&ruleset);
 }
 
-/* Nodes come and go at random. A model keeps what must hold: a name that stays keeps slot and
- * generation, no two live names share a slot, and (slot, generation) never comes back. */
-static void slots_under_random_changes(void **state)
+/* Adds and removes nodes at random. A remaining name must keep its slot and generation, no two
+ * names may share a slot, and no pair of slot and generation may recur. */
+static void slots_stay_stable_and_unique_under_random_changes(void **state)
 {
     (void)state;
     enum { NAMES = 200, STEPS = 300 };
@@ -235,7 +236,7 @@ static void slots_under_random_changes(void **state)
             generations[i] = generation;
         }
     }
-    assert_compare(ruleset.node_count, >, 80); /* it did get crowded */
+    assert_compare(ruleset.node_count, >, 80); /* The test must have filled most slots. */
     fault_plan_destroy(plan);
     ruleset_free(&ruleset);
 }
@@ -246,7 +247,7 @@ static bool is_cut(const struct fault_plan *plan, const char *from, const char *
                              fault_plan_node_slot(plan, to));
 }
 
-static void a_link_is_open_only_while_no_partition_holds_it(void **state)
+static void a_link_is_open_only_if_no_partition_cuts_it(void **state)
 {
     (void)state;
     struct ruleset ruleset = three_nodes();
@@ -271,7 +272,7 @@ static void a_link_is_open_only_while_no_partition_holds_it(void **state)
     ruleset_free(&ruleset);
 }
 
-static void the_matrix_is_the_partitions_bit_for_bit(void **state)
+static void the_cut_matrix_is_the_union_of_all_partitions(void **state)
 {
     (void)state;
     static bool wanted[RULESET_NODES_MAX][RULESET_NODES_MAX];
@@ -308,7 +309,7 @@ static void the_matrix_is_the_partitions_bit_for_bit(void **state)
     ruleset_free(&ruleset);
 }
 
-/* The chain of a flow, as names joined by a space. "" for no node, no route. */
+/* Returns the names of a flow's faults, separated by spaces. Pass "" for no node or no route. */
 static const char *chain(const struct fault_plan *plan, const char *from, const char *to,
                          const char *route, enum ruleset_direction direction)
 {
@@ -360,7 +361,7 @@ static void chains_are_in_ruleset_order(void **state)
         {"n3", "n2", "", RULESET_BOTH, "c f g"},
         {"n2", "n3", "", RULESET_BOTH, "f g"},
         {"n1", "n3", "", RULESET_BOTH, "e f g"},
-        /* a peer that is no node is on no link, nor is a node with itself */
+        /* Link faults apply neither to an unknown peer nor to a node's traffic to itself. */
         {"", "n2", "r", RULESET_UPSTREAM, "b u"},
         {"n2", "", "r", RULESET_DOWNSTREAM, "b v"},
         {"", "", "s", RULESET_UPSTREAM, ""},
@@ -408,8 +409,8 @@ static uint64_t key_of(const struct fault_plan *plan, const char *from, const ch
     return 0;
 }
 
-/* Each line of `flows` has a key of its own, and the same one whatever else is in the ruleset. */
-static void keys_depend_on_names_alone(void **state)
+/* Each row of `flows` must have a distinct key that does not depend on the rest of the ruleset. */
+static void random_keys_depend_on_names_and_not_on_slots(void **state)
 {
     (void)state;
     static const struct {
@@ -446,7 +447,7 @@ static void keys_depend_on_names_alone(void **state)
             assert_int_not_equal(keys[i], keys[j]);
     fault_plan_destroy(plan);
 
-    /* the same names in other places: all slots differ */
+    /* This ruleset has the same names in different slots. */
     struct ruleset other = {.seed = 42};
     static const char *const nodes[] = {"x", "n3", "n2", "y", "n1"};
     for (size_t i = 0; i < COUNT_OF(nodes); i++)
@@ -473,7 +474,7 @@ static void keys_depend_on_names_alone(void **state)
     ruleset_free(&ruleset);
 }
 
-/* `count` faults on target, named with a letter and a number. */
+/* Adds `count` faults on the target, each named with the letter and a number. */
 static void add_faults(struct ruleset *ruleset, char letter, const char *target,
                        enum ruleset_direction direction, int count)
 {
@@ -486,7 +487,7 @@ static void add_faults(struct ruleset *ruleset, char letter, const char *target,
     }
 }
 
-struct crowd {
+struct fault_group {
     const char *target;
     enum ruleset_direction direction;
     int count;
@@ -496,9 +497,9 @@ static void chains_that_are_too_long_are_refused(void **state)
 {
     (void)state;
     static const struct {
-        const char *from, *to; /* of route r */
-        struct crowd crowds[2];
-        const char *place, *where; /* NULL: allowed */
+        const char *from, *to; /* the endpoints of route r */
+        struct fault_group groups[2];
+        const char *place, *where; /* the expected error, or NULL for success */
     } cases[] = {
         {"", "n2", {{"n1->n2", RULESET_BOTH, 16}, {"n2->n1", RULESET_BOTH, 16}}, NULL, NULL},
         {"", "n2", {{"n1->n2", RULESET_BOTH, 17}, {"r", RULESET_BOTH, 0}}, "faults[16]", "n1->n2"},
@@ -531,8 +532,8 @@ static void chains_that_are_too_long_are_refused(void **state)
         struct error error = {0};
         add_route(&ruleset, "r", cases[i].from, cases[i].to);
         for (size_t k = 0; k < 2; k++)
-            add_faults(&ruleset, (char)('a' + k), cases[i].crowds[k].target,
-                       cases[i].crowds[k].direction, cases[i].crowds[k].count);
+            add_faults(&ruleset, (char)('a' + k), cases[i].groups[k].target,
+                       cases[i].groups[k].direction, cases[i].groups[k].count);
         assert_int_equal(ruleset_check(&ruleset, &error), 0);
         int code = fault_plan_create(&ruleset, NULL, &plan, &error);
         if (cases[i].place) {
@@ -582,16 +583,16 @@ static void a_ruleset_at_its_limits_compiles(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_empty_plan_knows_nothing),
+        cmocka_unit_test(lookups_in_an_empty_plan_find_nothing),
         cmocka_unit_test(names_keep_their_slots),
-        cmocka_unit_test(the_last_slot_is_reused_at_once),
+        cmocka_unit_test(a_freed_slot_is_reused_at_once_if_no_other_is_free),
         cmocka_unit_test(a_fault_keeps_its_slot_while_type_and_target_stay),
-        cmocka_unit_test(slots_under_random_changes),
-        cmocka_unit_test(a_link_is_open_only_while_no_partition_holds_it),
-        cmocka_unit_test(the_matrix_is_the_partitions_bit_for_bit),
+        cmocka_unit_test(slots_stay_stable_and_unique_under_random_changes),
+        cmocka_unit_test(a_link_is_open_only_if_no_partition_cuts_it),
+        cmocka_unit_test(the_cut_matrix_is_the_union_of_all_partitions),
         cmocka_unit_test(chains_are_in_ruleset_order),
         cmocka_unit_test(a_plan_outlives_its_ruleset),
-        cmocka_unit_test(keys_depend_on_names_alone),
+        cmocka_unit_test(random_keys_depend_on_names_and_not_on_slots),
         cmocka_unit_test(chains_that_are_too_long_are_refused),
         cmocka_unit_test(a_ruleset_at_its_limits_compiles),
     };

@@ -1,11 +1,12 @@
-/* fault_plan_create and ruleset_check with each allocation failing in turn: -ENOMEM, nothing leaks,
- * the previous plan is as it was. The linker sends this program's own calls of the allocator here
- * (--wrap in proxy/fault/module.mk), whatever allocator a sanitizer or valgrind puts behind it. */
+/* Fails each allocation of fault_plan_create and ruleset_check in turn. They must return -ENOMEM,
+ * leak nothing, and leave the previous plan unchanged. The linker's --wrap option
+ * (proxy/fault/module.mk) intercepts the allocator, which also works under sanitizers and
+ * valgrind. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
 
-static long fail_after = -1; /* allocations that still succeed; -1: all do */
+static long fail_after = -1; /* the allocations left before a failure, or -1 for no failure */
 static long live_blocks;
 
 void *__real_malloc(size_t size);

@@ -1,10 +1,10 @@
-/* The two orders of a queue, against a model that sorts. */
+/* Tests a queue's list and heap against a simple model. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include "proxy/base/random.h"
 #include "proxy/fault/queue.h"
 
-static void a_list_keeps_its_order(void **state)
+static void appended_units_leave_in_fifo_order(void **state)
 {
     (void)state;
     struct fault_queue queue = {0};
@@ -24,7 +24,7 @@ static void a_list_keeps_its_order(void **state)
     assert_int_equal(queue.bytes, 0);
 }
 
-static void what_is_due_first_leaves_the_heap_first(void **state)
+static void the_heap_pops_in_order_of_due_time(void **state)
 {
     (void)state;
     struct fault_queue queue = {0};
@@ -37,8 +37,8 @@ static void what_is_due_first_leaves_the_heap_first(void **state)
         assert_ptr_equal(queue_pop(&queue), &units[order[i]]);
 }
 
-/* Random appends, inserts and pops; the model looks through all. */
-static void both_orders_against_a_model(void **state)
+/* Appends, inserts and pops at random. The model finds the next unit by a linear scan. */
+static void mixed_appends_and_inserts_match_a_reference_model(void **state)
 {
     (void)state;
     enum { UNITS = 3000 };
@@ -60,7 +60,8 @@ static void both_orders_against_a_model(void **state)
             bytes += unit->bytes;
             count++;
         } else if (count > 0) {
-            size_t best = UNITS; /* of the list before the heap, of both the first that came */
+            /* Ties go to the list before the heap, and then to the oldest unit. */
+            size_t best = UNITS;
             for (size_t i = 0; i < pushed; i++)
                 if (held[i] &&
                     (best == UNITS || units[i].due_ns < units[best].due_ns ||
@@ -81,9 +82,9 @@ static void both_orders_against_a_model(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_list_keeps_its_order),
-        cmocka_unit_test(what_is_due_first_leaves_the_heap_first),
-        cmocka_unit_test(both_orders_against_a_model),
+        cmocka_unit_test(appended_units_leave_in_fifo_order),
+        cmocka_unit_test(the_heap_pops_in_order_of_due_time),
+        cmocka_unit_test(mixed_appends_and_inserts_match_a_reference_model),
     };
     return cmocka_run_group_tests_name("proxy/fault/queue", tests, NULL, NULL);
 }

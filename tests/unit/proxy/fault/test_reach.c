@@ -1,4 +1,4 @@
-/* Which connections and units a fault is for: toxicity, first_connections, after_ns, match. */
+/* Tests how toxicity, first_connections, after_ns and match select connections and units. */
 #include "tests/unit/proxy/fault/world.h"
 
 #include <math.h>
@@ -19,7 +19,7 @@ static struct ruleset_fault first(struct ruleset_fault fault, uint32_t connectio
     return fault;
 }
 
-static void a_toxicity_hits_its_part_of_the_connections(void **state)
+static void toxicity_selects_the_configured_share_of_connections(void **state)
 {
     (void)state;
     static const uint32_t parts[] = {0, 10000000, 300000000, HALF, 999000000, 1000000000};
@@ -40,7 +40,7 @@ static void a_toxicity_hits_its_part_of_the_connections(void **state)
     }
 }
 
-static void a_spared_connection_is_left_alone(void **state)
+static void a_connection_not_selected_by_toxicity_is_unaffected(void **state)
 {
     (void)state;
     struct world *world = world_create(5);
@@ -63,10 +63,9 @@ static void a_spared_connection_is_left_alone(void **state)
     world_free(world);
 }
 
-/* Forty connections at toxicity 0.5, and everything else in the ruleset changes: none of them
- * changes state, and none that begins later is decided otherwise than in a world without changes.
- */
-static void nothing_unrelated_rolls_the_dice_again(void **state)
+/* Forty connections are open at toxicity 0.5 while the rest of the ruleset changes. They must keep
+ * their decisions, and later connections must get the same ones as without the changes. */
+static void unrelated_changes_do_not_redraw_the_toxicity(void **state)
 {
     (void)state;
     enum { FLOWS = 40, STEPS = 60 };
@@ -95,7 +94,7 @@ static void nothing_unrelated_rolls_the_dice_again(void **state)
             other->spared_ppb = (uint32_t)random_below(random_next(&dice), RANDOM_PPB_ONE);
         else
             ruleset_remove_fault(&world->ruleset, name);
-        if (step % 7 == 0) { /* its place in the chain, its own parameters */
+        if (step % 7 == 0) { /* This changes the fault's position and its delay. */
             struct ruleset_fault swapped = world->ruleset.faults[0];
             size_t last = world->ruleset.fault_count - 1;
             world->ruleset.faults[0] = world->ruleset.faults[last];
@@ -114,9 +113,8 @@ static void nothing_unrelated_rolls_the_dice_again(void **state)
     world_free(still);
 }
 
-/* The same draw is compared with the new toxicity: who had the fault keeps it when it is raised,
- * and after going up and down again everyone is where he was. */
-static void a_new_toxicity_moves_the_threshold_only(void **state)
+/* Each connection keeps its draw, so restoring the toxicity restores the original selection. */
+static void raising_the_toxicity_only_adds_connections(void **state)
 {
     (void)state;
     enum { FLOWS = 200 };
@@ -145,8 +143,8 @@ static void a_new_toxicity_moves_the_threshold_only(void **state)
     world_free(world);
 }
 
-/* Seeds, faults, routes and directions are drawn apart. */
-static void toxicities_are_independent(void **state)
+/* Seeds, faults, routes and directions each get their own draws. */
+static void toxicity_draws_are_independent(void **state)
 {
     (void)state;
     enum { FLOWS = 120, SERIES = 5 };
@@ -181,12 +179,11 @@ static void toxicities_are_independent(void **state)
             for (size_t k = 0; k < FLOWS; k++)
                 same += hit[a][k] == hit[b][k];
             assert_compare(same, >, 40);
-            assert_compare(same, <, 80); /* 60 +- 4 sigma of 5.5 */
+            assert_compare(same, <, 80); /* The mean is 60, and sigma is 5.5. */
         }
 }
 
-/* What is held when a connection is spared from now on leaves in order. */
-static void a_connection_that_is_spared_gets_its_units(void **state)
+static void lowering_the_toxicity_releases_held_chunks_in_order(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -211,7 +208,7 @@ static void a_connection_that_is_spared_gets_its_units(void **state)
     world_free(world);
 }
 
-/* "First 3 connections" are 3, whatever directions the fault is on. */
+/* A connection counts once, even if the fault applies to both its directions. */
 static void the_first_connections_are_counted_once_each(void **state)
 {
     (void)state;
@@ -223,7 +220,7 @@ static void the_first_connections_are_counted_once_each(void **state)
         struct world *world = world_create(1);
         world_add(world, first(faults[i], 3));
         world_publish(world);
-        bool upstream = i < 3; /* the others are downstream only */
+        bool upstream = i < 3; /* The other faults apply only downstream. */
         for (uint64_t k = 0; k < 6; k++) {
             const struct world_flow *flows = world_connect(world, "n1", "r", k);
             assert_int_equal(world_is_hit(flows[0].harness, "f"), upstream && k < 3);
@@ -233,8 +230,9 @@ static void the_first_connections_are_counted_once_each(void **state)
     }
 }
 
-/* Both ends dial: n1's connections meet n1->n2 upstream, n2's meet it downstream. */
-static void connections_of_either_side_count(void **state)
+/* The link n1->n2 is the upstream direction of n1's connections, and the downstream direction of
+ * n2's. */
+static void first_connections_counts_connections_from_both_nodes(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -243,10 +241,10 @@ static void connections_of_either_side_count(void **state)
     world_publish(world);
     bool hit[4];
     for (uint64_t k = 0; k < 4; k++) {
-        struct fault_flow told = world_tell(world, FAULT_STREAM, k / 2);
+        struct fault_flow description = world_describe_flow(world, FAULT_STREAM, k / 2);
         struct world_flow *flow =
-            k % 2 ? world_prepare(world, &told, "n1", "n2", "back", RULESET_DOWNSTREAM, 1)
-                  : world_prepare(world, &told, "n1", "n2", "r", RULESET_UPSTREAM, 1);
+            k % 2 ? world_prepare(world, &description, "n1", "n2", "back", RULESET_DOWNSTREAM, 1)
+                  : world_prepare(world, &description, "n1", "n2", "r", RULESET_UPSTREAM, 1);
         world_apply(world, flow);
         hit[k] = world_is_hit(flow->harness, "f");
     }
@@ -254,24 +252,24 @@ static void connections_of_either_side_count(void **state)
     world_free(world);
 }
 
-static void older_connections_are_not_among_the_first(void **state)
+static void first_connections_ignores_existing_connections(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
     const struct world_flow *old = world_connect(world, "n1", "r", 0);
     world_add(world, first(latency("f", "r", MS), 2));
-    world_publish(world); /* at the same time: the plan tells */
+    world_publish(world); /* No time has passed, so only the plan's version shows the order. */
     for (uint64_t k = 1; k < 5; k++) {
         const struct world_flow *flows = world_connect(world, "n1", "r", k);
         assert_int_equal(world_is_hit(flows[0].harness, "f"), k < 3);
     }
     assert_false(world_is_hit(old->harness, "f"));
-    world_add(world, latency("other", "r", MS)); /* nor does a change let anyone in */
+    world_add(world, latency("other", "r", MS)); /* An unrelated change selects no more. */
     world_publish(world);
     assert_false(world_is_hit(old->harness, "f"));
     assert_true(world_is_hit(world->flows[2].harness, "f"));
     assert_false(world_is_hit(world->flows[8].harness, "f"));
-    /* a higher number takes in those that had come too late, a fault without one all */
+    /* A higher limit includes the next connections, and no limit includes all. */
     world_fault(world, "f")->first_connections = 3;
     world_publish(world);
     assert_true(world_is_hit(world->flows[6].harness, "f"));
@@ -284,8 +282,8 @@ static void older_connections_are_not_among_the_first(void **state)
     world_free(world);
 }
 
-/* Removed and set again it is another fault: it counts anew, and those that are there are old. */
-static void a_fault_that_is_set_again_counts_anew(void **state)
+/* After the fault is set again, existing connections count as older than it. */
+static void a_recreated_fault_restarts_its_connection_count(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -304,7 +302,7 @@ static void a_fault_that_is_set_again_counts_anew(void **state)
     world_free(world);
 }
 
-static void without_states_nobody_is_first(void **state)
+static void first_connections_selects_nothing_without_shared_state(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 1);
@@ -314,7 +312,7 @@ static void without_states_nobody_is_first(void **state)
     harness_free(harness);
 }
 
-static void a_window_opens_for_each_connection_in_its_time(void **state)
+static void after_ns_counts_from_the_start_of_each_connection(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -339,7 +337,7 @@ static void a_window_opens_for_each_connection_in_its_time(void **state)
     expect_delivered(late, 0, 0, begun_ns + 9 * MS);
     expect_delivered(late, 1, 1, begun_ns + 12 * MS);
     expect_delivered(late, 2, 2, begun_ns + 17 * MS);
-    /* a window that is moved to later lets go what is held */
+    /* Raising after_ns releases the held units. */
     harness_push(early, 1, begun_ns + SECOND);
     world->now_ns = begun_ns + SECOND + MS;
     world_fault(world, "f")->after_ns = 2 * SECOND;
@@ -350,7 +348,7 @@ static void a_window_opens_for_each_connection_in_its_time(void **state)
     world_free(world);
 }
 
-static void what_does_not_match_passes(void **state)
+static void unmatched_datagrams_bypass_the_fault(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 16);
@@ -370,14 +368,14 @@ static void what_does_not_match_passes(void **state)
     harness_push(harness, 1001, 2 * MS);
     expect_delivered(harness, 2, 2, 2 * MS);
     assert_int_equal(harness->records[3].cause, FAULT_CAUSE_LOSS);
-    harness->pipeline.sink.matches = NULL; /* a plane that has no filters */
+    harness->pipeline.sink.matches = NULL; /* This imitates a data plane without filters. */
     harness_push(harness, 1001, 2 * MS);
     expect_delivered(harness, 4, 4, 2 * MS);
     harness_free(harness);
 }
 
-/* On a link that streams cross as well. */
-static void a_match_means_no_stream(void **state)
+/* A fault on a link can have a match even though streams use that link. */
+static void a_fault_with_a_match_expression_ignores_streams(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -390,7 +388,7 @@ static void a_match_means_no_stream(void **state)
     harness_free(harness);
 }
 
-static void faults_of_the_other_medium_need_no_pipeline(void **state)
+static void no_pipeline_is_needed_for_an_inapplicable_fault_type(void **state)
 {
     (void)state;
     static const struct {
@@ -425,21 +423,21 @@ static void faults_of_the_other_medium_need_no_pipeline(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_toxicity_hits_its_part_of_the_connections),
-        cmocka_unit_test(a_spared_connection_is_left_alone),
-        cmocka_unit_test(nothing_unrelated_rolls_the_dice_again),
-        cmocka_unit_test(a_new_toxicity_moves_the_threshold_only),
-        cmocka_unit_test(toxicities_are_independent),
-        cmocka_unit_test(a_connection_that_is_spared_gets_its_units),
+        cmocka_unit_test(toxicity_selects_the_configured_share_of_connections),
+        cmocka_unit_test(a_connection_not_selected_by_toxicity_is_unaffected),
+        cmocka_unit_test(unrelated_changes_do_not_redraw_the_toxicity),
+        cmocka_unit_test(raising_the_toxicity_only_adds_connections),
+        cmocka_unit_test(toxicity_draws_are_independent),
+        cmocka_unit_test(lowering_the_toxicity_releases_held_chunks_in_order),
         cmocka_unit_test(the_first_connections_are_counted_once_each),
-        cmocka_unit_test(connections_of_either_side_count),
-        cmocka_unit_test(older_connections_are_not_among_the_first),
-        cmocka_unit_test(a_fault_that_is_set_again_counts_anew),
-        cmocka_unit_test(without_states_nobody_is_first),
-        cmocka_unit_test(a_window_opens_for_each_connection_in_its_time),
-        cmocka_unit_test(what_does_not_match_passes),
-        cmocka_unit_test(a_match_means_no_stream),
-        cmocka_unit_test(faults_of_the_other_medium_need_no_pipeline),
+        cmocka_unit_test(first_connections_counts_connections_from_both_nodes),
+        cmocka_unit_test(first_connections_ignores_existing_connections),
+        cmocka_unit_test(a_recreated_fault_restarts_its_connection_count),
+        cmocka_unit_test(first_connections_selects_nothing_without_shared_state),
+        cmocka_unit_test(after_ns_counts_from_the_start_of_each_connection),
+        cmocka_unit_test(unmatched_datagrams_bypass_the_fault),
+        cmocka_unit_test(a_fault_with_a_match_expression_ignores_streams),
+        cmocka_unit_test(no_pipeline_is_needed_for_an_inapplicable_fault_type),
     };
     return cmocka_run_group_tests_name("proxy/fault/reach", tests, NULL, NULL);
 }

@@ -1,7 +1,7 @@
-/* What faults remember across connections starts when a slot is given to another fault. */
+/* Tests that a fault's shared state is reset only when its slot is reassigned. */
 #include "tests/unit/proxy/fault/world.h"
 
-static void a_slot_starts_when_its_fault_is_set(void **state)
+static void a_slots_state_is_reset_only_for_a_new_fault(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -15,7 +15,7 @@ static void a_slot_starts_when_its_fault_is_set(void **state)
     world_begin(world, FAULT_STREAM, 1, 1);
     assert_int_equal(of_a->connections, 2);
 
-    world->now_ns = 2 * SECOND; /* parameters, toxicity and another fault are nothing new */
+    world->now_ns = 2 * SECOND; /* New parameters or another fault do not reset the state. */
     world_fault(world, "a")->latency.delay_ns = 5 * MS;
     world_fault(world, "a")->spared_ppb = 1;
     world_add(world, latency("b", "r", MS));
@@ -26,7 +26,7 @@ static void a_slot_starts_when_its_fault_is_set(void **state)
     assert_int_equal(of_a->connections, 2);
     assert_int_equal(world->states->by_slot[b].since_ns, 2 * SECOND);
     assert_int_equal(world->states->by_slot[b].since_version, 3);
-    assert_int_equal(world->states->by_slot[b].connections, 0); /* they were there before */
+    assert_int_equal(world->states->by_slot[b].connections, 0); /* Both predate fault b. */
 
     ruleset_remove_fault(&world->ruleset, "a");
     world_publish(world);
@@ -41,7 +41,7 @@ static void a_slot_starts_when_its_fault_is_set(void **state)
     world_free(world);
 }
 
-static void slots_tell_their_fault(void **state)
+static void slots_map_back_to_their_faults(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -69,8 +69,8 @@ static void slots_tell_their_fault(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slot_starts_when_its_fault_is_set),
-        cmocka_unit_test(slots_tell_their_fault),
+        cmocka_unit_test(a_slots_state_is_reset_only_for_a_new_fault),
+        cmocka_unit_test(slots_map_back_to_their_faults),
     };
     return cmocka_run_group_tests_name("proxy/fault/states", tests, NULL, NULL);
 }

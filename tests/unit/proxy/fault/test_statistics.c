@@ -1,5 +1,5 @@
-/* What the stages draw, as statistics, with fixed seeds: a test here either always passes or always
- * fails. Levels are such that a right generator fails one in about 10^4 of the seeds. */
+/* Tests the statistics of the stages' random draws. The seeds are fixed, so the results are
+ * deterministic. A correct generator would fail a check for about one seed in 10^4. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -14,7 +14,7 @@ static const double ks_bound = 2.23;
 /* A standard normal deviate beyond 4 has probability 6 * 10^-5. */
 static const double deviate_bound = 4.0;
 
-/* One plan with a fault on n1->n2 and one flow's pipeline over it. */
+/* Holds a plan with faults on n1->n2, and the pipeline of one flow. */
 struct bed {
     struct ruleset ruleset;
     struct fault_plan *plan;
@@ -49,7 +49,7 @@ static void bed_free(struct bed *bed)
     ruleset_free(&bed->ruleset);
 }
 
-/* The delays of `count` units that are so far apart that none waits for another. */
+/* Returns the delays of `count` units, which are sent so far apart that none waits for another. */
 static uint64_t *delays_of(const struct ruleset_fault *fault, uint64_t seed, uint64_t flow,
                            size_t count)
 {
@@ -85,7 +85,7 @@ static double normal_cdf(double x)
     return x >= 4 ? 1 : 0.5 * erfc(-x / sqrt(2.0));
 }
 
-/* Inverse of P in pipeline.h; the mass above 4 is at 4. */
+/* Inverts P of pipeline.h. The tail is clamped at 4. */
 static double pareto_cdf(double x)
 {
     return x >= 4 ? 1 : x < -2.0 / 3 ? 0 : 1 - pow(1.5 + 0.75 * x, -3);
@@ -101,8 +101,8 @@ static double normal_quantile(double p)
     return low;
 }
 
-/* Of (N(U) + 3 P(U)) / 4, a growing function of U: looked up in a grid of its values, which is
- * made once. The grid's step is far below what the samples can tell. */
+/* (N(U) + 3 P(U)) / 4 increases with U, so this inverts it by searching a precomputed grid. The
+ * grid is much finer than the sampling error. */
 static double paretonormal_cdf(double x)
 {
     enum { STEPS = 20000 };
@@ -124,8 +124,8 @@ static double paretonormal_cdf(double x)
 
 typedef double (*cdf_function)(double x);
 
-/* sqrt(n) times the largest distance between the empirical and the wanted CDF. Steps in the wanted
- * one (the ends where tails are cut) are compared from below and from above. */
+/* Returns sqrt(n) times the largest distance between the empirical and the expected CDF. The
+ * expected CDF jumps where a tail is clamped, so it is evaluated on both sides of each sample. */
 static double ks_statistic(uint64_t *delays, size_t count, double delay_ns, double jitter_ns,
                            cdf_function cdf)
 {
@@ -162,7 +162,7 @@ static void delays_follow_their_distribution(void **state)
             print_message("%s, seed %lu: sqrt(n) D = %.2f\n",
                           ruleset_distribution_name(cases[i].distribution), seed, statistic);
             assert_compare(statistic, <, ks_bound);
-            /* and no other distribution's CDF would do */
+            /* The same test must reject the other distributions. */
             for (size_t k = 0; seed == 1 && k < COUNT_OF(cases); k++)
                 if (k != i)
                     assert_compare(ks_statistic(delays, SAMPLES, 100e6, 20e6, cases[k].cdf), >,
@@ -171,16 +171,16 @@ static void delays_follow_their_distribution(void **state)
         }
 }
 
-static void mean_and_spread_are_netems(void **state)
+static void the_mean_and_deviation_of_jitter_match_netem(void **state)
 {
     (void)state;
     static const struct {
         enum ruleset_distribution distribution;
-        double mean, sigma; /* of X */
+        double mean, sigma; /* the moments of X in pipeline.h */
     } cases[] = {
         {RULESET_UNIFORM, 0, 0.57735},
         {RULESET_NORMAL, 0, 1.0},
-        /* of the 4096 values of each table as iproute2 makes them */
+        /* These come from the 4096 values of each of iproute2's tables. */
         {RULESET_PARETO, -0.0335, 0.8197},
         {RULESET_PARETONORMAL, -0.0254, 0.8339},
     };
@@ -219,7 +219,7 @@ static void delays_are_never_negative(void **state)
     }
 }
 
-/* Lost or not of `count` units of `segments` each, one byte per unit. */
+/* Pushes `count` units, and returns one byte for each, which is 1 if it was lost. */
 static uint8_t *losses_of(struct bed *bed, const char *from, const char *to, uint32_t segments,
                           size_t count)
 {
@@ -242,7 +242,7 @@ static size_t count_ones(const uint8_t *values, size_t count)
     return ones;
 }
 
-/* Of a binomial count, as a standard normal deviate. */
+/* Returns the z-score of a binomial count. */
 static double deviate(size_t hits, size_t count, double probability)
 {
     double expected = (double)count * probability;
@@ -272,7 +272,8 @@ static void losses_are_binomial(void **state)
         }
 }
 
-/* Gaps between losses are geometric: chi-square over gap lengths 0..18 and longer ones. */
+/* Gaps between losses must be geometric. The chi-square test has a cell for each length up to 18,
+ * and one for longer gaps. */
 static void losses_do_not_cluster(void **state)
 {
     (void)state;
@@ -301,13 +302,13 @@ static void losses_do_not_cluster(void **state)
         }
         print_message("seed %lu: chi-square %.1f of 19 degrees\n", seed, chi);
         assert_compare(chi, <, 50.8);
-        assert_compare(chi, >, 3.5); /* 10^-4 either way */
+        assert_compare(chi, >, 3.5); /* Each tail has a probability of 10^-4. */
         free(lost);
         bed_free(&bed);
     }
 }
 
-/* Two 0/1 sequences with mean p agree as often as independent ones would. */
+/* Asserts that two binary sequences with mean p agree as often as independent ones would. */
 static void assert_independent(const uint8_t *a, const uint8_t *b, size_t count, double p)
 {
     size_t agree = 0;
@@ -338,15 +339,14 @@ static void flows_directions_faults_and_seeds_are_independent(void **state)
         bed_free(&bed);
         for (size_t k = 0; k < i; k++)
             assert_independent(lost[i], lost[k], COUNT, 0.3);
-        for (size_t lag = 1; lag < 20; lag++) /* nor does a unit depend on those before it */
+        for (size_t lag = 1; lag < 20; lag++) /* Units are also independent of earlier ones. */
             assert_independent(lost[i], lost[i] + lag, COUNT - lag, 0.3);
     }
     for (size_t i = 0; i < SERIES; i++)
         free(lost[i]);
 }
 
-/* What one link draws is the same whatever else is in the ruleset and whatever its slots are. */
-static void unrelated_things_change_no_decision(void **state)
+static void unrelated_faults_do_not_change_which_packets_are_lost(void **state)
 {
     (void)state;
     enum { COUNT = 5000 };
@@ -376,9 +376,8 @@ static void unrelated_things_change_no_decision(void **state)
     bed_free(&crowded);
 }
 
-/* A change of parameters keeps the place in the sequence: where the rates overlap, so do the
- * decisions (a unit that 10 % lose, 30 % lose as well). */
-static void a_change_goes_on_in_the_sequence(void **state)
+/* The draws are unchanged, so a unit that is lost at 10 % is also lost at 30 %. */
+static void changing_the_probability_continues_the_random_sequence(void **state)
 {
     (void)state;
     enum { COUNT = 4000 };
@@ -416,13 +415,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(delays_follow_their_distribution),
-        cmocka_unit_test(mean_and_spread_are_netems),
+        cmocka_unit_test(the_mean_and_deviation_of_jitter_match_netem),
         cmocka_unit_test(delays_are_never_negative),
         cmocka_unit_test(losses_are_binomial),
         cmocka_unit_test(losses_do_not_cluster),
         cmocka_unit_test(flows_directions_faults_and_seeds_are_independent),
-        cmocka_unit_test(unrelated_things_change_no_decision),
-        cmocka_unit_test(a_change_goes_on_in_the_sequence),
+        cmocka_unit_test(unrelated_faults_do_not_change_which_packets_are_lost),
+        cmocka_unit_test(changing_the_probability_continues_the_random_sequence),
     };
     return cmocka_run_group_tests_name("proxy/fault/statistics", tests, NULL, NULL);
 }

@@ -1,10 +1,12 @@
-/* A trial of a pipeline: random chains of all faults, random traffic, random changes, random
- * lateness, and what must hold after each step: units in (and copies made) = delivered + dropped +
- * held, each exactly once; held bytes are those units'; logical times never go back and are never
- * ahead of the clock; nothing that is due stays; streams keep their order and lose nothing but what
- * a fault discards; a connection is ended at most once.
+/* Runs a pipeline with random faults, traffic, ruleset changes and timer lateness. After each step,
+ * it checks these invariants:
+ * - Each pushed or copied unit is held, or was delivered or dropped exactly once.
+ * - The byte count matches the held units, and none of them is overdue.
+ * - Logical times never decrease, and are never ahead of the clock.
+ * - Streams keep their order, and lose only the data that a fault discards.
+ * - A connection is ended at most once.
  *
- * What is random comes from a seed, or from a fuzzer's bytes until they are used up. */
+ * The randomness comes from a seed, or from a fuzzer's input until that runs out. */
 #ifndef SEVER_TESTS_FAULT_TRIAL_H
 #define SEVER_TESTS_FAULT_TRIAL_H
 
@@ -20,12 +22,12 @@ enum { UNITS = 500, CAPACITY = 40 * UNITS, FAULTS = 6 };
 struct trial {
     uint64_t seed;
     struct random_stream dice;
-    const uint8_t *bytes; /* in place of dice; NULL: there are none */
+    const uint8_t *bytes; /* the fuzzer's input, or NULL to use `dice` */
     size_t left;
     enum fault_medium medium;
     struct world *world;
     struct harness *harness, *other; /* the flow, and one that shares rates with it */
-    size_t checked;                  /* records looked at already */
+    size_t checked;                  /* the number of records checked so far */
     uint64_t delivered, dropped, last_at_ns;
     int64_t last_id;
     bool cleared;
@@ -151,7 +153,8 @@ static inline void draw_parameters(struct trial *trial, struct ruleset_fault *fa
         fault->trace.queue_bytes = below(trial, 3) * 5000;
         fault->trace.queue_packets = (uint32_t)below(trial, 3) * 4;
         break;
-    case RULESET_LIMIT_DATA: /* rarely met, so that something goes on */
+    /* The limit is rarely reachable, so that most trials keep passing data. */
+    case RULESET_LIMIT_DATA:
         fault->limit_data.bytes = below(trial, 6) ? RULESET_LIMIT_MAX : below(trial, 300000);
         break;
     default:
@@ -159,7 +162,7 @@ static inline void draw_parameters(struct trial *trial, struct ruleset_fault *fa
     }
 }
 
-/* For whom. */
+/* Draws the fields that select connections and units. */
 static inline void draw_reach(struct trial *trial, struct ruleset_fault *fault)
 {
     fault->spared_ppb = (uint32_t)below(trial, 3) / 2 * (uint32_t)below(trial, 1000000001);
@@ -173,7 +176,7 @@ static inline struct ruleset_fault draw_fault(struct trial *trial, const char *n
     struct ruleset_fault fault =
         fault_of(name, (enum ruleset_fault_type)below(trial, RULESET_FAULT_TYPES));
     bool ends = fault.type == RULESET_TIMEOUT || fault.type == RULESET_RESET_PEER;
-    if (ends && below(trial, 4)) /* these stop everything */
+    if (ends && below(trial, 4)) /* These types stop all traffic, so they are made rare. */
         fault.type = RULESET_NOOP;
     if (fault.type == RULESET_RATE && below(trial, 2)) {
         fault.link = (struct ruleset_link){0};
@@ -198,7 +201,7 @@ static inline void set_tables(struct trial *trial)
     ruleset_set_table(&trial->world->ruleset, &table);
 }
 
-/* Adds, removes, changes or swaps faults, and puts the new plan in force. */
+/* Adds, removes, changes or swaps faults, and publishes the new plan. */
 static inline void change_ruleset(struct trial *trial)
 {
     struct ruleset *ruleset = &trial->world->ruleset;
@@ -232,7 +235,7 @@ static inline void check_record(struct trial *trial, const struct record *record
     const struct harness *harness = trial->harness;
     bool stream = trial->medium == FAULT_STREAM;
     if (!record->copy) {
-        holds(trial, !trial->gone[record->id]); /* exactly once */
+        holds(trial, !trial->gone[record->id]); /* A unit leaves only once. */
         trial->gone[record->id] = true;
     }
     holds(trial, !stream || !record->copy);
@@ -307,7 +310,7 @@ static inline void check_queues(struct trial *trial)
 static inline void check(struct trial *trial)
 {
     const struct harness *harness = trial->harness;
-    /* A pushed unit can set an alarm for its own arrival, which the caller's next run rings. */
+    /* A pushed unit can set an alarm for its own arrival time, which fires in the next run. */
     for (size_t i = 0; i < harness->pipeline.stage_count; i++)
         if (harness->pipeline.stages[i].alarm_ns == trial->world->now_ns)
             harness_run(trial->harness, trial->world->now_ns);
@@ -342,11 +345,11 @@ static inline void step(struct trial *trial)
         change_ruleset(trial);
         break;
     case 1:
-    case 2: /* late, by up to 30 ms */
+    case 2: /* The timer is up to 30 ms late. */
         world->now_ns += below(trial, 30 * MS);
         harness_run(trial->harness, world->now_ns);
         break;
-    case 3: { /* punctual */
+    case 3: { /* The timer is on time. */
         uint64_t next_ns = fault_pipeline_next_due(&trial->harness->pipeline);
         if (next_ns != FAULT_NEVER)
             world->now_ns = next_ns;
@@ -357,14 +360,14 @@ static inline void step(struct trial *trial)
         if (trial->other->unit_count < UNITS)
             harness_push(trial->other, 1 + (uint32_t)below(trial, 3000), world->now_ns);
         break;
-    default: /* also without a run before it */
+    default: /* A push need not be preceded by a run. */
         world->now_ns += below(trial, 2) * below(trial, 2 * MS);
         push(trial);
     }
     check(trial);
 }
 
-/* Runs until nothing is due, then takes the faults away: all is out. */
+/* Runs until nothing is due, removes all faults, and checks that the pipeline is empty. */
 static inline void drain(struct trial *trial)
 {
     struct world *world = trial->world;

@@ -1,5 +1,5 @@
-/* A ruleset in force over many flows, as a daemon does it, without sockets: plans, states, and
- * connections of two pipelines. */
+/* Applies a ruleset to many flows as the daemon does, but without sockets. A connection consists of
+ * two pipelines. */
 #ifndef SEVER_TESTS_FAULT_WORLD_H
 #define SEVER_TESTS_FAULT_WORLD_H
 
@@ -14,7 +14,7 @@ struct world_flow {
 };
 
 struct world {
-    struct ruleset ruleset; /* the test changes it, then publishes */
+    struct ruleset ruleset; /* A test changes this, and then calls world_publish. */
     struct fault_plan *plan;
     struct fault_states *states;
     uint64_t now_ns;
@@ -32,7 +32,7 @@ static inline void world_apply(struct world *world, struct world_flow *flow)
     fault_pipeline_apply(&flow->harness->pipeline, entries, count, world->now_ns);
 }
 
-/* Puts the ruleset in force. */
+/* Compiles the ruleset and applies it to all flows. */
 static inline void world_publish(struct world *world)
 {
     struct fault_plan *next = NULL, *old = world->plan;
@@ -48,7 +48,7 @@ static inline void world_publish(struct world *world)
     fault_plan_destroy(old);
 }
 
-/* Nodes n1, n2, n3; routes r (n1 to n2) and s (from whoever, to n2). */
+/* Creates the nodes n1 to n3, a route r from n1 to n2, and a route s from any node to n2. */
 static inline struct world *world_create(uint64_t seed)
 {
     struct world *world = calloc(1, sizeof(*world));
@@ -96,8 +96,8 @@ static inline struct ruleset_fault *world_fault(struct world *world, const char 
     return fault;
 }
 
-static inline struct fault_flow world_tell(const struct world *world, enum fault_medium medium,
-                                           uint64_t ordinal)
+static inline struct fault_flow world_describe_flow(const struct world *world,
+                                                    enum fault_medium medium, uint64_t ordinal)
 {
     return (struct fault_flow){.medium = medium,
                                .ordinal = ordinal,
@@ -106,38 +106,41 @@ static inline struct fault_flow world_tell(const struct world *world, enum fault
                                .states = world->states};
 }
 
-static inline struct world_flow *world_prepare(struct world *world, const struct fault_flow *told,
+static inline struct world_flow *world_prepare(struct world *world,
+                                               const struct fault_flow *description,
                                                const char *from, const char *to, const char *route,
                                                enum ruleset_direction direction, size_t units)
 {
     assert_compare(world->flow_count, <, WORLD_FLOWS);
     struct world_flow *flow = &world->flows[world->flow_count++];
-    *flow =
-        (struct world_flow){.harness = harness_create_flow(told, units), .direction = direction};
+    *flow = (struct world_flow){.harness = harness_create_flow(description, units),
+                                .direction = direction};
     put(flow->from, from);
     put(flow->to, to);
     put(flow->route, route);
     return flow;
 }
 
-/* One direction alone, on n1->n2 over r. */
+/* Starts a one-way flow on n1->n2 over route r. */
 static inline struct harness *world_begin(struct world *world, enum fault_medium medium,
                                           uint64_t ordinal, size_t units)
 {
-    struct fault_flow told = world_tell(world, medium, ordinal);
-    struct world_flow *flow = world_prepare(world, &told, "n1", "n2", "r", RULESET_UPSTREAM, units);
+    struct fault_flow description = world_describe_flow(world, medium, ordinal);
+    struct world_flow *flow =
+        world_prepare(world, &description, "n1", "n2", "r", RULESET_UPSTREAM, units);
     world_apply(world, flow);
     return flow->harness;
 }
 
-/* Both directions of a connection from `from` to n2 over a route: [0] upstream, [1] downstream. */
+/* Starts a connection to n2. Returns its two flows, upstream first. */
 static inline struct world_flow *world_connect(struct world *world, const char *from,
                                                const char *route, uint64_t ordinal)
 {
-    struct fault_flow told = world_tell(world, FAULT_STREAM, ordinal);
-    struct world_flow *up = world_prepare(world, &told, from, "n2", route, RULESET_UPSTREAM, 64);
+    struct fault_flow description = world_describe_flow(world, FAULT_STREAM, ordinal);
+    struct world_flow *up =
+        world_prepare(world, &description, from, "n2", route, RULESET_UPSTREAM, 64);
     struct world_flow *down =
-        world_prepare(world, &told, "n2", from, route, RULESET_DOWNSTREAM, 64);
+        world_prepare(world, &description, "n2", from, route, RULESET_DOWNSTREAM, 64);
     up->harness->pipeline.flow.opposite = &down->harness->pipeline;
     down->harness->pipeline.flow.opposite = &up->harness->pipeline;
     world_apply(world, up);
@@ -145,7 +148,7 @@ static inline struct world_flow *world_connect(struct world *world, const char *
     return up;
 }
 
-/* Whether the fault acts on this flow now. */
+/* Returns whether the fault currently acts on this flow. */
 static inline bool world_is_hit(const struct harness *harness, const char *fault)
 {
     const struct fault_pipeline *pipeline = &harness->pipeline;

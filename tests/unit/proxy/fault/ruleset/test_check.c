@@ -1,4 +1,4 @@
-/* Every refusal of ruleset_check: one good ruleset, one thing made wrong in it at a time. */
+/* Tests the errors of ruleset_check by breaking one field of a valid ruleset at a time. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
@@ -119,7 +119,8 @@ SPOIL(partition_empty, put(r->partitions[1].name, ""))
 SPOIL(partition_twice, put(r->partitions[1].name, "first"))
 SPOIL(partition_set_by, put(r->partitions[1].set_by, "\x7f"))
 SPOIL(partition_no_links, r->partitions[1].link_count = 0)
-SPOIL(partition_unknown, put(r->partitions[0].ends[2], "n9")) /* 2: n3, of links[2] only */
+/* This is n3, used only by links[2]. */
+SPOIL(partition_unknown, put(r->partitions[0].ends[2], "n9"))
 SPOIL(partition_star, put(r->partitions[0].ends[2], "*"))
 SPOIL(partition_self, r->partitions[1].links[1].to = r->partitions[1].links[1].from)
 SPOIL(partition_same_names, put(r->partitions[1].ends[2], "n1"))
@@ -211,7 +212,7 @@ static const struct {
     {spoil_clock_slow, -EINVAL, "clocks[1].drift_ppb"},
 };
 
-static void the_good_one_passes(void **state)
+static void a_valid_ruleset_passes(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -221,7 +222,7 @@ static void the_good_one_passes(void **state)
     assert_int_equal(ruleset_check(&good, NULL), 0);
 }
 
-static void each_thing_wrong_is_named_with_its_place(void **state)
+static void each_invalid_field_is_reported_with_its_path(void **state)
 {
     (void)state;
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
@@ -239,8 +240,8 @@ static void each_thing_wrong_is_named_with_its_place(void **state)
     }
 }
 
-/* A name that is wrong by a letter is told with those that are right, but not with all of 128. */
-static void an_unknown_node_is_told_with_the_known(void **state)
+/* The list helps with typos, and is shortened if there are many nodes. */
+static void an_unknown_node_error_lists_the_known_nodes(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0};
@@ -262,7 +263,7 @@ static void an_unknown_node_is_told_with_the_known(void **state)
     ruleset_free(&ruleset);
 }
 
-static void bounds_themselves_are_allowed(void **state)
+static void boundary_values_are_accepted(void **state)
 {
     (void)state;
     struct ruleset copy;
@@ -292,7 +293,7 @@ static void bounds_themselves_are_allowed(void **state)
     ruleset_free(&copy);
 }
 
-/* As many of everything as is allowed, with room for one more. */
+/* Returns a ruleset at its size limits, whose arrays have room for one more entry. */
 static struct ruleset full_ruleset(void)
 {
     struct ruleset ruleset = {0};
@@ -330,7 +331,7 @@ static void expect_too_many(const struct ruleset *ruleset, const char *place)
     assert_string_equal(error.place, place);
 }
 
-static void the_limits_hold(void **state)
+static void too_many_entries_are_refused(void **state)
 {
     (void)state;
     struct ruleset ruleset = full_ruleset();
@@ -379,11 +380,11 @@ static void links_are_limited_over_all_partitions(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_good_one_passes),
-        cmocka_unit_test(each_thing_wrong_is_named_with_its_place),
-        cmocka_unit_test(an_unknown_node_is_told_with_the_known),
-        cmocka_unit_test(bounds_themselves_are_allowed),
-        cmocka_unit_test(the_limits_hold),
+        cmocka_unit_test(a_valid_ruleset_passes),
+        cmocka_unit_test(each_invalid_field_is_reported_with_its_path),
+        cmocka_unit_test(an_unknown_node_error_lists_the_known_nodes),
+        cmocka_unit_test(boundary_values_are_accepted),
+        cmocka_unit_test(too_many_entries_are_refused),
         cmocka_unit_test(links_are_limited_over_all_partitions),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/check", tests, make_good, free_good);

@@ -1,5 +1,4 @@
-/* What ruleset_check says of faults beyond the ranges of their parameters: tables, reach, and which
- * types go where. */
+/* Tests how ruleset_check validates a fault's tables, restrictions and target. */
 #include "tests/unit/proxy/fault/harness.h"
 #include "tests/unit/proxy/fault/random_fault.h"
 
@@ -7,7 +6,8 @@
 
 static struct random_stream dice = {.key = 99};
 
-/* n1, n2; route tcp, spread (tcp, spread) and udp; the two tables. */
+/* Returns a ruleset with the nodes n1 and n2, the routes "tcp", "spread" and "udp", and two
+ * tables. */
 static struct ruleset base(void)
 {
     struct ruleset ruleset = {0};
@@ -31,7 +31,8 @@ static void place_on(struct ruleset_fault *fault, const char *target)
         put(fault->route, target);
 }
 
-/* place: "" when all is fine; else the error's place and a part of its message. */
+/* Expects success if `place` is "", and otherwise an error at that place that contains
+ * `message`. */
 static void expect(const struct ruleset *ruleset, const char *place, const char *message)
 {
     struct error error = {0};
@@ -51,14 +52,14 @@ static void expect_fault(struct ruleset_fault fault, const char *target, const c
     ruleset_free(&ruleset);
 }
 
-static void a_type_goes_where_it_can_act(void **state)
+static void a_fault_type_is_refused_on_unsupported_protocols(void **state)
 {
     (void)state;
     for (int t = 0; t < RULESET_FAULT_TYPES; t++) {
         enum ruleset_fault_type type = (enum ruleset_fault_type)t;
         struct ruleset_fault fault = random_fault_of(&dice, type, false);
         if (type == RULESET_RATE)
-            fault.rate.queue_packets = 0; /* not on tcp */
+            fault.rate.queue_packets = 0; /* TCP routes do not allow it. */
         if (type == RULESET_TRACE)
             fault.trace.queue_packets = 0;
         bool tcp = ruleset_fault_acts_on(type, RULESET_TCP);
@@ -84,7 +85,7 @@ static void a_type_goes_where_it_can_act(void **state)
     assert_true(ruleset_fault_acts_on(RULESET_REJECT, RULESET_UDP));
 }
 
-static void a_rate_is_shared_on_a_route_of_one_worker(void **state)
+static void a_shared_rate_needs_a_single_worker_route(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_RATE, .rate = {.shared = true}};
@@ -94,7 +95,7 @@ static void a_rate_is_shared_on_a_route_of_one_worker(void **state)
     expect_fault(fault, "n1->n2", "faults[0].shared", "needs a route");
 }
 
-static void a_queue_in_packets_is_one_flows_and_has_packets(void **state)
+static void queue_packets_is_refused_for_tcp_and_shared_rates(void **state)
 {
     (void)state;
     static const char place[] = "faults[0].queue_packets";
@@ -108,8 +109,8 @@ static void a_queue_in_packets_is_one_flows_and_has_packets(void **state)
     expect_fault(fault, "udp", place, "10^6");
 }
 
-/* Who dials is accepted or refused; nobody is on the way back. */
-static void a_connection_is_met_upstream(void **state)
+/* Connections are opened only in the upstream direction. */
+static void reject_and_accept_delay_need_the_upstream_direction(void **state)
 {
     (void)state;
     static const enum ruleset_fault_type types[] = {RULESET_REJECT, RULESET_ACCEPT_DELAY};
@@ -118,12 +119,12 @@ static void a_connection_is_met_upstream(void **state)
         expect_fault(fault, "tcp", "", "");
         fault.direction = RULESET_DOWNSTREAM;
         expect_fault(fault, "tcp", "faults[0].direction", "upstream");
-        if (types[i] == RULESET_REJECT) /* of each datagram */
+        if (types[i] == RULESET_REJECT) /* On UDP, it acts on each datagram. */
             expect_fault(fault, "udp", "", "");
     }
 }
 
-static void a_match_is_for_datagrams(void **state)
+static void a_match_expression_is_refused_on_tcp_routes(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_NOOP, .match = "udp port 53"};
@@ -136,7 +137,7 @@ static void a_match_is_for_datagrams(void **state)
     expect_fault(fault, "udp", "faults[0].match", "printable");
 }
 
-static void the_reach_has_ranges(void **state)
+static void toxicity_first_connections_and_after_are_range_checked(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_NOOP,
@@ -155,7 +156,7 @@ static void the_reach_has_ranges(void **state)
     expect_fault(spoiled, "tcp", "faults[0].after_ns", "one hour");
 }
 
-static void what_leaves_a_markov_state_is_at_most_certain(void **state)
+static void markov_transition_probabilities_sum_to_at_most_one(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {
@@ -169,11 +170,11 @@ static void what_leaves_a_markov_state_is_at_most_certain(void **state)
     fault.loss.p14_ppb--;
     fault.loss.p32_ppb++;
     expect_fault(fault, "n1->n2", "faults[0].p32", "p31 and p32");
-    fault.loss.model = RULESET_LOSS_RANDOM; /* it isn't looked at in another model */
+    fault.loss.model = RULESET_LOSS_RANDOM; /* Other models ignore these parameters. */
     expect_fault(fault, "n1->n2", "", "");
 }
 
-static void a_latency_names_a_table_with_that_distribution_only(void **state)
+static void only_the_table_distribution_takes_a_table(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_LATENCY,
@@ -189,7 +190,7 @@ static void a_latency_names_a_table_with_that_distribution_only(void **state)
     expect_fault(fault, "tcp", "faults[0].table", "if and only if");
 }
 
-/* A table of these values, named by a latency or by a trace. */
+/* Validates a latency or trace fault that uses a table of these values. */
 static void expect_values(enum ruleset_fault_type type, int32_t *values, size_t count,
                           const char *place, const char *message)
 {
@@ -206,7 +207,7 @@ static void expect_values(enum ruleset_fault_type type, int32_t *values, size_t 
     ruleset_free(&ruleset);
 }
 
-static void values_are_what_their_use_can_take(void **state)
+static void table_values_must_suit_the_fault_type(void **state)
 {
     (void)state;
     int32_t falls[] = {0, 5, 4}, past[] = {-1, 5}, nothing[] = {0, 0}, trace[] = {0, 0, 1};
@@ -222,7 +223,7 @@ static void values_are_what_their_use_can_take(void **state)
     expect_values(RULESET_LATENCY, high, 2, use, "value 0 is 32768");
 }
 
-static void tables_are_bounded_and_named(void **state)
+static void table_sizes_and_names_are_validated(void **state)
 {
     (void)state;
     struct ruleset ruleset = base();
@@ -253,7 +254,7 @@ static void tables_are_bounded_and_named(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_unix_socket_is_not_spread(void **state)
+static void a_unix_socket_route_cannot_be_spread_over_workers(void **state)
 {
     (void)state;
     struct ruleset ruleset = base();
@@ -264,7 +265,7 @@ static void a_unix_socket_is_not_spread(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_udp_route_closes_no_connections(void **state)
+static void close_unreached_is_refused_on_udp_routes(void **state)
 {
     (void)state;
     struct ruleset ruleset = base();
@@ -275,8 +276,8 @@ static void a_udp_route_closes_no_connections(void **state)
     ruleset_free(&ruleset);
 }
 
-/* A name of a route and a toxic, as the Toxiproxy API makes them, is longer than others. */
-static void a_fault_has_room_for_a_route_and_a_toxic(void **state)
+/* Toxiproxy's API creates names of the form ROUTE/TOXIC, which are longer than other names. */
+static void a_fault_name_may_have_127_bytes(void **state)
 {
     (void)state;
     struct ruleset ruleset = base();
@@ -293,19 +294,19 @@ static void a_fault_has_room_for_a_route_and_a_toxic(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_type_goes_where_it_can_act),
-        cmocka_unit_test(a_rate_is_shared_on_a_route_of_one_worker),
-        cmocka_unit_test(a_queue_in_packets_is_one_flows_and_has_packets),
-        cmocka_unit_test(a_connection_is_met_upstream),
-        cmocka_unit_test(a_match_is_for_datagrams),
-        cmocka_unit_test(the_reach_has_ranges),
-        cmocka_unit_test(what_leaves_a_markov_state_is_at_most_certain),
-        cmocka_unit_test(a_latency_names_a_table_with_that_distribution_only),
-        cmocka_unit_test(values_are_what_their_use_can_take),
-        cmocka_unit_test(tables_are_bounded_and_named),
-        cmocka_unit_test(a_unix_socket_is_not_spread),
-        cmocka_unit_test(a_udp_route_closes_no_connections),
-        cmocka_unit_test(a_fault_has_room_for_a_route_and_a_toxic),
+        cmocka_unit_test(a_fault_type_is_refused_on_unsupported_protocols),
+        cmocka_unit_test(a_shared_rate_needs_a_single_worker_route),
+        cmocka_unit_test(queue_packets_is_refused_for_tcp_and_shared_rates),
+        cmocka_unit_test(reject_and_accept_delay_need_the_upstream_direction),
+        cmocka_unit_test(a_match_expression_is_refused_on_tcp_routes),
+        cmocka_unit_test(toxicity_first_connections_and_after_are_range_checked),
+        cmocka_unit_test(markov_transition_probabilities_sum_to_at_most_one),
+        cmocka_unit_test(only_the_table_distribution_takes_a_table),
+        cmocka_unit_test(table_values_must_suit_the_fault_type),
+        cmocka_unit_test(table_sizes_and_names_are_validated),
+        cmocka_unit_test(a_unix_socket_route_cannot_be_spread_over_workers),
+        cmocka_unit_test(close_unreached_is_refused_on_udp_routes),
+        cmocka_unit_test(a_fault_name_may_have_127_bytes),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/faults", tests, NULL, NULL);
 }

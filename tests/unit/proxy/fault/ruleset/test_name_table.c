@@ -1,9 +1,9 @@
-/* Names and their numbers, with enough of them that 32-bit hashes do collide. */
+/* Tests the name table with enough names to cause collisions of 32-bit hashes. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include "proxy/fault/ruleset/name_table.h"
 
-enum { NAMES = 300000 }; /* about ten pairs with the same hash */
+enum { NAMES = 300000 }; /* About ten pairs will have the same hash. */
 
 static void every_name_has_its_own_value(void **state)
 {
@@ -20,7 +20,7 @@ static void every_name_has_its_own_value(void **state)
         char copy[16];
         memcpy(copy, names[i], sizeof(copy));
         assert_int_equal(name_table_find(&table, copy), i);
-        assert_int_equal(name_table_add(&table, copy, 5), i); /* kept as it was */
+        assert_int_equal(name_table_add(&table, copy, 5), i); /* The old value is kept. */
         copy[0] = 'm';
         assert_int_equal(name_table_find(&table, copy), NAME_TABLE_NONE);
     }
@@ -28,7 +28,7 @@ static void every_name_has_its_own_value(void **state)
     free(names);
 }
 
-static void an_empty_table_has_nothing(void **state)
+static void lookups_in_an_empty_table_find_nothing(void **state)
 {
     (void)state;
     struct name_table table = {0};
@@ -46,7 +46,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_name_has_its_own_value),
-        cmocka_unit_test(an_empty_table_has_nothing),
+        cmocka_unit_test(lookups_in_an_empty_table_find_nothing),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/name_table", tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Parameters as people write them. That each one is read back as it is shown is a test of ctl,
- * which shows them. */
+/* Tests the parsing of fault parameters. The round trip is tested in ctl, which formats them. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
@@ -21,7 +20,7 @@ static void names_are_keys_without_their_unit(void **state)
     (void)state;
     static const struct {
         enum ruleset_fault_type type;
-        const char *name, *key; /* key NULL: there is none such */
+        const char *name, *key; /* `key` is NULL if the name is unknown. */
     } cases[] = {
         {RULESET_LATENCY, "delay", "delay_ns"},
         {RULESET_LATENCY, "delay_ns", "delay_ns"},
@@ -46,7 +45,7 @@ static void names_are_keys_without_their_unit(void **state)
     }
 }
 
-static void lists_begin_with_the_types_own(void **state)
+static void type_specific_parameters_are_listed_first(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -60,7 +59,7 @@ static void lists_begin_with_the_types_own(void **state)
     text_free(&text);
 }
 
-static void what_is_written_is_set(void **state)
+static void parsed_values_are_stored_in_the_fault(void **state)
 {
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_LATENCY};
@@ -83,7 +82,7 @@ static void what_is_written_is_set(void **state)
     assert_int_equal(fault.rate.bytes_per_s, 0);
 }
 
-static void what_is_refused_sets_nothing(void **state)
+static void an_invalid_value_leaves_the_fault_unchanged(void **state)
 {
     (void)state;
     char longest[RULESET_MATCH_MAX + 1];
@@ -121,8 +120,8 @@ static void what_is_refused_sets_nothing(void **state)
     assert_string_equal(fault.trace.table, "");
 }
 
-/* Every part of the traffic asks which of the two a 1 is; a toxicity is Toxiproxy's 0 to 1. */
-static void a_bare_one_is_no_part_of_the_traffic(void **state)
+/* A bare 1 could mean 1 % or 100 %. Only toxicity accepts it, as in Toxiproxy. */
+static void a_probability_of_1_without_a_unit_is_refused(void **state)
 {
     (void)state;
     size_t shares = 0;
@@ -148,10 +147,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_are_keys_without_their_unit),
-        cmocka_unit_test(lists_begin_with_the_types_own),
-        cmocka_unit_test(what_is_written_is_set),
-        cmocka_unit_test(what_is_refused_sets_nothing),
-        cmocka_unit_test(a_bare_one_is_no_part_of_the_traffic),
+        cmocka_unit_test(type_specific_parameters_are_listed_first),
+        cmocka_unit_test(parsed_values_are_stored_in_the_fault),
+        cmocka_unit_test(an_invalid_value_leaves_the_fault_unchanged),
+        cmocka_unit_test(a_probability_of_1_without_a_unit_is_refused),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/parameter_text", tests, NULL, NULL);
 }

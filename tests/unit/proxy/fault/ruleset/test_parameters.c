@@ -1,5 +1,5 @@
-/* The table of parameters, row by row: what is written is read, each range is held at both ends,
- * and a difference in any one of them is seen. A new row needs no line here. */
+/* Tests the storage, range check and comparison of every fault parameter. New parameters are
+ * covered automatically. */
 #include "tests/unit/proxy/fault/harness.h"
 #include "tests/unit/proxy/fault/random_fault.h"
 
@@ -8,7 +8,7 @@
 
 static struct random_stream dice = {.key = 717};
 
-/* Calls check for each row of each type, with a fault of that type that has it. */
+/* Calls `check` for each parameter of each type, with a random fault to which it applies. */
 static void for_each_row(void (*check)(const struct ruleset_parameter *row,
                                        struct ruleset_fault *fault))
 {
@@ -26,8 +26,8 @@ static void for_each_row(void (*check)(const struct ruleset_parameter *row,
     }
 }
 
-/* The ruleset with this one fault on n1->n2. */
-static int judge(const struct ruleset_fault *fault, struct error *error)
+/* Validates a ruleset that has only this fault, on n1->n2. */
+static int validate(const struct ruleset_fault *fault, struct error *error)
 {
     struct ruleset ruleset = {0};
     struct ruleset_fault placed = *fault;
@@ -43,7 +43,7 @@ static int judge(const struct ruleset_fault *fault, struct error *error)
     return code;
 }
 
-static void expect_set_is_got(const struct ruleset_parameter *row, struct ruleset_fault *fault)
+static void expect_round_trip(const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {
     if (ruleset_parameter_is_text(row)) {
         snprintf(ruleset_parameter_text_field(row, fault), ruleset_parameter_text_size(row),
@@ -59,13 +59,13 @@ static void expect_set_is_got(const struct ruleset_parameter *row, struct rulese
     }
 }
 
-static void what_is_set_is_got(void **state)
+static void each_parameter_reads_back_as_it_was_set(void **state)
 {
     (void)state;
-    for_each_row(expect_set_is_got);
+    for_each_row(expect_round_trip);
 }
 
-/* Writes a value that the setter, which asserts the range, would not take. */
+/* Stores a value out of range, bypassing the setter's assertion. */
 static void force(const struct ruleset_parameter *row, struct ruleset_fault *fault, uint64_t value)
 {
     struct ruleset_parameter wide = *row;
@@ -82,20 +82,21 @@ static void expect_refused(const struct ruleset_parameter *row, const struct rul
     char place[ERROR_PLACE_MAX];
     force(row, &spoiled, value);
     if (ruleset_parameter_get(row, &spoiled) != value)
-        return; /* the field itself can't hold it */
+        return; /* The value does not fit in the field. */
     snprintf(place, sizeof(place), "faults[0].%s", row->key);
-    if (judge(&spoiled, &error) != -EINVAL || strcmp(error.place, place) != 0 ||
+    if (validate(&spoiled, &error) != -EINVAL || strcmp(error.place, place) != 0 ||
         strcmp(error.message, row->range) != 0)
         fail_msg("%s %s = %" PRIu64 ": '%s' %s", ruleset_fault_type_name(fault->type), row->key,
                  value, error.place, error.message);
 }
 
-static void expect_range_is_held(const struct ruleset_parameter *row, struct ruleset_fault *fault)
+static void expect_range_is_enforced(const struct ruleset_parameter *row,
+                                     struct ruleset_fault *fault)
 {
     struct error error = {0};
     if (ruleset_parameter_is_text(row))
         return;
-    if (judge(fault, &error) < 0)
+    if (validate(fault, &error) < 0)
         fail_msg("%s: '%s' %s", ruleset_fault_type_name(fault->type), error.place, error.message);
     if (row->maximum < UINT64_MAX)
         expect_refused(row, fault, row->maximum + 1);
@@ -103,10 +104,10 @@ static void expect_range_is_held(const struct ruleset_parameter *row, struct rul
         expect_refused(row, fault, row->minimum - 1);
 }
 
-static void each_range_is_held_at_both_ends(void **state)
+static void each_range_is_enforced_at_both_ends(void **state)
 {
     (void)state;
-    for_each_row(expect_range_is_held);
+    for_each_row(expect_range_is_enforced);
 }
 
 static void expect_difference_is_seen(const struct ruleset_parameter *row,
@@ -124,29 +125,29 @@ static void expect_difference_is_seen(const struct ruleset_parameter *row,
     assert_false(ruleset_same_fault(fault, &other));
 }
 
-static void each_difference_is_seen(void **state)
+static void faults_differ_if_any_parameter_differs(void **state)
 {
     (void)state;
     for_each_row(expect_difference_is_seen);
 }
 
-static void expect_row_is_whole(const struct ruleset_parameter *row, struct ruleset_fault *fault)
+static void expect_row_is_complete(const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {
     (void)fault;
     assert_true(row->key[0] && row->range[0]);
     assert_compare(row->offset, <, sizeof(struct ruleset_fault));
     assert_true(ruleset_parameter_is_text(row) || (int64_t)row->minimum < (int64_t)row->maximum);
-    /* A unit is in the name, where there is one. */
+    /* A key must include its unit. */
     if (row->kind == RULESET_PARAMETER_NS)
         assert_non_null(strstr(row->key, "_ns"));
     if (row->kind == RULESET_PARAMETER_BYTES)
         assert_non_null(strstr(row->key, "bytes"));
 }
 
-static void each_row_is_whole_and_no_key_repeats(void **state)
+static void each_parameter_is_fully_described_and_has_a_unique_key(void **state)
 {
     (void)state;
-    for_each_row(expect_row_is_whole);
+    for_each_row(expect_row_is_complete);
     for (int type = 0; type < RULESET_FAULT_TYPES; type++) {
         size_t count;
         const struct ruleset_parameter *rows =
@@ -160,10 +161,10 @@ static void each_row_is_whole_and_no_key_repeats(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_row_is_whole_and_no_key_repeats),
-        cmocka_unit_test(what_is_set_is_got),
-        cmocka_unit_test(each_range_is_held_at_both_ends),
-        cmocka_unit_test(each_difference_is_seen),
+        cmocka_unit_test(each_parameter_is_fully_described_and_has_a_unique_key),
+        cmocka_unit_test(each_parameter_reads_back_as_it_was_set),
+        cmocka_unit_test(each_range_is_enforced_at_both_ends),
+        cmocka_unit_test(faults_differ_if_any_parameter_differs),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/parameters", tests, NULL, NULL);
 }

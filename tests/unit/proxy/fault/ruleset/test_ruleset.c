@@ -1,4 +1,4 @@
-/* The ruleset as a value: building, copying, looking up, removing, splitting, and its text. */
+/* Tests how rulesets are built, copied, searched and edited, and how links and names are parsed. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
@@ -32,7 +32,7 @@ static void an_empty_ruleset_is_valid(void **state)
     ruleset_free(&ruleset);
 }
 
-static void things_are_found_and_removed_by_name(void **state)
+static void entries_are_found_and_removed_by_name(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0};
@@ -57,7 +57,7 @@ static void things_are_found_and_removed_by_name(void **state)
     assert_ptr_equal(ruleset_find_fault(&ruleset, "x0"), &ruleset.faults[0]);
     assert_ptr_equal(ruleset_find_partition(&ruleset, "x5"), &ruleset.partitions[5]);
     assert_null(ruleset_find_fault(&ruleset, "x9"));
-    /* the middle, the last, the first: order stays */
+    /* Removing a middle, last or first entry preserves the order. */
     static const char *const removed[] = {"x4", "x8", "x0"};
     for (size_t i = 0; i < COUNT_OF(removed); i++) {
         assert_true(ruleset_remove_node(&ruleset, removed[i]));
@@ -84,7 +84,7 @@ static void things_are_found_and_removed_by_name(void **state)
     assert_null(ruleset.nodes);
 }
 
-static void a_copy_shares_nothing(void **state)
+static void a_copy_is_independent_of_the_original(void **state)
 {
     (void)state;
     struct ruleset ruleset = five_nodes(), copy;
@@ -99,7 +99,7 @@ static void a_copy_shares_nothing(void **state)
     ruleset_copy(&copy, &ruleset);
     ruleset_partition_add_link(&copy.partitions[0], "n2", "n1");
     put(copy.nodes[0].name, "other");
-    add_node(&copy, "n6"); /* a copied array grows as well */
+    add_node(&copy, "n6"); /* A copied array can grow too. */
     add_node(&copy, "n7");
     add_node(&copy, "n8");
     clock.rule.offset_ns = 6;
@@ -119,7 +119,7 @@ static void a_copy_shares_nothing(void **state)
     ruleset_free(&copy);
 }
 
-static void an_element_can_be_added_again(void **state)
+static void an_entry_can_be_appended_to_its_own_array(void **state)
 {
     (void)state;
     struct ruleset ruleset = five_nodes();
@@ -127,7 +127,8 @@ static void an_element_can_be_added_again(void **state)
     ruleset_partition_add_link(&partition, "n1", "n2");
     ruleset_add_partition(&ruleset, &partition);
     ruleset_partition_free(&partition);
-    for (int i = 0; i < 20; i++) { /* the array moves while its own element is copied */
+    /* The array is reallocated while its own element is being appended. */
+    for (int i = 0; i < 20; i++) {
         ruleset_add_node(&ruleset, &ruleset.nodes[5]);
         ruleset_add_partition(&ruleset, &ruleset.partitions[0]);
     }
@@ -136,8 +137,9 @@ static void an_element_can_be_added_again(void **state)
     ruleset_free(&ruleset);
 }
 
-/* Some allocators copy whatever they are asked to resize: thousands of faults took minutes. */
-static void an_array_moves_when_its_room_has_doubled(void **state)
+/* Some allocators copy on every realloc, so growing by one would take minutes for thousands of
+ * faults. */
+static void arrays_grow_by_doubling(void **state)
 {
     (void)state;
     struct ruleset ruleset = {0}, copy;
@@ -147,7 +149,7 @@ static void an_array_moves_when_its_room_has_doubled(void **state)
         const struct ruleset_fault *before = ruleset.faults;
         ruleset_add_fault(&ruleset, &fault);
         moves += ruleset.faults != before;
-        if (i < 20) { /* a copy has as much room */
+        if (i < 20) { /* A copy has the same capacity. */
             ruleset_copy(&copy, &ruleset);
             ruleset_add_fault(&copy, &fault);
             assert_string_equal(copy.faults[i + 1].name, "f");
@@ -158,7 +160,7 @@ static void an_array_moves_when_its_room_has_doubled(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_clock_of_true_time_is_none(void **state)
+static void setting_true_time_removes_the_clock_entry(void **state)
 {
     (void)state;
     struct ruleset ruleset = five_nodes();
@@ -179,7 +181,7 @@ static void a_clock_of_true_time_is_none(void **state)
     assert_int_equal(ruleset.clock_count, 2);
     assert_null(ruleset_find_clock(&ruleset, "n1"));
     assert_int_equal(ruleset_find_clock(&ruleset, "n3")->rule.drift_ppb, 1);
-    ruleset_set_clock(&ruleset, &change); /* nothing to remove, nothing to add */
+    ruleset_set_clock(&ruleset, &change); /* Repeating it has no effect. */
     assert_int_equal(ruleset.clock_count, 2);
     ruleset_free(&ruleset);
 }
@@ -194,7 +196,7 @@ static bool has_link(const struct ruleset_partition *partition, const char *from
     return false;
 }
 
-static void a_link_is_added_once(void **state)
+static void a_duplicate_link_is_not_added(void **state)
 {
     (void)state;
     struct ruleset_partition partition = {0};
@@ -205,8 +207,8 @@ static void a_link_is_added_once(void **state)
     ruleset_partition_free(&partition);
 }
 
-/* Added many at once, and taken out with a node: no end is left that no link names. */
-static void links_come_at_once_and_go_with_a_node(void **state)
+/* Endpoints that no link uses any more are removed too. */
+static void links_are_added_in_bulk_and_removed_with_their_node(void **state)
 {
     (void)state;
     static const struct ruleset_link more[] = {{"n3", "n1"}, {"n4", "n5"}, {"n1", "n3"}};
@@ -233,8 +235,8 @@ static void links_come_at_once_and_go_with_a_node(void **state)
     assert_int_equal(copy.link_count + copy.end_count, 0);
 }
 
-/* Where the names stand does not matter, only which links there are and in which order. */
-static void partitions_are_compared_by_names(void **state)
+/* Only the links and their order matter, not the indexes of the endpoints. */
+static void partitions_are_compared_by_node_names(void **state)
 {
     (void)state;
     static const struct ruleset_link links[] = {{"n3", "n1"}, {"n1", "n2"}};
@@ -306,7 +308,7 @@ static void bad_splits_change_nothing(void **state)
     ruleset_free(&ruleset);
 }
 
-static void isolation_is_from_every_other_member(void **state)
+static void isolation_cuts_the_links_to_every_other_member(void **state)
 {
     (void)state;
     struct ruleset ruleset = five_nodes();
@@ -330,8 +332,7 @@ static void isolation_is_from_every_other_member(void **state)
     ruleset_free(&ruleset);
 }
 
-/* Whoever set it and when is no difference; any parameter is. */
-static void things_are_compared_by_what_they_do(void **state)
+static void comparison_ignores_who_set_an_entry_and_when(void **state)
 {
     (void)state;
     struct ruleset_fault fault = latency("f", "n1<->n2", MS), other = fault;
@@ -370,7 +371,7 @@ static void things_are_compared_by_what_they_do(void **state)
     ruleset_partition_free(&two);
 }
 
-static void links_are_read_and_written(void **state)
+static void links_are_parsed_and_formatted(void **state)
 {
     (void)state;
     static const struct {
@@ -431,7 +432,8 @@ static void bad_links_are_refused(void **state)
     }
 }
 
-/* Every value of an enumeration is read back from its name; nothing else is. */
+/* Asserts that each value of an enumeration parses back from its name, and that other text is
+ * refused. */
 #define round_trip(enumeration, verb, count)                                                       \
     do {                                                                                           \
         struct error error = {0};                                                                  \
@@ -451,7 +453,7 @@ static void bad_links_are_refused(void **state)
         assert_string_equal(ruleset_##verb##_name((enum enumeration)(count)), "unknown");          \
     } while (0)
 
-static void names_of_enumerations(void **state)
+static void enumerations_round_trip_through_their_names(void **state)
 {
     (void)state;
     round_trip(ruleset_fault_type, fault_type, RULESET_FAULT_TYPES);
@@ -470,21 +472,21 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_empty_ruleset_is_valid),
-        cmocka_unit_test(things_are_found_and_removed_by_name),
-        cmocka_unit_test(a_copy_shares_nothing),
-        cmocka_unit_test(an_element_can_be_added_again),
-        cmocka_unit_test(an_array_moves_when_its_room_has_doubled),
-        cmocka_unit_test(a_clock_of_true_time_is_none),
-        cmocka_unit_test(a_link_is_added_once),
-        cmocka_unit_test(links_come_at_once_and_go_with_a_node),
-        cmocka_unit_test(partitions_are_compared_by_names),
+        cmocka_unit_test(entries_are_found_and_removed_by_name),
+        cmocka_unit_test(a_copy_is_independent_of_the_original),
+        cmocka_unit_test(an_entry_can_be_appended_to_its_own_array),
+        cmocka_unit_test(arrays_grow_by_doubling),
+        cmocka_unit_test(setting_true_time_removes_the_clock_entry),
+        cmocka_unit_test(a_duplicate_link_is_not_added),
+        cmocka_unit_test(links_are_added_in_bulk_and_removed_with_their_node),
+        cmocka_unit_test(partitions_are_compared_by_node_names),
         cmocka_unit_test(a_split_separates_the_groups_both_ways),
         cmocka_unit_test(bad_splits_change_nothing),
-        cmocka_unit_test(isolation_is_from_every_other_member),
-        cmocka_unit_test(things_are_compared_by_what_they_do),
-        cmocka_unit_test(links_are_read_and_written),
+        cmocka_unit_test(isolation_cuts_the_links_to_every_other_member),
+        cmocka_unit_test(comparison_ignores_who_set_an_entry_and_when),
+        cmocka_unit_test(links_are_parsed_and_formatted),
         cmocka_unit_test(bad_links_are_refused),
-        cmocka_unit_test(names_of_enumerations),
+        cmocka_unit_test(enumerations_round_trip_through_their_names),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/ruleset", tests, NULL, NULL);
 }

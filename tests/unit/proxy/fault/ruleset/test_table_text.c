@@ -1,11 +1,11 @@
-/* Distributions and traces as text. */
+/* Tests the parser for distribution and trace files. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <errno.h>
 
 #include "proxy/fault/table_text.h"
 
-static void good_texts_are_read(void **state)
+static void valid_tables_are_parsed(void **state)
 {
     (void)state;
     static const struct {
@@ -39,13 +39,13 @@ static void good_texts_are_read(void **state)
     }
 }
 
-static void bad_texts_are_refused_with_their_line(void **state)
+static void invalid_tables_are_refused_with_a_line_number(void **state)
 {
     (void)state;
     static const struct {
         enum table_text_kind kind;
         const char *text;
-        const char *place, *says;
+        const char *place, *message;
     } cases[] = {
         {TABLE_TEXT_DISTRIBUTION, "", "", "two numbers"},
         {TABLE_TEXT_DISTRIBUTION, "# 1 2 3", "", "two numbers"},
@@ -74,13 +74,13 @@ static void bad_texts_are_refused_with_their_line(void **state)
             table_text_parse(cases[i].kind, cases[i].text, strlen(cases[i].text), &table, &error),
             -EINVAL);
         assert_string_equal(error.place, cases[i].place);
-        assert_non_null(strstr(error.message, cases[i].says));
+        assert_non_null(strstr(error.message, cases[i].message));
         assert_null(table.values);
         assert_int_equal(table.count, 77);
     }
 }
 
-static void a_nul_is_no_number(void **state)
+static void a_nul_byte_in_a_number_is_refused(void **state)
 {
     (void)state;
     struct ruleset_table table = {0};
@@ -95,7 +95,7 @@ static void a_nul_is_no_number(void **state)
     free(table.values);
 }
 
-static void limits_hold(void **state)
+static void oversized_tables_are_refused(void **state)
 {
     (void)state;
     static char text[TABLE_TEXT_BYTES_MAX + 1];
@@ -124,10 +124,10 @@ static void limits_hold(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(good_texts_are_read),
-        cmocka_unit_test(bad_texts_are_refused_with_their_line),
-        cmocka_unit_test(a_nul_is_no_number),
-        cmocka_unit_test(limits_hold),
+        cmocka_unit_test(valid_tables_are_parsed),
+        cmocka_unit_test(invalid_tables_are_refused_with_a_line_number),
+        cmocka_unit_test(a_nul_byte_in_a_number_is_refused),
+        cmocka_unit_test(oversized_tables_are_refused),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/table_text", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Corrupt: how many bits are flipped, and which. */
+/* Tests which bits the corrupt fault flips, and how many. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -15,7 +15,7 @@ static struct ruleset_fault corrupt(uint32_t probability_ppb, uint32_t correlati
     return fault;
 }
 
-static void chosen_datagrams_lose_one_bit(void **state)
+static void selected_datagrams_have_one_bit_flipped(void **state)
 {
     (void)state;
     enum { COUNT = 100000, BYTES = 4 };
@@ -38,11 +38,11 @@ static void chosen_datagrams_lose_one_bit(void **state)
         chi += ((double)bits[i] - expected) * ((double)bits[i] - expected) / expected;
     print_message("chi-square %.1f of 31 degrees\n", chi);
     assert_compare(chi, <, 69);
-    assert_compare(chi, >, 9); /* 10^-4 either way */
+    assert_compare(chi, >, 9); /* Each tail has a probability of 10^-4. */
     harness_free(harness);
 }
 
-static void correlation_makes_bursts(void **state)
+static void correlated_corruption_comes_in_bursts(void **state)
 {
     (void)state;
     enum { COUNT = 100000 };
@@ -61,12 +61,13 @@ static void correlation_makes_bursts(void **state)
     harness_free(harness);
 }
 
-/* The bits of a stream of `bytes` that are flipped, in order; chunks are drawn from the dice. */
+/* Pushes a stream in chunks of random size. Stores the positions of the flipped bits in order, and
+ * returns their number. */
 static size_t flips_of(const struct ruleset_fault *fault, uint64_t bytes, uint64_t dice_key,
                        uint64_t largest, uint64_t *flips, size_t room)
 {
     struct random_stream dice = {.key = dice_key};
-    static uint64_t starts[40000]; /* of each unit */
+    static uint64_t starts[40000]; /* each unit's offset in the stream */
     struct harness *harness = harness_create(FAULT_STREAM, 5, COUNT_OF(starts));
     uint64_t position = 0;
     harness_apply(harness, fault, 1, 0);
@@ -88,7 +89,7 @@ static size_t flips_of(const struct ruleset_fault *fault, uint64_t bytes, uint64
     return count;
 }
 
-static void a_stream_is_corrupted_by_position_whatever_the_chunks(void **state)
+static void stream_corruption_is_independent_of_chunking(void **state)
 {
     (void)state;
     enum { BLOCKS = 2000, ROOM = BLOCKS + 1 };
@@ -100,7 +101,7 @@ static void a_stream_is_corrupted_by_position_whatever_the_chunks(void **state)
         size_t count = flips_of(&fault, bytes, 1, 65536, whole, ROOM);
         double spread = correlations[c] ? sqrt(3.0) : 1;
         assert_compare(fabs((double)count - 0.3 * BLOCKS), <, 4 * spread * sqrt(0.21 * BLOCKS));
-        for (size_t i = 0; i < count; i++) /* at most one a block, in order */
+        for (size_t i = 0; i < count; i++) /* Each block has at most one flipped bit. */
             assert_true(i == 0 || whole[i] / (8 * BLOCK) > whole[i - 1] / (8 * BLOCK));
         static const uint64_t largest[] = {200, 1460, 5000, 300000};
         for (size_t i = 0; i < COUNT_OF(largest); i++) {
@@ -110,7 +111,7 @@ static void a_stream_is_corrupted_by_position_whatever_the_chunks(void **state)
     }
 }
 
-static void every_block_of_a_stream_at_probability_one(void **state)
+static void probability_one_corrupts_every_block_of_a_stream(void **state)
 {
     (void)state;
     enum { BLOCKS = 500 };
@@ -119,7 +120,7 @@ static void every_block_of_a_stream_at_probability_one(void **state)
     assert_int_equal(flips_of(&fault, BLOCKS * BLOCK, 3, 3000, flips, BLOCKS + 1), BLOCKS);
     for (uint64_t i = 0; i < BLOCKS; i++)
         assert_int_equal(flips[i] / (8 * BLOCK), i);
-    /* of a short stream only what its bit is in: a hundredth of it, a hundredth of the time */
+    /* A stream of a tenth of a block contains the selected bit in a tenth of the flows. */
     size_t hits = 0;
     for (uint64_t flow = 0; flow < 1000; flow++) {
         struct harness *harness = harness_create(FAULT_STREAM, flow, 2);
@@ -144,7 +145,7 @@ static void an_empty_datagram_has_nothing_to_flip(void **state)
     expect_delivered(harness, 0, 0, 0);
     assert_int_equal(harness->records[0].bytes, 0);
     assert_int_equal(harness->flip_count, 0);
-    harness->pipeline.sink.flip = NULL; /* a plane that can't */
+    harness->pipeline.sink.flip = NULL; /* This imitates a data plane that cannot flip bits. */
     harness_apply(harness, &faults[1], 1, 0);
     harness_push(harness, 10, 0);
     expect_delivered(harness, 1, 1, 0);
@@ -154,10 +155,10 @@ static void an_empty_datagram_has_nothing_to_flip(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(chosen_datagrams_lose_one_bit),
-        cmocka_unit_test(correlation_makes_bursts),
-        cmocka_unit_test(a_stream_is_corrupted_by_position_whatever_the_chunks),
-        cmocka_unit_test(every_block_of_a_stream_at_probability_one),
+        cmocka_unit_test(selected_datagrams_have_one_bit_flipped),
+        cmocka_unit_test(correlated_corruption_comes_in_bursts),
+        cmocka_unit_test(stream_corruption_is_independent_of_chunking),
+        cmocka_unit_test(probability_one_corrupts_every_block_of_a_stream),
         cmocka_unit_test(an_empty_datagram_has_nothing_to_flip),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/corrupt", tests, NULL, NULL);

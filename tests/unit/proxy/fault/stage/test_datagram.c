@@ -1,4 +1,4 @@
-/* Duplicate, reorder, truncate, reject. */
+/* Tests the duplicate, reorder, truncate and reject faults. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -41,7 +41,7 @@ static void assert_binomial(size_t hits, size_t count, double p, double spread)
     assert_compare(fabs((double)hits - expected), <, 4 * spread * sqrt(expected * (1 - p)));
 }
 
-static void a_copy_follows_at_once(void **state)
+static void a_duplicate_immediately_follows_the_original(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 8);
@@ -58,8 +58,8 @@ static void a_copy_follows_at_once(void **state)
     harness_free(harness);
 }
 
-/* Both go through the rest of the chain, each on its own; two duplicates make four. */
-static void copies_meet_what_is_behind(void **state)
+/* Two duplicate faults in a row produce four datagrams. */
+static void duplicates_pass_through_later_stages(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {truncate(PPB, 7), duplicate(PPB), duplicate(PPB),
@@ -68,7 +68,7 @@ static void copies_meet_what_is_behind(void **state)
     harness_apply(harness, faults, 4, 0);
     harness_push(harness, 50, 0);
     assert_int_equal(harness->copy_count, 3);
-    assert_int_equal(harness->record_count, 1); /* the queue takes three */
+    assert_int_equal(harness->record_count, 1); /* The queue holds only three. */
     assert_int_equal(harness->records[0].cause, FAULT_CAUSE_QUEUE);
     harness_run(harness, SECOND);
     for (uint32_t i = 1; i < 4; i++) {
@@ -80,7 +80,7 @@ static void copies_meet_what_is_behind(void **state)
     harness_free(harness);
 }
 
-static void without_memory_there_is_no_copy(void **state)
+static void duplication_is_skipped_when_memory_runs_out(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 8);
@@ -98,7 +98,7 @@ static void without_memory_there_is_no_copy(void **state)
     harness_free(harness);
 }
 
-static void copies_are_as_many_as_asked(void **state)
+static void the_duplication_rate_matches_the_probability(void **state)
 {
     (void)state;
     enum { COUNT = 50000 };
@@ -117,7 +117,7 @@ static void copies_are_as_many_as_asked(void **state)
     }
 }
 
-static void chosen_ones_are_overtaken(void **state)
+static void reordered_datagrams_are_overtaken_by_later_ones(void **state)
 {
     (void)state;
     enum { COUNT = 50000 };
@@ -144,7 +144,6 @@ static void chosen_ones_are_overtaken(void **state)
     harness_free(harness);
 }
 
-/* A shorter delay from now on lets later ones leave first, too. */
 static void a_shorter_delay_overtakes_a_longer_one(void **state)
 {
     (void)state;
@@ -164,7 +163,7 @@ static void a_shorter_delay_overtakes_a_longer_one(void **state)
     harness_free(harness);
 }
 
-static void what_is_held_to_be_overtaken_leaves_with_the_fault(void **state)
+static void removing_reorder_releases_held_datagrams(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 8);
@@ -184,7 +183,7 @@ static void what_is_held_to_be_overtaken_leaves_with_the_fault(void **state)
     harness_free(harness);
 }
 
-static void only_what_is_longer_is_cut(void **state)
+static void only_datagrams_above_the_size_are_truncated(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 8);
@@ -204,7 +203,7 @@ static void only_what_is_longer_is_cut(void **state)
     harness_free(harness);
 }
 
-static void cuts_and_rejections_are_as_many_as_asked(void **state)
+static void truncate_and_reject_rates_match_the_probability(void **state)
 {
     (void)state;
     enum { COUNT = 50000 };
@@ -225,7 +224,7 @@ static void cuts_and_rejections_are_as_many_as_asked(void **state)
     }
 }
 
-static void streams_meet_none_of_them(void **state)
+static void datagram_faults_do_not_affect_streams(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {duplicate(PPB), reorder(PPB, MS), truncate(PPB, 1),
@@ -239,8 +238,8 @@ static void streams_meet_none_of_them(void **state)
     harness_free(harness);
 }
 
-/* Only what was changed is marked, and a copy of it as well. */
-static void what_is_to_be_repaired_is_marked(void **state)
+/* A duplicate inherits the mark. */
+static void only_changed_datagrams_are_marked_for_checksum_repair(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {truncate(PPB, 20), duplicate(PPB),
@@ -263,17 +262,17 @@ static void what_is_to_be_repaired_is_marked(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_copy_follows_at_once),
-        cmocka_unit_test(copies_meet_what_is_behind),
-        cmocka_unit_test(without_memory_there_is_no_copy),
-        cmocka_unit_test(copies_are_as_many_as_asked),
-        cmocka_unit_test(chosen_ones_are_overtaken),
+        cmocka_unit_test(a_duplicate_immediately_follows_the_original),
+        cmocka_unit_test(duplicates_pass_through_later_stages),
+        cmocka_unit_test(duplication_is_skipped_when_memory_runs_out),
+        cmocka_unit_test(the_duplication_rate_matches_the_probability),
+        cmocka_unit_test(reordered_datagrams_are_overtaken_by_later_ones),
         cmocka_unit_test(a_shorter_delay_overtakes_a_longer_one),
-        cmocka_unit_test(what_is_held_to_be_overtaken_leaves_with_the_fault),
-        cmocka_unit_test(only_what_is_longer_is_cut),
-        cmocka_unit_test(cuts_and_rejections_are_as_many_as_asked),
-        cmocka_unit_test(streams_meet_none_of_them),
-        cmocka_unit_test(what_is_to_be_repaired_is_marked),
+        cmocka_unit_test(removing_reorder_releases_held_datagrams),
+        cmocka_unit_test(only_datagrams_above_the_size_are_truncated),
+        cmocka_unit_test(truncate_and_reject_rates_match_the_probability),
+        cmocka_unit_test(datagram_faults_do_not_affect_streams),
+        cmocka_unit_test(only_changed_datagrams_are_marked_for_checksum_repair),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/datagram", tests, NULL, NULL);
 }

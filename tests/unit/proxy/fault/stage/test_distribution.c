@@ -1,4 +1,5 @@
-/* The quantile tables against their formulas, and draws from them against pipeline.h's words. */
+/* Checks the quantile tables against their formulas, and draws against the definitions in
+ * pipeline.h. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -15,7 +16,7 @@ static double pareto_quantile(double p)
     return fmin(4.0, (4.0 / 3.0) * (pow(1.0 - p, -1.0 / 3.0) - 1.5));
 }
 
-static void tables_are_the_formulas(void **state)
+static void quantile_tables_match_their_formulas(void **state)
 {
     (void)state;
     const double half_step = 0.5 / DISTRIBUTION_ONE;
@@ -24,7 +25,7 @@ static void tables_are_the_formulas(void **state)
         double low = (distribution_normal[i] - 0.51) / DISTRIBUTION_ONE;
         double high = (distribution_normal[i] + 0.51) / DISTRIBUTION_ONE;
         assert_compare(normal_cdf(low), <, p);
-        assert_compare(p, <, normal_cdf(high)); /* rounded to the nearest */
+        assert_compare(p, <, normal_cdf(high)); /* Entries are rounded to the nearest integer. */
         assert_compare(fabs((double)distribution_pareto[i] / DISTRIBUTION_ONE - pareto_quantile(p)),
                        <=, half_step * 1.01);
     }
@@ -45,13 +46,13 @@ static void tables_are_monotone_and_the_normal_one_symmetric(void **state)
     assert_int_equal(distribution_normal[DISTRIBUTION_INTERVALS / 2], 0);
 }
 
-static void draws_at_the_ends(void **state)
+static void extreme_random_bits_give_the_distribution_bounds(void **state)
 {
     (void)state;
     static const struct {
         enum ruleset_distribution distribution;
         uint64_t bits;
-        int64_t drawn_ms; /* of a jitter of 300 ms */
+        int64_t drawn_ms; /* the expected draw for a jitter of 300 ms */
     } cases[] = {
         {RULESET_UNIFORM, 0, -300},
         {RULESET_UNIFORM, UINT64_C(1) << 63, 0},
@@ -68,7 +69,7 @@ static void draws_at_the_ends(void **state)
         int64_t drawn = distribution_draw(cases[i].distribution, cases[i].bits, 300 * MS);
         int64_t distance = drawn - cases[i].drawn_ms * (int64_t)MS;
         assert_compare(distance, >, -10000);
-        assert_compare(distance, <, 10000); /* the table's last bit: 4.6 us */
+        assert_compare(distance, <, 10000); /* The table's resolution is 4.6 us here. */
         assert_int_equal(distribution_draw(cases[i].distribution, cases[i].bits, 0), 0);
         int64_t largest =
             distribution_draw(cases[i].distribution, cases[i].bits, RULESET_DELAY_NS_MAX);
@@ -79,8 +80,8 @@ static void draws_at_the_ends(void **state)
     assert_int_equal(distribution_draw(RULESET_UNIFORM, UINT64_MAX, 7), 7);
 }
 
-/* More bits never draw less, also across the table's intervals. */
-static void draws_grow_with_the_bits(void **state)
+/* This must also hold across the boundaries of the table's intervals. */
+static void draws_are_monotonic_in_the_random_bits(void **state)
 {
     (void)state;
     for (unsigned d = 0; d < RULESET_DISTRIBUTIONS; d++) {
@@ -97,10 +98,10 @@ static void draws_grow_with_the_bits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tables_are_the_formulas),
+        cmocka_unit_test(quantile_tables_match_their_formulas),
         cmocka_unit_test(tables_are_monotone_and_the_normal_one_symmetric),
-        cmocka_unit_test(draws_at_the_ends),
-        cmocka_unit_test(draws_grow_with_the_bits),
+        cmocka_unit_test(extreme_random_bits_give_the_distribution_bounds),
+        cmocka_unit_test(draws_are_monotonic_in_the_random_bits),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/distribution", tests, NULL, NULL);
 }

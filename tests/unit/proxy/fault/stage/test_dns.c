@@ -100,7 +100,7 @@ static void edns_is_kept_and_truncation_is_cleared(void **state)
                     BYTES(HEADER("\x81\x82", "\0", "\0") QUESTION("\1")));
 }
 
-static void other_datagrams_pass(void **state)
+static void queries_and_unmatched_or_malformed_responses_pass(void **state)
 {
     static const char query[] = HEADER("\1\0", "\0", "\0") QUESTION("\1");
     static const char mail[] = HEADER("\x81\x80", "\0", "\0") QUESTION("\x0f");
@@ -148,7 +148,7 @@ int main(void)
         cmocka_unit_test(a_response_becomes_an_error_or_is_dropped),
         cmocka_unit_test(an_address_is_replaced_added_or_removed),
         cmocka_unit_test(edns_is_kept_and_truncation_is_cleared),
-        cmocka_unit_test(other_datagrams_pass),
+        cmocka_unit_test(queries_and_unmatched_or_malformed_responses_pass),
         cmocka_unit_test(patterns_match_whole_names),
         cmocka_unit_test(invalid_parameters_are_refused),
     };

@@ -1,4 +1,4 @@
-/* Flap: when it is up and down, for whom, and what waits. */
+/* Tests the timing of the flap fault, and its effect on datagrams and streams. */
 #include "tests/unit/proxy/fault/world.h"
 
 #include <errno.h>
@@ -25,7 +25,7 @@ static struct world *world_with(struct ruleset_fault fault, uint64_t seed)
     return world;
 }
 
-/* Whether a datagram that comes now passes. */
+/* Pushes a datagram at now_ns, and returns whether it is delivered. */
 static bool passes(struct harness *harness, uint64_t now_ns)
 {
     harness_push(harness, 100, now_ns);
@@ -36,7 +36,7 @@ static bool passes(struct harness *harness, uint64_t now_ns)
     return record->cause == FAULT_CAUSES;
 }
 
-static void it_goes_up_and_down_to_the_nanosecond(void **state)
+static void a_link_goes_up_and_down_at_exact_times(void **state)
 {
     (void)state;
     struct world *world = world_with(flap("n1->n2", 20 * MS, 5 * MS, 0), 1);
@@ -51,25 +51,25 @@ static void it_goes_up_and_down_to_the_nanosecond(void **state)
     }
     assert_int_equal(fault_pipeline_next_due(&harness->pipeline), FAULT_NEVER);
     assert_int_equal(harness->touched[0], harness->unit_count / 2);
-    passes(harness, FAULT_NEVER - 1); /* as far away as it gets: nothing overflows */
+    passes(harness, FAULT_NEVER - 1); /* The largest time must not overflow. */
     world_free(world);
 }
 
-/* From when it was set, not from when a flow met it. */
-static void everything_goes_up_and_down_together(void **state)
+/* The cycle counts from when the fault was set, not from the start of each flow. */
+static void all_flows_of_a_fault_flap_together(void **state)
 {
     (void)state;
     struct world *world = world_with(flap("n1<->n2", 20 * MS, 8 * MS, 4 * MS), 1);
-    struct fault_flow told = world_tell(world, FAULT_DATAGRAM, 0);
+    struct fault_flow description = world_describe_flow(world, FAULT_DATAGRAM, 0);
     struct world_flow *flows[3];
-    flows[0] = world_prepare(world, &told, "n1", "n2", "r", RULESET_UPSTREAM, DATAGRAMS);
-    flows[1] = world_prepare(world, &told, "n2", "n1", "r", RULESET_DOWNSTREAM, DATAGRAMS);
+    flows[0] = world_prepare(world, &description, "n1", "n2", "r", RULESET_UPSTREAM, DATAGRAMS);
+    flows[1] = world_prepare(world, &description, "n2", "n1", "r", RULESET_DOWNSTREAM, DATAGRAMS);
     world_apply(world, flows[0]);
     world_apply(world, flows[1]);
     uint64_t now_ns = world->now_ns;
-    world->now_ns += 13 * MS; /* a lab's link, later */
-    told = world_tell(world, FAULT_DATAGRAM, 7);
-    flows[2] = world_prepare(world, &told, "n2", "n1", "", RULESET_BOTH, DATAGRAMS);
+    world->now_ns += 13 * MS; /* The third flow is a lab link that starts later. */
+    description = world_describe_flow(world, FAULT_DATAGRAM, 7);
+    flows[2] = world_prepare(world, &description, "n2", "n1", "", RULESET_BOTH, DATAGRAMS);
     world_apply(world, flows[2]);
     size_t down = 0;
     for (now_ns = world->now_ns; now_ns < world->now_ns + SECOND; now_ns += 100 * US) {
@@ -82,8 +82,8 @@ static void everything_goes_up_and_down_together(void **state)
     world_free(world);
 }
 
-/* Each edge within a jitter of its place, anywhere in it, and another one with another seed. */
-static void edges_have_a_jitter_that_does_not_add_up(void **state)
+/* Each edge is within the jitter of its nominal time, and depends on the seed. */
+static void flap_jitter_does_not_accumulate(void **state)
 {
     (void)state;
     enum { STEP = 100 * US };
@@ -110,7 +110,7 @@ static void edges_have_a_jitter_that_does_not_add_up(void **state)
     assert_memory_not_equal(edges[0], edges[1], sizeof(edges[0]));
 }
 
-static void a_stream_waits_in_order(void **state)
+static void a_stream_is_held_in_order_while_the_link_is_down(void **state)
 {
     (void)state;
     struct world *world = world_with(flap("n1->n2", 20 * MS, 10 * MS, 0), 1);
@@ -123,7 +123,7 @@ static void a_stream_waits_in_order(void **state)
     assert_true(fault_pipeline_is_full(&harness->pipeline));
     assert_int_equal(fault_pipeline_next_due(&harness->pipeline), set_ns + 30 * MS);
     harness_push(harness, 10, set_ns + 29 * MS);
-    harness_push(harness, 10, set_ns + 31 * MS); /* late: those before it have gone */
+    harness_push(harness, 10, set_ns + 31 * MS); /* The link is up, and the queue has drained. */
     harness_push_end(harness, set_ns + 52 * MS);
     harness_run(harness, set_ns + SECOND);
     expect_delivered(harness, 1, 1, set_ns + 30 * MS);
@@ -134,8 +134,9 @@ static void a_stream_waits_in_order(void **state)
     world_free(world);
 }
 
-/* Random changes of its times and of the seed, and streams all the same whole and in order. */
-static void a_change_counts_from_the_same_moment(void **state)
+/* The stream must also stay complete and in order under random changes of the times and the
+ * seed. */
+static void changing_a_flap_keeps_its_start_time(void **state)
 {
     (void)state;
     struct random_stream dice = {.key = 3};
@@ -145,7 +146,7 @@ static void a_change_counts_from_the_same_moment(void **state)
     harness_push(harness, 10, set_ns + 21 * MS);
     world->now_ns = set_ns + 22 * MS;
     world_fault(world, "f")->flap.up_ns = 30 * MS;
-    world_publish(world); /* up now: it goes */
+    world_publish(world); /* The link is now up, so the chunk leaves. */
     expect_delivered(harness, 0, 0, set_ns + 22 * MS);
     harness_push(harness, 10, set_ns + 35 * MS);
     world->now_ns = set_ns + 36 * MS;
@@ -176,7 +177,7 @@ static void a_change_counts_from_the_same_moment(void **state)
     world_free(world);
 }
 
-static void a_jitter_is_at_most_half(void **state)
+static void jitter_is_limited_to_half_the_shorter_phase(void **state)
 {
     (void)state;
     struct world *world = world_with(flap("n1->n2", 20 * MS, 8 * MS, 4 * MS), 1);
@@ -197,12 +198,12 @@ static void a_jitter_is_at_most_half(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_goes_up_and_down_to_the_nanosecond),
-        cmocka_unit_test(everything_goes_up_and_down_together),
-        cmocka_unit_test(edges_have_a_jitter_that_does_not_add_up),
-        cmocka_unit_test(a_stream_waits_in_order),
-        cmocka_unit_test(a_change_counts_from_the_same_moment),
-        cmocka_unit_test(a_jitter_is_at_most_half),
+        cmocka_unit_test(a_link_goes_up_and_down_at_exact_times),
+        cmocka_unit_test(all_flows_of_a_fault_flap_together),
+        cmocka_unit_test(flap_jitter_does_not_accumulate),
+        cmocka_unit_test(a_stream_is_held_in_order_while_the_link_is_down),
+        cmocka_unit_test(changing_a_flap_keeps_its_start_time),
+        cmocka_unit_test(jitter_is_limited_to_half_the_shorter_phase),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/flap", tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ static int tear_down(void **state)
 
 static struct harness *open_link(struct world *world, const char *from, const char *to)
 {
-    struct fault_flow description = world_tell(world, FAULT_DATAGRAM, 0);
+    struct fault_flow description = world_describe_flow(world, FAULT_DATAGRAM, 0);
     description.connections = table;
     struct world_flow *flow = world_prepare(world, &description, from, to, "", RULESET_BOTH, 64);
     flow->harness->pipeline.sink.identify = identify;
@@ -138,7 +138,7 @@ static void open_now_spares_later_connections(void **state)
     next_packet.refuses = true;
     assert_true(passes(link, 4, FAULT_PACKET_RST, SECOND));
     assert_false(passes(link, 1, FAULT_PACKET_RST, SECOND));
-    /* Setting it again means the connections that are open at that later moment. */
+    /* Setting open_now again selects the connections that are open at that later moment. */
     for (int open_now = 0; open_now < 2; open_now++) {
         world_fault(world, "dead")->open_now = open_now;
         world_publish(world);

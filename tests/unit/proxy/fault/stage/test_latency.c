@@ -1,5 +1,5 @@
-/* Latency under load, with correlation, from a table, and without order (test_pipeline and
- * test_statistics have the rest). */
+/* Tests latency under load, with correlation, from a table and with reordering. See also
+ * test_pipeline.c and test_statistics.c. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -15,7 +15,7 @@ static struct ruleset_fault correlated(uint64_t jitter_ns, enum ruleset_distribu
     return fault;
 }
 
-/* The delays of units that come every gap_ns, by id. */
+/* Pushes a unit every gap_ns, and returns the delays, indexed by ID. */
 static double *delays_of(const struct ruleset_fault *fault, enum fault_medium medium, uint64_t flow,
                          uint64_t gap_ns, size_t count)
 {
@@ -43,7 +43,7 @@ static double mean_of(const double *values, size_t count)
     return sum / (double)count;
 }
 
-/* Covariance at a lag; at 0 the variance. */
+/* Returns the autocovariance at this lag, which for 0 is the variance. */
 static double covariance_of(const double *values, size_t count, size_t lag)
 {
     double mean = mean_of(values, count), sum = 0;
@@ -52,7 +52,7 @@ static double covariance_of(const double *values, size_t count, size_t lag)
     return sum / (double)(count - lag);
 }
 
-static void one_second_at_20000_units_a_second_is_one_second(void **state)
+static void latency_is_exact_at_20000_chunks_per_second(void **state)
 {
     (void)state;
     enum { COUNT = 60000 };
@@ -67,7 +67,7 @@ static void one_second_at_20000_units_a_second_is_one_second(void **state)
     harness_free(harness);
 }
 
-/* The distribution stays what it was; units that are k apart have correlation^k. */
+/* Delays that are k units apart must have correlation^k. */
 static void correlated_jitter_keeps_its_distribution(void **state)
 {
     (void)state;
@@ -100,7 +100,7 @@ static void correlated_jitter_keeps_its_distribution(void **state)
     }
 }
 
-static void a_table_is_drawn_evenly(void **state)
+static void table_values_are_drawn_uniformly(void **state)
 {
     (void)state;
     enum { COUNT = 50000 };
@@ -127,7 +127,7 @@ static void a_table_is_drawn_evenly(void **state)
         double p = v == 4 ? 0 : v == 1 ? 2 / 6.0 : 1 / 6.0;
         assert_compare(fabs((double)seen[v] - p * COUNT), <=, 4 * sqrt(COUNT * p * (1 - p)));
     }
-    /* rounded towards zero, and no overflow at the ends */
+    /* Draws are rounded towards zero, and extreme values do not overflow. */
     assert_int_equal(distribution_draw_table(&table, 0, 8191), -8191);
     assert_int_equal(distribution_draw_table(&table, UINT64_MAX, 8191), 0);
     values[0] = INT32_MIN;
@@ -136,8 +136,7 @@ static void a_table_is_drawn_evenly(void **state)
     harness_free(harness);
 }
 
-/* Told to reorder, each datagram has just the delay that it drew, under any load. */
-static void without_order_no_draw_is_deformed(void **state)
+static void with_reordering_delays_do_not_depend_on_load(void **state)
 {
     (void)state;
     enum { COUNT = 20000 };
@@ -150,8 +149,8 @@ static void without_order_no_draw_is_deformed(void **state)
     free(dense);
 }
 
-/* Those that are due at once leave in the order in which they came; a stream never reorders. */
-static void ties_and_streams_keep_their_order(void **state)
+/* Even with `reorder`, datagrams with equal due times and stream chunks leave in arrival order. */
+static void streams_and_simultaneous_datagrams_keep_their_order(void **state)
 {
     (void)state;
     struct ruleset_fault fault = latency("l", "n1->n2", MS);
@@ -176,8 +175,8 @@ static void ties_and_streams_keep_their_order(void **state)
     harness_free(harness);
 }
 
-/* Told and told no more while units are held: each leaves when it is due. */
-static void reordering_can_begin_and_end(void **state)
+/* Held units keep their due times when the setting changes. */
+static void reordering_can_be_toggled_while_datagrams_are_held(void **state)
 {
     (void)state;
     struct ruleset_fault orders[4];
@@ -195,7 +194,7 @@ static void reordering_can_begin_and_end(void **state)
     expect_delivered(harness, 0, 3, 300 * US + MS);
     expect_delivered(harness, 1, 1, 100 * US + 2 * MS);
     expect_delivered(harness, 2, 0, 10 * MS);
-    expect_delivered(harness, 3, 2, 10 * MS); /* in order with the one before it */
+    expect_delivered(harness, 3, 2, 10 * MS); /* It must not overtake unit 0. */
     harness_free(harness);
 }
 
@@ -205,15 +204,15 @@ static int compare(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
-/* How far order deforms a jitter (tests/bench/README.md has these numbers): an early large draw
- * holds those behind it. */
-static void order_under_load_leans_to_the_larger_draws(void **state)
+/* A unit with a long delay holds back those behind it. tests/bench/README.md quotes these
+ * numbers. */
+static void keeping_order_under_load_raises_the_mean_delay(void **state)
 {
     (void)state;
     enum { COUNT = 100000 };
     static const struct {
         uint64_t per_s;
-        double mean, sigma, p50, p99; /* ms, within 0.15, p99 0.4 */
+        double mean, sigma, p50, p99; /* in ms, with a tolerance of 0.15, or 0.4 for p99 */
     } cases[] = {
         {10, 20.0, 5.0, 20.0, 31.6},
         {100, 20.25, 4.73, 20.15, 31.6},
@@ -240,13 +239,13 @@ static void order_under_load_leans_to_the_larger_draws(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_second_at_20000_units_a_second_is_one_second),
+        cmocka_unit_test(latency_is_exact_at_20000_chunks_per_second),
         cmocka_unit_test(correlated_jitter_keeps_its_distribution),
-        cmocka_unit_test(a_table_is_drawn_evenly),
-        cmocka_unit_test(without_order_no_draw_is_deformed),
-        cmocka_unit_test(ties_and_streams_keep_their_order),
-        cmocka_unit_test(reordering_can_begin_and_end),
-        cmocka_unit_test(order_under_load_leans_to_the_larger_draws),
+        cmocka_unit_test(table_values_are_drawn_uniformly),
+        cmocka_unit_test(with_reordering_delays_do_not_depend_on_load),
+        cmocka_unit_test(streams_and_simultaneous_datagrams_keep_their_order),
+        cmocka_unit_test(reordering_can_be_toggled_while_datagrams_are_held),
+        cmocka_unit_test(keeping_order_under_load_raises_the_mean_delay),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/latency", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Limit_data: exactly so many bytes pass, the last of them are marked, the rest is dropped. */
+/* Tests that limit_data passes exactly the limit, marks the last chunk, and drops the rest. */
 #include "tests/unit/proxy/fault/world.h"
 
 static struct ruleset_fault limit_data(const char *name, uint64_t bytes)
@@ -8,13 +8,13 @@ static struct ruleset_fault limit_data(const char *name, uint64_t bytes)
     return fault;
 }
 
-static void exactly_so_many_bytes_pass(void **state)
+static void exactly_the_configured_number_of_bytes_passes(void **state)
 {
     (void)state;
     static const struct {
         uint64_t limit;
         uint32_t chunk;
-        size_t whole; /* chunks that pass uncut */
+        size_t whole; /* the number of chunks before the last one */
         uint32_t last;
     } cases[] = {
         {1, 10, 0, 1},  {10, 10, 0, 10}, {11, 10, 1, 1},
@@ -38,14 +38,14 @@ static void exactly_so_many_bytes_pass(void **state)
         assert_int_equal(harness->records[passing - 1].bytes, cases[i].last);
         for (size_t k = passing; k < passing + 2; k++)
             assert_int_equal(harness->records[k].cause, FAULT_CAUSE_DISCARD);
-        assert_true(harness->records[passing + 2].end); /* it passes: the plane is closing */
+        assert_true(harness->records[passing + 2].end); /* The end of the stream still passes. */
         assert_int_equal(harness->touched[0], 3);
         assert_int_equal(harness->end_count, 0);
         harness_free(harness);
     }
 }
 
-static void an_end_before_the_limit_passes(void **state)
+static void a_stream_shorter_than_the_limit_is_unaffected(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -60,7 +60,7 @@ static void an_end_before_the_limit_passes(void **state)
     harness_free(harness);
 }
 
-static void with_no_bytes_the_first_unit_ends_it(void **state)
+static void a_limit_of_zero_closes_at_the_first_chunk(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -77,7 +77,7 @@ static void with_no_bytes_the_first_unit_ends_it(void **state)
     harness_free(harness);
 }
 
-static void the_count_survives_a_change(void **state)
+static void the_byte_count_survives_a_change_of_the_limit(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -89,13 +89,13 @@ static void the_count_survives_a_change(void **state)
     harness_push(harness, 20, 2);
     assert_int_equal(harness->records[1].bytes, 5);
     assert_true(harness->records[1].last);
-    harness_apply(harness, &faults[2], 1, 3); /* too late: the last byte has been named */
+    harness_apply(harness, &faults[2], 1, 3); /* This is too late, as the limit was reached. */
     harness_push(harness, 20, 4);
     assert_int_equal(harness->records[2].cause, FAULT_CAUSE_DISCARD);
     harness_free(harness);
 }
 
-static void a_limit_below_what_has_passed_ends_it(void **state)
+static void lowering_the_limit_below_the_count_closes_the_connection(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -131,8 +131,7 @@ static void each_direction_has_its_own_count(void **state)
     world_free(world);
 }
 
-/* The mark stays on its unit through the stages behind. */
-static void the_last_unit_may_be_delayed(void **state)
+static void the_last_chunk_keeps_its_mark_through_later_stages(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -153,13 +152,13 @@ static void the_last_unit_may_be_delayed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(exactly_so_many_bytes_pass),
-        cmocka_unit_test(an_end_before_the_limit_passes),
-        cmocka_unit_test(with_no_bytes_the_first_unit_ends_it),
-        cmocka_unit_test(the_count_survives_a_change),
-        cmocka_unit_test(a_limit_below_what_has_passed_ends_it),
+        cmocka_unit_test(exactly_the_configured_number_of_bytes_passes),
+        cmocka_unit_test(a_stream_shorter_than_the_limit_is_unaffected),
+        cmocka_unit_test(a_limit_of_zero_closes_at_the_first_chunk),
+        cmocka_unit_test(the_byte_count_survives_a_change_of_the_limit),
+        cmocka_unit_test(lowering_the_limit_below_the_count_closes_the_connection),
         cmocka_unit_test(each_direction_has_its_own_count),
-        cmocka_unit_test(the_last_unit_may_be_delayed),
+        cmocka_unit_test(the_last_chunk_keeps_its_mark_through_later_stages),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/limit_data", tests, NULL, NULL);
 }

@@ -1,6 +1,5 @@
-/* The loss models that remember, as statistics with fixed seeds: a test here either always passes
- * or always fails. Bounds are four standard deviations, those of correlated samples widened by what
- * the correlation takes from them. */
+/* Tests the statistics of the stateful loss models. The seeds are fixed, so the results are
+ * deterministic. Bounds are four standard deviations, and are widened for correlated samples. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -47,7 +46,7 @@ static struct ruleset_fault correlated(double probability, double correlation)
     return fault;
 }
 
-/* Lost or not, one byte a unit. */
+/* Returns one byte for each unit, which is 1 if it was lost. */
 static uint8_t *losses_of(const struct ruleset_fault *fault, uint64_t flow, uint32_t segments,
                           size_t count)
 {
@@ -65,7 +64,7 @@ static uint8_t *losses_of(const struct ruleset_fault *fault, uint64_t flow, uint
 }
 
 struct burstiness {
-    double mean, burst; /* part that is lost, mean length of a burst of losses */
+    double mean, burst; /* the loss rate, and the mean length of a burst of losses */
     size_t bursts;
 };
 
@@ -82,7 +81,7 @@ static struct burstiness measure(const uint8_t *lost, size_t count)
     return seen;
 }
 
-/* Of 0/1 samples at this lag. */
+/* Returns the autocorrelation of binary samples at this lag. */
 static double autocorrelation(const uint8_t *values, size_t count, size_t lag)
 {
     double mean = measure(values, count).mean, sum = 0;
@@ -91,7 +90,7 @@ static double autocorrelation(const uint8_t *values, size_t count, size_t lag)
     return sum / (double)(count - lag) / (mean * (1 - mean));
 }
 
-static void gilbert_elliott_has_its_mean_and_bursts(void **state)
+static void gilbert_elliott_has_the_expected_loss_rate_and_bursts(void **state)
 {
     (void)state;
     static const struct {
@@ -108,21 +107,21 @@ static void gilbert_elliott_has_its_mean_and_bursts(void **state)
         print_message("gilbert-elliott %zu: mean %.5f of %.5f, bursts of %.3f\n", i, seen.mean,
                       mean, seen.burst);
         assert_compare(fabs(seen.mean - mean), <, 4 * spread * sqrt(mean * (1 - mean) / SAMPLES));
-        /* the lost units' covariance at lag k falls with the memory of the state */
+        /* The autocorrelation decays as memory^lag. */
         for (size_t lag = 1; lag <= 3; lag++) {
             double wanted = bad * (1 - bad) * (h - k) * (h - k) * pow(memory, (double)lag) /
                             (mean * (1 - mean));
             assert_compare(fabs(autocorrelation(lost, SAMPLES, lag) - wanted), <,
                            4 * spread * spread / sqrt(SAMPLES));
         }
-        if (h == 1 && k == 0) /* geometric */
+        if (h == 1 && k == 0) /* Burst lengths are then geometric. */
             assert_compare(fabs(seen.burst - 1 / s), <,
                            4 * sqrt(1 - s) / s / sqrt((double)seen.bursts));
         free(lost);
     }
 }
 
-static void markov_has_its_mean_and_bursts(void **state)
+static void markov_has_the_expected_loss_rate_and_bursts(void **state)
 {
     (void)state;
     static const struct {
@@ -136,7 +135,7 @@ static void markov_has_its_mean_and_bursts(void **state)
             markov(cases[i].p13, cases[i].p31, cases[i].p32, cases[i].p23, cases[i].p14);
         uint8_t *lost = losses_of(&fault, i, 1, SAMPLES);
         struct burstiness seen = measure(lost, SAMPLES);
-        /* the balance of each state, in parts of the good one */
+        /* These are the stationary weights of the states, relative to the good state. */
         double in3 = cases[i].p13 / cases[i].p31, in2 = in3 * cases[i].p32 / cases[i].p23;
         double in4 = cases[i].p14, all = 1 + in2 + in3 + in4;
         double mean = (in3 + in4) / all;
@@ -150,8 +149,7 @@ static void markov_has_its_mean_and_bursts(void **state)
     }
 }
 
-/* One lost alone is never followed by another. */
-static void what_is_lost_alone_is_alone(void **state)
+static void isolated_markov_losses_are_never_consecutive(void **state)
 {
     (void)state;
     struct ruleset_fault fault = markov(0, 0.5, 0, 0, 0.4);
@@ -176,7 +174,8 @@ static void correlated_loss_keeps_its_mean(void **state)
             print_message("p %.3f, correlation %.2f: mean %.5f, bursts of %.3f, lag 1 %.3f\n", p, c,
                           seen.mean, seen.burst, autocorrelation(lost, SAMPLES, 1));
             assert_compare(fabs(seen.mean - p), <, 4 * spread * sqrt(p * (1 - p) / SAMPLES));
-            double burst = 1 / ((1 - c) * (1 - p)); /* a loss ends with (1 - c) (1 - p) */
+            /* A burst ends with probability (1 - c) (1 - p). */
+            double burst = 1 / ((1 - c) * (1 - p));
             assert_compare(fabs(seen.burst - burst), <, 4 * burst / sqrt((double)seen.bursts));
             for (size_t lag = 1; lag <= 3 && p >= 0.05; lag++)
                 assert_compare(fabs(autocorrelation(lost, SAMPLES, lag) - pow(c, (double)lag)), <,
@@ -201,7 +200,7 @@ static void a_full_correlation_repeats_the_first_draw(void **state)
     assert_compare(all, <, 70);
 }
 
-static void every_nth_is_lost(void **state)
+static void every_nth_datagram_is_lost(void **state)
 {
     (void)state;
     static const uint32_t ns[] = {1, 2, 3, 100, UINT32_MAX};
@@ -214,8 +213,8 @@ static void every_nth_is_lost(void **state)
     }
 }
 
-/* A unit of k segments moves a model as far as k units of one, and is lost when one of them is. */
-static void a_unit_is_as_many_steps_as_it_has_segments(void **state)
+/* The packet is lost if any of its segments is. */
+static void a_gso_packet_advances_the_model_once_per_segment(void **state)
 {
     (void)state;
     enum { COUNT = 4000, SEGMENTS = 7 };
@@ -224,24 +223,24 @@ static void a_unit_is_as_many_steps_as_it_has_segments(void **state)
                                      correlated(0.02, 0.5)};
     for (size_t i = 0; i < COUNT_OF(faults); i++) {
         uint8_t *single = losses_of(&faults[i], 3, 1, COUNT * SEGMENTS);
-        uint8_t *super = losses_of(&faults[i], 3, SEGMENTS, COUNT);
+        uint8_t *gso = losses_of(&faults[i], 3, SEGMENTS, COUNT);
         size_t losses = 0;
         for (size_t k = 0; k < COUNT; k++) {
             bool any = false;
             for (size_t s = 0; s < SEGMENTS; s++)
                 any |= single[k * SEGMENTS + s];
-            assert_int_equal(super[k], any);
+            assert_int_equal(gso[k], any);
             losses += any;
         }
         assert_compare(losses, >, COUNT / 50);
         assert_compare(losses, <, COUNT);
         free(single);
-        free(super);
+        free(gso);
     }
 }
 
-/* New numbers go on where the old ones were; another model begins in its good state. */
-static void a_change_keeps_the_state_of_a_model(void **state)
+/* Only a switch to another model resets the state to good. */
+static void changing_parameters_keeps_the_loss_model_state(void **state)
 {
     (void)state;
     struct ruleset_fault to_bad = gilbert_elliott(1, 0, 1, 0), stays = gilbert_elliott(0, 0, 1, 0),
@@ -256,7 +255,7 @@ static void a_change_keeps_the_state_of_a_model(void **state)
     harness_push(harness, 1, 0);
     harness_apply(harness, &stays, 1, 0);
     harness_push(harness, 1, 0);
-    harness_apply(harness, &third, 1, 0); /* counts all that there have been */
+    harness_apply(harness, &third, 1, 0); /* `every` also counts the earlier datagrams. */
     for (int i = 0; i < 5; i++)
         harness_push(harness, 1, 0);
     static const bool lost[] = {false, true, true, false, false, false, false, false, false, true};
@@ -268,14 +267,14 @@ static void a_change_keeps_the_state_of_a_model(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(gilbert_elliott_has_its_mean_and_bursts),
-        cmocka_unit_test(markov_has_its_mean_and_bursts),
-        cmocka_unit_test(what_is_lost_alone_is_alone),
+        cmocka_unit_test(gilbert_elliott_has_the_expected_loss_rate_and_bursts),
+        cmocka_unit_test(markov_has_the_expected_loss_rate_and_bursts),
+        cmocka_unit_test(isolated_markov_losses_are_never_consecutive),
         cmocka_unit_test(correlated_loss_keeps_its_mean),
         cmocka_unit_test(a_full_correlation_repeats_the_first_draw),
-        cmocka_unit_test(every_nth_is_lost),
-        cmocka_unit_test(a_unit_is_as_many_steps_as_it_has_segments),
-        cmocka_unit_test(a_change_keeps_the_state_of_a_model),
+        cmocka_unit_test(every_nth_datagram_is_lost),
+        cmocka_unit_test(a_gso_packet_advances_the_model_once_per_segment),
+        cmocka_unit_test(changing_parameters_keeps_the_loss_model_state),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/loss", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* NTP: the server's three times are shifted, and nothing else. */
+/* Tests that the ntp fault shifts the server's three timestamps and changes nothing else. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <endian.h>
@@ -17,7 +17,7 @@ static unsigned char *payload(void *context, struct fault_unit *unit, uint32_t *
     return (unsigned char *)&message;
 }
 
-static struct message answer(double seconds)
+static struct message response(double seconds)
 {
     return (struct message){{0x24, 2},
                             htobe64(STAMP(seconds - 1)),
@@ -26,7 +26,7 @@ static struct message answer(double seconds)
                             htobe64(STAMP(seconds + 0.25))};
 }
 
-/* Eight seconds after the fault was set. */
+/* Sends a message eight seconds after the fault was set, and compares the result with `wanted`. */
 static void expect_change(int64_t offset_ms, int64_t drift_ppb, uint32_t length,
                           struct message sent, struct message wanted)
 {
@@ -44,18 +44,19 @@ static void expect_change(int64_t offset_ms, int64_t drift_ppb, uint32_t length,
     harness_free(harness);
 }
 
-static void answers_are_shifted(void **state)
+static void ntp_response_timestamps_are_shifted(void **state)
 {
     (void)state;
-    expect_change(2500, 0, 48, answer(1000), answer(1002.5));
-    expect_change(-2500, 0, 48, answer(1000), answer(997.5));
-    expect_change(2500, -125000000, 48, answer(1000), answer(1001.5));
-    expect_change(10000, 0, 48, answer(4294967290.0), answer(4)); /* into the next era */
+    expect_change(2500, 0, 48, response(1000), response(1002.5));
+    expect_change(-2500, 0, 48, response(1000), response(997.5));
+    expect_change(2500, -125000000, 48, response(1000), response(1001.5));
+    /* The timestamps wrap into the next NTP era. */
+    expect_change(10000, 0, 48, response(4294967290.0), response(4));
 }
 
-static void other_datagrams_are_not(void **state)
+static void datagrams_other_than_ntp_responses_are_unchanged(void **state)
 {
-    struct message request = answer(1000), refusal = request, other = request;
+    struct message request = response(1000), refusal = request, other = request;
     (void)state;
     request.head[0] = 0x23;
     refusal.head[1] = 0;
@@ -63,14 +64,14 @@ static void other_datagrams_are_not(void **state)
     expect_change(2500, 0, 48, request, request);
     expect_change(2500, 0, 48, refusal, refusal);
     expect_change(2500, 0, 48, other, other);
-    expect_change(2500, 0, 44, answer(1000), answer(1000));
+    expect_change(2500, 0, 44, response(1000), response(1000));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_are_shifted),
-        cmocka_unit_test(other_datagrams_are_not),
+        cmocka_unit_test(ntp_response_timestamps_are_shifted),
+        cmocka_unit_test(datagrams_other_than_ntp_responses_are_unchanged),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Rates that are 0, and rates that flows share (test_pipeline has the rest). */
+/* Tests zero rates, shared rates and queue limits in packets. See also test_pipeline.c. */
 #include "tests/unit/proxy/fault/world.h"
 
 #include "proxy/base/random.h"
@@ -29,7 +29,7 @@ static void at_a_rate_of_zero_nothing_passes(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
-    world_add(world, on_route(0, 1000, false)); /* a burst is no way out */
+    world_add(world, on_route(0, 1000, false)); /* Not even a burst may pass. */
     world_publish(world);
     struct harness *harness = world_begin(world, FAULT_STREAM, 0, 16);
     for (uint64_t i = 0; i < 4; i++)
@@ -49,7 +49,7 @@ static void at_a_rate_of_zero_nothing_passes(void **state)
     world_free(world);
 }
 
-static void a_rate_that_is_raised_from_zero_sends_what_waits(void **state)
+static void raising_a_zero_rate_sends_the_backlog(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -59,7 +59,7 @@ static void a_rate_that_is_raised_from_zero_sends_what_waits(void **state)
     for (int i = 0; i < 3; i++)
         harness_push(harness, 1000, SECOND);
     harness_push_end(harness, SECOND);
-    set_rate(world, 1000000, 5 * SECOND); /* a byte per microsecond, from now on */
+    set_rate(world, 1000000, 5 * SECOND); /* one byte per microsecond */
     harness_push(harness, 500, 5 * SECOND);
     harness_run(harness, 6 * SECOND);
     for (uint32_t i = 0; i < 3; i++)
@@ -69,7 +69,7 @@ static void a_rate_that_is_raised_from_zero_sends_what_waits(void **state)
     world_free(world);
 }
 
-static void a_rate_that_stops_and_goes_on_loses_no_byte(void **state)
+static void pausing_and_resuming_a_rate_loses_no_bytes(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -79,11 +79,11 @@ static void a_rate_that_stops_and_goes_on_loses_no_byte(void **state)
     uint64_t begin_ns = world->now_ns;
     for (int i = 0; i < 4; i++)
         harness_push(harness, 1000, begin_ns);
-    set_rate(world, 0, begin_ns + 1500 * US); /* half of the second is gone */
+    set_rate(world, 0, begin_ns + 1500 * US); /* Half of the second chunk has been sent. */
     assert_int_equal(harness->record_count, 1);
     harness_push(harness, 1000, begin_ns + 10 * MS);
     set_rate(world, 0, begin_ns + 20 * MS);
-    world_fault(world, "f")->rate.burst_bytes = 1; /* a change, but none of the rate */
+    world_fault(world, "f")->rate.burst_bytes = 1; /* The burst changes, but the rate stays 0. */
     set_rate(world, 0, begin_ns + 25 * MS);
     set_rate(world, 500000, begin_ns + 30 * MS);
     harness_run(harness, begin_ns + SECOND);
@@ -93,8 +93,7 @@ static void a_rate_that_stops_and_goes_on_loses_no_byte(void **state)
     world_free(world);
 }
 
-/* Tokens that were there when the rate stopped are there when it goes on. */
-static void a_stop_keeps_the_bucket(void **state)
+static void a_zero_rate_preserves_the_tokens_in_the_bucket(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -109,7 +108,7 @@ static void a_stop_keeps_the_bucket(void **state)
     harness_push(harness, 300, begin_ns + MS);
     assert_int_equal(harness->record_count, 1);
     set_rate(world, 1000000, begin_ns + SECOND);
-    expect_delivered(harness, 1, 1, begin_ns + SECOND); /* 400 tokens are there */
+    expect_delivered(harness, 1, 1, begin_ns + SECOND); /* The bucket still has 400 tokens. */
     harness_run(harness, begin_ns + 2 * SECOND);
     expect_delivered(harness, 2, 2, begin_ns + SECOND + 200 * US);
     world_free(world);
@@ -134,7 +133,7 @@ static void a_stopped_queue_drops_datagrams_above_its_limit(void **state)
     }
 }
 
-/* Everything that leaves, of all flows, in the order of its time. */
+/* Records one delivered unit of any flow. */
 struct departure {
     uint64_t at_ns;
     uint32_t bytes;
@@ -161,8 +160,8 @@ static size_t departures_of(const struct world *world, struct departure *departu
     return count;
 }
 
-/* Many flows that always have something to send: the sum is the rate, to the nanosecond. */
-static void a_shared_rate_is_the_sum_of_its_flows(void **state)
+/* All flows are backlogged, so their total must match the rate to the nanosecond. */
+static void a_shared_rate_limits_the_total_of_all_flows(void **state)
 {
     (void)state;
     enum { FLOWS = 20, UNITS = 50 };
@@ -192,7 +191,7 @@ static void a_shared_rate_is_the_sum_of_its_flows(void **state)
     }
 }
 
-static void each_direction_of_a_route_shares_its_own(void **state)
+static void each_direction_has_its_own_shared_rate(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -209,8 +208,8 @@ static void each_direction_of_a_route_shares_its_own(void **state)
     world_free(world);
 }
 
-/* The rate changes under a backlog of all flows: bytes sent before and after add up. */
-static void a_change_converts_a_shared_clock_once(void **state)
+/* The rate changes while all flows are backlogged. The bytes sent before and after must add up. */
+static void changing_a_shared_rate_rescales_the_backlog_once(void **state)
 {
     (void)state;
     enum { FLOWS = 10, UNITS = 20, BYTES = 1000 };
@@ -226,7 +225,7 @@ static void a_change_converts_a_shared_clock_once(void **state)
             world_begin(world, FAULT_STREAM, f, UNITS);
         for (int i = 0; i < FLOWS * UNITS; i++)
             harness_push(world->flows[i % FLOWS].harness, BYTES, begin_ns);
-        set_rate(world, after[a], changed_ns); /* 50.5 units are gone */
+        set_rate(world, after[a], changed_ns); /* By now, 50.5 units have been sent. */
         uint64_t rate_now = after[a];
         if (rate_now == 0) {
             run_all(world, changed_ns + 100 * SECOND);
@@ -249,8 +248,7 @@ static void a_change_converts_a_shared_clock_once(void **state)
     }
 }
 
-/* A new flow meets the clock as it is. */
-static void a_flow_that_joins_waits_its_turn(void **state)
+static void a_new_flow_queues_behind_the_shared_backlog(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -262,7 +260,7 @@ static void a_flow_that_joins_waits_its_turn(void **state)
     run_all(world, begin_ns + SECOND);
     expect_delivered(world->flows[0].harness, 0, 0, begin_ns + 5 * MS);
     expect_delivered(world->flows[1].harness, 0, 0, begin_ns + 6 * MS);
-    /* and a fault that is set again starts with a new clock */
+    /* A fault that is removed and set again starts with a new clock. */
     harness_push(world_begin(world, FAULT_STREAM, 2, 2), 50000, begin_ns + SECOND);
     struct ruleset_fault fault = *world_fault(world, "f");
     ruleset_remove_fault(&world->ruleset, "f");
@@ -276,8 +274,8 @@ static void a_flow_that_joins_waits_its_turn(void **state)
     world_free(world);
 }
 
-/* From a rate of its own to a shared one and back: what is held is sent again from now on. */
-static void sharing_can_begin_and_end(void **state)
+/* Each switch reschedules the held units. */
+static void a_rate_can_switch_between_shared_and_per_flow(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -290,10 +288,10 @@ static void sharing_can_begin_and_end(void **state)
                          begin_ns);
     world_fault(world, "f")->rate.shared = true;
     world->now_ns = begin_ns + MS;
-    world_publish(world); /* three are left of each */
+    world_publish(world); /* Each flow has three units left. */
     world_fault(world, "f")->rate.shared = false;
     world->now_ns = begin_ns + 5 * MS;
-    world_publish(world); /* four went at the shared rate: those of flow 0 first */
+    world_publish(world); /* Four units left at the shared rate, starting with flow 0. */
     run_all(world, begin_ns + SECOND);
     for (uint32_t i = 0; i < 4; i++)
         expect_delivered(world->flows[0].harness, i, i, begin_ns + (i + 1) * MS);
@@ -304,7 +302,7 @@ static void sharing_can_begin_and_end(void **state)
     world_free(world);
 }
 
-static void datagrams_share_a_queue(void **state)
+static void datagram_flows_with_a_shared_rate_share_the_queue_limit(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -327,8 +325,8 @@ static void datagrams_share_a_queue(void **state)
     world_free(world);
 }
 
-/* Another stage in front delivers into the shared rate while the plan changes. */
-static void units_that_come_during_a_change_are_in_the_right_terms(void **state)
+/* An earlier stage releases units into the shared rate while the plan changes. */
+static void chunks_arriving_during_a_rate_change_use_the_new_rate(void **state)
 {
     (void)state;
     enum { FLOWS = 8 };
@@ -343,7 +341,7 @@ static void units_that_come_during_a_change_are_in_the_right_terms(void **state)
         harness_push(harness, 1000, begin_ns);
         harness_push(harness, 1000, begin_ns);
     }
-    set_rate(world, 1000, begin_ns + 10 * MS); /* just when the latency lets all go */
+    set_rate(world, 1000, begin_ns + 10 * MS); /* The latency releases all units at this time. */
     run_all(world, begin_ns + 100 * SECOND);
     size_t count = departures_of(world, departures, COUNT_OF(departures));
     assert_int_equal(count, FLOWS * 2);
@@ -353,9 +351,9 @@ static void units_that_come_during_a_change_are_in_the_right_terms(void **state)
     world_free(world);
 }
 
-/* One link with a rate of a byte per microsecond and datagrams of random size at random times,
- * beside a model: the times at which those that were let in have gone. */
-static void a_queue_in_packets_holds_so_many(void **state)
+/* Sends random datagrams at one byte per microsecond, and compares drops and departure times with a
+ * model. */
+static void queue_packets_limits_the_number_of_queued_datagrams(void **state)
 {
     (void)state;
     enum { DATAGRAMS = 2000 };
@@ -371,7 +369,7 @@ static void a_queue_in_packets_holds_so_many(void **state)
             static uint64_t gone_ns[DATAGRAMS];
             static uint32_t sizes[DATAGRAMS];
             uint64_t now_ns = world->now_ns, last_ns = now_ns, dropped = 0;
-            size_t first = 0, end = 0; /* of those that wait */
+            size_t first = 0, end = 0; /* the range of queued datagrams */
             for (size_t i = 0; i < DATAGRAMS; i++) {
                 uint32_t size = 1 + (uint32_t)random_below(random_next(&dice), 1500);
                 uint64_t waiting = 0;
@@ -404,8 +402,8 @@ static void a_queue_in_packets_holds_so_many(void **state)
     }
 }
 
-/* More than the default of 64 KiB, which a limit in packets is in place of. */
-static void a_queue_in_packets_has_no_default_in_bytes(void **state)
+/* The queue here exceeds the default of 64 KiB. */
+static void queue_packets_replaces_the_default_byte_limit(void **state)
 {
     (void)state;
     struct ruleset_fault fault = rate("f", 1000, 0, 0);
@@ -425,19 +423,19 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(at_a_rate_of_zero_nothing_passes),
-        cmocka_unit_test(a_rate_that_is_raised_from_zero_sends_what_waits),
-        cmocka_unit_test(a_rate_that_stops_and_goes_on_loses_no_byte),
-        cmocka_unit_test(a_stop_keeps_the_bucket),
+        cmocka_unit_test(raising_a_zero_rate_sends_the_backlog),
+        cmocka_unit_test(pausing_and_resuming_a_rate_loses_no_bytes),
+        cmocka_unit_test(a_zero_rate_preserves_the_tokens_in_the_bucket),
         cmocka_unit_test(a_stopped_queue_drops_datagrams_above_its_limit),
-        cmocka_unit_test(a_shared_rate_is_the_sum_of_its_flows),
-        cmocka_unit_test(each_direction_of_a_route_shares_its_own),
-        cmocka_unit_test(a_change_converts_a_shared_clock_once),
-        cmocka_unit_test(a_flow_that_joins_waits_its_turn),
-        cmocka_unit_test(sharing_can_begin_and_end),
-        cmocka_unit_test(datagrams_share_a_queue),
-        cmocka_unit_test(units_that_come_during_a_change_are_in_the_right_terms),
-        cmocka_unit_test(a_queue_in_packets_holds_so_many),
-        cmocka_unit_test(a_queue_in_packets_has_no_default_in_bytes),
+        cmocka_unit_test(a_shared_rate_limits_the_total_of_all_flows),
+        cmocka_unit_test(each_direction_has_its_own_shared_rate),
+        cmocka_unit_test(changing_a_shared_rate_rescales_the_backlog_once),
+        cmocka_unit_test(a_new_flow_queues_behind_the_shared_backlog),
+        cmocka_unit_test(a_rate_can_switch_between_shared_and_per_flow),
+        cmocka_unit_test(datagram_flows_with_a_shared_rate_share_the_queue_limit),
+        cmocka_unit_test(chunks_arriving_during_a_rate_change_use_the_new_rate),
+        cmocka_unit_test(queue_packets_limits_the_number_of_queued_datagrams),
+        cmocka_unit_test(queue_packets_replaces_the_default_byte_limit),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/rate", tests, NULL, NULL);
 }

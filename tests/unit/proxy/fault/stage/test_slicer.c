@@ -1,4 +1,4 @@
-/* Slicer: the sizes of the pieces, and the pauses between them. */
+/* Tests the sizes of the slicer's pieces, and the pauses between them. */
 #include "tests/unit/proxy/fault/harness.h"
 
 #include <math.h>
@@ -12,7 +12,7 @@ static struct ruleset_fault slicer(uint64_t average, uint64_t variation, uint64_
     return fault;
 }
 
-/* As a plane does: asks for each piece, and pushes it. */
+/* Queries the size of each piece and pushes it, as the stream plane does. */
 static void slice(struct harness *harness, uint64_t bytes, uint64_t now_ns)
 {
     while (bytes > 0) {
@@ -23,7 +23,7 @@ static void slice(struct harness *harness, uint64_t bytes, uint64_t now_ns)
     }
 }
 
-static void pieces_are_of_the_size_that_was_asked(void **state)
+static void pieces_have_the_configured_size(void **state)
 {
     (void)state;
     static const struct {
@@ -57,8 +57,8 @@ static void pieces_are_of_the_size_that_was_asked(void **state)
     }
 }
 
-/* Pieces that wait in front of the slicer are of as many sizes. */
-static void sizes_differ_behind_a_latency(void **state)
+/* The sizes must not depend on whether pieces wait in an earlier stage. */
+static void piece_sizes_still_vary_after_a_latency_stage(void **state)
 {
     (void)state;
     struct ruleset_fault alone = slicer(1000, 900, 0);
@@ -85,7 +85,7 @@ static void sizes_differ_behind_a_latency(void **state)
     harness_free(delayed);
 }
 
-static void pieces_are_spaced(void **state)
+static void pieces_are_separated_by_the_delay(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 16);
@@ -97,9 +97,9 @@ static void pieces_are_spaced(void **state)
     expect_delivered(harness, 0, 0, MS);
     expect_delivered(harness, 1, 1, 6 * MS);
     expect_delivered(harness, 2, 2, 11 * MS);
-    expect_delivered(harness, 3, 3, 11 * MS); /* the end needs no pause */
+    expect_delivered(harness, 3, 3, 11 * MS); /* The end of the stream needs no pause. */
     assert_false(harness->records[3].alone);
-    slice(harness, 10, 12 * MS); /* a pause is from piece to piece, not from the arrival */
+    slice(harness, 10, 12 * MS); /* The pause counts from the previous piece, not from arrival. */
     slice(harness, 10, 100 * MS);
     harness_run(harness, SECOND);
     expect_delivered(harness, 4, 4, 16 * MS);
@@ -118,7 +118,7 @@ static void an_average_of_zero_slices_nothing(void **state)
     expect_delivered(harness, 0, 0, 0);
     assert_false(harness->records[0].alone);
     assert_int_equal(harness->touched[0], 0);
-    /* switched off while pieces wait: they go, and nothing overtakes them */
+    /* Disabling the slicer releases the held pieces in order. */
     harness_apply(harness, &sliced, 1, 0);
     slice(harness, 20, 0);
     harness_apply(harness, &whole, 1, MS);
@@ -129,9 +129,7 @@ static void an_average_of_zero_slices_nothing(void **state)
     harness_free(harness);
 }
 
-/* Ten pieces and the end; the pause is another one while they wait, and then for those that come.
- */
-static void what_waits_is_spaced_anew(void **state)
+static void changing_the_delay_reschedules_held_pieces(void **state)
 {
     (void)state;
     static const uint64_t pauses_ns[] = {MS, 4 * MS, 5 * MS, 30 * MS};
@@ -141,7 +139,7 @@ static void what_waits_is_spaced_anew(void **state)
         harness_apply(harness, &before, 1, 0);
         slice(harness, 100, 0);
         harness_push_end(harness, 0);
-        harness_apply(harness, &after, 1, 7 * MS); /* two are through, the last one at 5 ms */
+        harness_apply(harness, &after, 1, 7 * MS); /* Two pieces have left, the second at 5 ms. */
         harness_run(harness, SECOND);
         expect_delivered(harness, 1, 1, 5 * MS);
         uint64_t due_ns = 5 * MS;
@@ -155,7 +153,7 @@ static void what_waits_is_spaced_anew(void **state)
     }
 }
 
-/* A pause that nobody waits for is another one, too. */
+/* The change must apply even if no piece is queued at the time. */
 static void the_next_piece_has_the_new_pause(void **state)
 {
     (void)state;
@@ -171,7 +169,7 @@ static void the_next_piece_has_the_new_pause(void **state)
     harness_free(harness);
 }
 
-static void the_smallest_wish_wins(void **state)
+static void the_smallest_chunk_size_of_all_stages_applies(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 1);
@@ -190,13 +188,13 @@ static void the_smallest_wish_wins(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_are_of_the_size_that_was_asked),
-        cmocka_unit_test(sizes_differ_behind_a_latency),
-        cmocka_unit_test(pieces_are_spaced),
+        cmocka_unit_test(pieces_have_the_configured_size),
+        cmocka_unit_test(piece_sizes_still_vary_after_a_latency_stage),
+        cmocka_unit_test(pieces_are_separated_by_the_delay),
         cmocka_unit_test(an_average_of_zero_slices_nothing),
-        cmocka_unit_test(what_waits_is_spaced_anew),
+        cmocka_unit_test(changing_the_delay_reschedules_held_pieces),
         cmocka_unit_test(the_next_piece_has_the_new_pause),
-        cmocka_unit_test(the_smallest_wish_wins),
+        cmocka_unit_test(the_smallest_chunk_size_of_all_stages_applies),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/slicer", tests, NULL, NULL);
 }

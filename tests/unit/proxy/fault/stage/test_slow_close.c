@@ -1,4 +1,4 @@
-/* Slow_close: the end of a stream is late, its bytes are not. */
+/* Tests that slow_close delays the end of a stream, but not its data. */
 #include "tests/unit/proxy/fault/harness.h"
 
 static struct ruleset_fault slow_close(uint64_t delay_ns)
@@ -8,7 +8,7 @@ static struct ruleset_fault slow_close(uint64_t delay_ns)
     return fault;
 }
 
-static void only_the_end_is_delayed(void **state)
+static void only_the_end_of_the_stream_is_delayed(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -26,7 +26,7 @@ static void only_the_end_is_delayed(void **state)
     harness_free(harness);
 }
 
-static void without_a_delay_nothing_is(void **state)
+static void a_zero_delay_has_no_effect(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 2);
@@ -38,9 +38,9 @@ static void without_a_delay_nothing_is(void **state)
     harness_free(harness);
 }
 
-/* The new delay counts from when the end came; one that is over by then lets it go at once. A reset
- * stays behind the FIN. */
-static void what_waits_has_the_new_delay(void **state)
+/* The new delay counts from the FIN's arrival, which leaves at once if that is already over. A
+ * reset stays behind the FIN. */
+static void changing_the_delay_reschedules_a_held_fin(void **state)
 {
     (void)state;
     static const struct {
@@ -64,8 +64,8 @@ static void what_waits_has_the_new_delay(void **state)
     }
 }
 
-/* Delays add up along the chain, and the end keeps its place behind the bytes. */
-static void the_end_follows_delayed_bytes(void **state)
+/* Delays add up along the chain. */
+static void a_fin_never_overtakes_delayed_data(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -76,17 +76,17 @@ static void the_end_follows_delayed_bytes(void **state)
     harness_push_end(harness, 0);
     harness_run(harness, SECOND);
     expect_delivered(harness, 0, 0, 120 * MS);
-    expect_delivered(harness, 1, 1, 120 * MS); /* an end is no byte to a rate */
+    expect_delivered(harness, 1, 1, 120 * MS); /* The end of the stream uses no bandwidth. */
     harness_free(harness);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_end_is_delayed),
-        cmocka_unit_test(without_a_delay_nothing_is),
-        cmocka_unit_test(what_waits_has_the_new_delay),
-        cmocka_unit_test(the_end_follows_delayed_bytes),
+        cmocka_unit_test(only_the_end_of_the_stream_is_delayed),
+        cmocka_unit_test(a_zero_delay_has_no_effect),
+        cmocka_unit_test(changing_the_delay_reschedules_a_held_fin),
+        cmocka_unit_test(a_fin_never_overtakes_delayed_data),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/slow_close", tests, NULL, NULL);
 }

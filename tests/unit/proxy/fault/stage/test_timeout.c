@@ -1,4 +1,4 @@
-/* Timeout and reset_peer: what they drop and hold, and when they end the connection. */
+/* Tests what timeout and reset_peer drop and hold, and when they end the connection. */
 #include "tests/unit/proxy/fault/world.h"
 
 static struct ruleset_fault timeout(const char *name, uint64_t timeout_ns)
@@ -22,7 +22,7 @@ static void expect_ended(const struct harness *harness, enum fault_end how, uint
     assert_int_equal(harness->end_slot, slot);
 }
 
-static void data_is_dropped_until_the_end(void **state)
+static void data_is_dropped_until_the_timeout_ends_the_connection(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {timeout("t", 50 * MS), reset_peer("r", 50 * MS)};
@@ -36,14 +36,14 @@ static void data_is_dropped_until_the_end(void **state)
         assert_int_equal(harness->record_count, 5);
         for (size_t k = 0; k < 5; k++)
             assert_int_equal(harness->records[k].cause, FAULT_CAUSE_DISCARD);
-        assert_int_equal(harness->end_count, 0); /* chunks don't put it off, either */
+        assert_int_equal(harness->end_count, 0); /* The data must not change the deadline. */
         harness_run(harness, 7 + 50 * MS - 1);
         assert_int_equal(harness->end_count, 0);
         harness_run(harness, 7 + 50 * MS);
         expect_ended(harness, i ? FAULT_END_RESET : FAULT_END_CLOSE, 0);
         assert_int_equal(harness->touched[0], 6);
         assert_int_equal(fault_pipeline_next_due(&harness->pipeline), FAULT_NEVER);
-        harness_push(harness, 10, SECOND); /* until the plane has closed it */
+        harness_push(harness, 10, SECOND); /* Data is dropped until the plane closes the socket. */
         assert_int_equal(harness->records[5].cause, FAULT_CAUSE_DISCARD);
         harness_run(harness, 2 * SECOND);
         harness_apply(harness, NULL, 0, 3 * SECOND);
@@ -52,7 +52,7 @@ static void data_is_dropped_until_the_end(void **state)
     }
 }
 
-static void an_idle_connection_ends_too(void **state)
+static void an_idle_connection_is_also_reset(void **state)
 {
     (void)state;
     struct ruleset_fault fault = reset_peer("r", MS);
@@ -64,7 +64,7 @@ static void an_idle_connection_ends_too(void **state)
     harness_free(harness);
 }
 
-static void a_reset_without_delay_is_at_once(void **state)
+static void a_reset_without_delay_is_immediate(void **state)
 {
     (void)state;
     struct ruleset_fault fault = reset_peer("r", 0);
@@ -74,7 +74,7 @@ static void a_reset_without_delay_is_at_once(void **state)
     harness_free(harness);
 }
 
-static void a_reset_can_wait_for_data_or_the_end(void **state)
+static void a_reset_can_wait_for_data_or_a_fin(void **state)
 {
     (void)state;
     struct ruleset_fault fault = reset_peer("r", 50 * MS);
@@ -96,7 +96,7 @@ static void a_reset_can_wait_for_data_or_the_end(void **state)
     }
 }
 
-static void an_idle_timeout_restarts_with_data_and_closes_at_the_end(void **state)
+static void an_idle_timeout_restarts_with_data_and_closes_at_a_fin(void **state)
 {
     (void)state;
     struct ruleset_fault fault = timeout("t", 50 * MS);
@@ -119,7 +119,7 @@ static void an_idle_timeout_restarts_with_data_and_closes_at_the_end(void **stat
     harness_free(harness);
 }
 
-static void a_timeout_of_zero_never_ends_it(void **state)
+static void a_timeout_of_zero_never_closes_the_connection(void **state)
 {
     (void)state;
     struct ruleset_fault fault = timeout("t", 0);
@@ -154,7 +154,7 @@ static void the_end_of_the_stream_is_held(void **state)
     }
 }
 
-static void a_change_counts_from_when_they_met(void **state)
+static void a_changed_timeout_keeps_its_start_time(void **state)
 {
     (void)state;
     struct ruleset_fault before = timeout("t", SECOND), after = timeout("t", 30 * MS),
@@ -168,12 +168,12 @@ static void a_change_counts_from_when_they_met(void **state)
     harness_apply(harness, &after, 1, 30 * MS);
     harness_run(harness, 39 * MS);
     assert_int_equal(harness->end_count, 0);
-    harness_apply(harness, &shorter, 1, 39 * MS); /* over already */
+    harness_apply(harness, &shorter, 1, 39 * MS); /* This timeout has already expired. */
     expect_ended(harness, FAULT_END_CLOSE, 0);
     harness_free(harness);
 }
 
-static void removing_a_timeout_ends_what_it_was_on(void **state)
+static void removing_a_timeout_closes_the_affected_connections(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -190,7 +190,7 @@ static void removing_a_timeout_ends_what_it_was_on(void **state)
     }
     assert_compare(hits, >, 10);
     assert_compare(hits, <, 30);
-    ruleset_remove_fault(&world->ruleset, "l"); /* something else */
+    ruleset_remove_fault(&world->ruleset, "l"); /* Removing another fault closes nothing. */
     world_publish(world);
     uint16_t slot = fault_plan_fault_slot(world->plan, "t", NULL);
     for (size_t k = 0; k < COUNT_OF(hit); k++)
@@ -205,8 +205,8 @@ static void removing_a_timeout_ends_what_it_was_on(void **state)
     world_free(world);
 }
 
-/* A stream with a gap doesn't go on: to be spared, or out of the window, is as good as removed. */
-static void no_stream_goes_on_with_a_gap(void **state)
+/* This holds whether the fault is removed, spares the flow, or is postponed by after_ns. */
+static void a_stream_that_lost_data_is_reset_when_the_fault_stops(void **state)
 {
     (void)state;
     for (int way = 0; way < 3; way++)
@@ -232,7 +232,7 @@ static void no_stream_goes_on_with_a_gap(void **state)
         }
 }
 
-static void it_begins_with_its_window(void **state)
+static void after_ns_delays_the_start_of_a_timeout(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -249,7 +249,7 @@ static void it_begins_with_its_window(void **state)
     assert_int_equal(harness->records[1].cause, FAULT_CAUSE_DISCARD);
     harness_run(harness, begun_ns + 30 * MS);
     expect_ended(harness, FAULT_END_CLOSE, 0);
-    /* before the window there is nothing to end */
+    /* Removing the fault before after_ns is over leaves the connection open. */
     struct harness *other = world_begin(world, FAULT_STREAM, 1, 8);
     ruleset_remove_fault(&world->ruleset, "t");
     world_publish(world);
@@ -257,8 +257,7 @@ static void it_begins_with_its_window(void **state)
     world_free(world);
 }
 
-/* What has gone by the fault before goes on; what is behind it in the chain sees nothing more. */
-static void the_rest_of_the_chain_goes_on(void **state)
+static void data_already_past_a_new_timeout_stage_is_delivered(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {latency("a", "n1->n2", 10 * MS),
@@ -272,18 +271,18 @@ static void the_rest_of_the_chain_goes_on(void **state)
     fault_pipeline_apply(&harness->pipeline, before, 2, 0);
     harness_push(harness, 10, 0);
     harness_push(harness, 10, 8 * MS);
-    harness_run(harness, 12 * MS); /* one in each */
+    harness_run(harness, 12 * MS); /* Each stage now holds one unit. */
     fault_pipeline_apply(&harness->pipeline, entries, 3, 12 * MS);
     harness_run(harness, SECOND);
     assert_int_equal(harness->record_count, 2);
-    assert_int_equal(harness->records[0].id, 1); /* dropped at 18 ms, as the later one of the run */
+    assert_int_equal(harness->records[0].id, 1); /* The later unit is dropped first, at 18 ms. */
     assert_int_equal(harness->records[0].cause, FAULT_CAUSE_DISCARD);
     assert_int_equal(harness->records[0].at_ns, 18 * MS);
     expect_delivered(harness, 1, 0, 20 * MS);
     harness_free(harness);
 }
 
-static void a_sink_need_not_hear_of_ends(void **state)
+static void the_end_callback_is_optional(void **state)
 {
     (void)state;
     struct ruleset_fault fault = reset_peer("r", 0);
@@ -295,14 +294,14 @@ static void a_sink_need_not_hear_of_ends(void **state)
     harness_free(harness);
 }
 
-static void two_of_them_end_it_once(void **state)
+static void two_faults_end_a_connection_only_once(void **state)
 {
     (void)state;
     struct ruleset_fault faults[] = {reset_peer("r", 2 * MS), timeout("t", MS)};
     struct harness *harness = harness_create(FAULT_STREAM, 0, 1);
     harness_apply(harness, faults, 2, 0);
     assert_int_equal(fault_pipeline_next_due(&harness->pipeline), MS);
-    harness_run(harness, SECOND); /* late: the reset comes first in the chain */
+    harness_run(harness, SECOND); /* Both are overdue, and the reset is first in the chain. */
     assert_int_equal(harness->end_count, 1);
     harness_free(harness);
 }
@@ -310,20 +309,20 @@ static void two_of_them_end_it_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(data_is_dropped_until_the_end),
-        cmocka_unit_test(an_idle_connection_ends_too),
-        cmocka_unit_test(a_reset_without_delay_is_at_once),
-        cmocka_unit_test(a_reset_can_wait_for_data_or_the_end),
-        cmocka_unit_test(an_idle_timeout_restarts_with_data_and_closes_at_the_end),
-        cmocka_unit_test(a_timeout_of_zero_never_ends_it),
+        cmocka_unit_test(data_is_dropped_until_the_timeout_ends_the_connection),
+        cmocka_unit_test(an_idle_connection_is_also_reset),
+        cmocka_unit_test(a_reset_without_delay_is_immediate),
+        cmocka_unit_test(a_reset_can_wait_for_data_or_a_fin),
+        cmocka_unit_test(an_idle_timeout_restarts_with_data_and_closes_at_a_fin),
+        cmocka_unit_test(a_timeout_of_zero_never_closes_the_connection),
         cmocka_unit_test(the_end_of_the_stream_is_held),
-        cmocka_unit_test(a_change_counts_from_when_they_met),
-        cmocka_unit_test(removing_a_timeout_ends_what_it_was_on),
-        cmocka_unit_test(no_stream_goes_on_with_a_gap),
-        cmocka_unit_test(it_begins_with_its_window),
-        cmocka_unit_test(the_rest_of_the_chain_goes_on),
-        cmocka_unit_test(a_sink_need_not_hear_of_ends),
-        cmocka_unit_test(two_of_them_end_it_once),
+        cmocka_unit_test(a_changed_timeout_keeps_its_start_time),
+        cmocka_unit_test(removing_a_timeout_closes_the_affected_connections),
+        cmocka_unit_test(a_stream_that_lost_data_is_reset_when_the_fault_stops),
+        cmocka_unit_test(after_ns_delays_the_start_of_a_timeout),
+        cmocka_unit_test(data_already_past_a_new_timeout_stage_is_delivered),
+        cmocka_unit_test(the_end_callback_is_optional),
+        cmocka_unit_test(two_faults_end_a_connection_only_once),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/timeout", tests, NULL, NULL);
 }

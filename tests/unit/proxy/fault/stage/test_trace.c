@@ -1,4 +1,5 @@
-/* Trace: beside a model that plays every opportunity, as mahimahi does. */
+/* Tests the trace fault against a model that replays each delivery opportunity, as mahimahi
+ * does. */
 #include "tests/unit/proxy/fault/world.h"
 
 #include "proxy/base/random.h"
@@ -23,7 +24,7 @@ static void set_table(struct world *world, const char *name, const int32_t *valu
     ruleset_set_table(&world->ruleset, &table);
 }
 
-/* A world with a trace on n1->n2, in force at 1 s, when the flow begins. */
+/* Returns a world with a trace on n1->n2 that becomes active at 1 s. */
 static struct world *world_with_trace(const int32_t *values, size_t count, uint64_t queue_bytes)
 {
     struct world *world = world_create(1);
@@ -44,11 +45,10 @@ static void each_opportunity_carries_1500_bytes(void **state)
         uint32_t bytes;
         uint64_t ms;
     } cases[] = {
-        {1500, 0},                       /* at once */
-        {1500, 10},                      /* the two at 10 ms */
-        {700, 10},  {800, 10},  {1, 30}, /* the last of the first round */
-        {1499, 30}, {3000, 40},          /* 0 of the second round is at 30 as well, then 40 */
-        {1501, 60},                      /* 40, 60 */
+        {1500, 0},  {1500, 10},          /* There are two opportunities at 10 ms. */
+        {700, 10},  {800, 10},  {1, 30}, /* The first round ends at 30 ms. */
+        {1499, 30}, {3000, 40},          /* The second round begins at 30 ms too. */
+        {1501, 60},                      /* This uses the opportunities at 40 and 60 ms. */
         {1499, 60},
     };
     for (size_t i = 0; i < COUNT_OF(cases); i++)
@@ -57,7 +57,7 @@ static void each_opportunity_carries_1500_bytes(void **state)
     harness_run(harness, begin_ns + SECOND);
     for (size_t i = 0; i < COUNT_OF(cases); i++)
         expect_delivered(harness, i, i, begin_ns + cases[i].ms * MS);
-    expect_delivered(harness, 9, 9, begin_ns + 60 * MS); /* the end needs no room */
+    expect_delivered(harness, 9, 9, begin_ns + 60 * MS); /* The end uses no capacity. */
     assert_int_equal(harness->touched[0], 9);
     assert_int_equal(fault_pipeline_next_chunk(&harness->pipeline, 65536), CARRIES);
     world_free(world);
@@ -74,7 +74,7 @@ static void unused_opportunities_are_lost(void **state)
         uint64_t at_ns, due_ns;
     } cases[] = {
         {0, 5 * MS},
-        {5 * MS, 5 * MS}, /* it has room for 500 more */
+        {5 * MS, 5 * MS}, /* The same opportunity still has room. */
         {5 * MS + 1, 10 * MS},
         {20 * MS, 20 * MS}, /* the end of the second round */
         {20 * MS + 1, 25 * MS},
@@ -91,15 +91,15 @@ static void unused_opportunities_are_lost(void **state)
     world_free(world);
 }
 
-/* The time of opportunity n of a table, by counting. */
+/* Returns the time of the opportunity with this number. */
 static uint64_t played_ns(const int32_t *values, size_t count, size_t number)
 {
     uint64_t round = number / count;
     return (round * (uint64_t)values[count - 1] + (uint64_t)values[number % count]) * MS;
 }
 
-/* Random tables, sizes and arrivals: the model goes through all opportunities one by one. */
-static void the_model_agrees(void **state)
+/* The model steps through every opportunity, for random tables, sizes and arrival times. */
+static void departure_times_match_a_reference_model(void **state)
 {
     (void)state;
     enum { UNITS = 200 };
@@ -145,7 +145,7 @@ static void a_full_queue_drops_datagrams(void **state)
     for (int i = 0; i < 2; i++) {
         struct world *world = world_with_trace(values, 1, i ? 3000 : 0);
         struct harness *harness = world_begin(world, FAULT_DATAGRAM, 0, 100);
-        size_t fit = i ? 2 : 43; /* 64 KiB */
+        size_t fit = i ? 2 : 43; /* 43 datagrams fit in 64 KiB. */
         for (size_t k = 0; k < fit + 2; k++)
             harness_push(harness, 1500, world->now_ns);
         assert_int_equal(harness->record_count, 2);
@@ -157,30 +157,29 @@ static void a_full_queue_drops_datagrams(void **state)
     }
 }
 
-/* What the trace lets through in its best second fits, wherever that second is. */
-static void the_default_queue_holds_a_second(void **state)
+static void the_default_queue_holds_the_busiest_second_of_the_trace(void **state)
 {
     (void)state;
     enum { BURST = 200 };
-    int32_t burst[BURST + 1], around[BURST + 1];
+    int32_t burst[BURST + 1], wrapping[BURST + 1];
     for (int i = 0; i < BURST; i++) {
         burst[i] = 5000 + i;
-        around[i] = i < BURST / 2 ? i : 9900; /* its last ones and, in the next round, its first */
+        wrapping[i] = i < BURST / 2 ? i : 9900; /* The busiest second spans two rounds. */
     }
     burst[BURST] = 9000;
-    around[BURST] = 10000;
+    wrapping[BURST] = 10000;
     static const int32_t fast[] = {1}, uneven[] = {0, 300};
     const struct {
         const int32_t *values;
         size_t count, fit;
     } cases[] = {{burst, BURST + 1, BURST},
-                 {around, BURST + 1, BURST + 1},
+                 {wrapping, BURST + 1, BURST + 1},
                  {fast, 1, 1000},
                  {uneven, 2, 43}};
     for (size_t i = 0; i < COUNT_OF(cases); i++) {
         struct world *world = world_with_trace(cases[i].values, cases[i].count, 0);
         struct harness *harness = world_begin(world, FAULT_DATAGRAM, 0, 1100);
-        world->now_ns += MS / 2; /* nothing leaves at once */
+        world->now_ns += MS / 2; /* No opportunity is at this time. */
         for (size_t k = 0; k < cases[i].fit + 1; k++)
             harness_push(harness, 1500, world->now_ns);
         assert_int_equal(harness->record_count, 1);
@@ -190,8 +189,7 @@ static void the_default_queue_holds_a_second(void **state)
     }
 }
 
-/* A stream is told instead not to push. */
-static void a_full_queue_holds_a_stream_back(void **state)
+static void a_full_queue_applies_backpressure_to_a_stream(void **state)
 {
     (void)state;
     static const int32_t values[] = {10};
@@ -207,13 +205,13 @@ static void a_full_queue_holds_a_stream_back(void **state)
     world_free(world);
 }
 
-static void a_queue_in_packets_has_no_default_in_bytes(void **state)
+static void queue_packets_replaces_the_default_byte_limit(void **state)
 {
     (void)state;
     static const int32_t values[] = {1000};
     struct world *world = world_create(1);
     struct ruleset_fault fault = trace("t", 0);
-    fault.trace.queue_packets = 60; /* of 1500 bytes: above 64 KiB */
+    fault.trace.queue_packets = 60; /* At 1500 bytes each, this exceeds 64 KiB. */
     set_table(world, "t", values, 1);
     world_add(world, fault);
     world_publish(world);
@@ -223,7 +221,7 @@ static void a_queue_in_packets_has_no_default_in_bytes(void **state)
     assert_int_equal(harness->record_count, 2);
     assert_int_equal(harness->records[0].id, 60);
     assert_int_equal(harness->records[1].cause, FAULT_CAUSE_QUEUE);
-    harness_run(harness, world->now_ns + SECOND); /* one has gone */
+    harness_run(harness, world->now_ns + SECOND); /* One datagram leaves. */
     harness_push(harness, 1, world->now_ns + SECOND);
     harness_push(harness, 1, world->now_ns + SECOND);
     assert_int_equal(harness->record_count, 4);
@@ -233,8 +231,8 @@ static void a_queue_in_packets_has_no_default_in_bytes(void **state)
     world_free(world);
 }
 
-/* A fast link is read in what leaves together, a slow one by 1500 bytes. */
-static void chunks_are_what_leaves_together(void **state)
+/* A fast link is therefore read in large chunks, and a slow one 1500 bytes at a time. */
+static void the_chunk_size_covers_simultaneous_opportunities(void **state)
 {
     (void)state;
     static const int32_t values[] = {5, 9, 9, 9, 12};
@@ -255,8 +253,8 @@ static void chunks_are_what_leaves_together(void **state)
     world_free(world);
 }
 
-/* The same values in a new plan are no change; others begin anew, for what waits as well. */
-static void another_table_begins_anew(void **state)
+/* Held units are rescheduled too. A new plan with the same values changes nothing. */
+static void changing_the_table_restarts_the_trace(void **state)
 {
     (void)state;
     static const int32_t slow[] = {0, 1000}, fast[] = {2};
@@ -281,7 +279,7 @@ static void another_table_begins_anew(void **state)
     world_free(world);
 }
 
-static void a_window_begins_the_trace(void **state)
+static void after_ns_delays_the_start_of_the_trace(void **state)
 {
     (void)state;
     static const int32_t values[] = {7};
@@ -300,7 +298,7 @@ static void a_window_begins_the_trace(void **state)
     world_free(world);
 }
 
-static void a_plan_keeps_its_tables(void **state)
+static void a_plan_owns_its_tables_and_detects_changed_values(void **state)
 {
     (void)state;
     static const int32_t values[] = {3, 4};
@@ -325,8 +323,7 @@ static void a_plan_keeps_its_tables(void **state)
     world_free(world);
 }
 
-/* As far away as it gets: nothing overflows. */
-static void the_longest_trace_is_no_problem(void **state)
+static void the_longest_trace_does_not_overflow(void **state)
 {
     (void)state;
     static const int32_t values[] = {INT32_MAX};
@@ -346,16 +343,16 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_opportunity_carries_1500_bytes),
         cmocka_unit_test(unused_opportunities_are_lost),
-        cmocka_unit_test(the_model_agrees),
+        cmocka_unit_test(departure_times_match_a_reference_model),
         cmocka_unit_test(a_full_queue_drops_datagrams),
-        cmocka_unit_test(the_default_queue_holds_a_second),
-        cmocka_unit_test(a_full_queue_holds_a_stream_back),
-        cmocka_unit_test(a_queue_in_packets_has_no_default_in_bytes),
-        cmocka_unit_test(chunks_are_what_leaves_together),
-        cmocka_unit_test(another_table_begins_anew),
-        cmocka_unit_test(a_window_begins_the_trace),
-        cmocka_unit_test(a_plan_keeps_its_tables),
-        cmocka_unit_test(the_longest_trace_is_no_problem),
+        cmocka_unit_test(the_default_queue_holds_the_busiest_second_of_the_trace),
+        cmocka_unit_test(a_full_queue_applies_backpressure_to_a_stream),
+        cmocka_unit_test(queue_packets_replaces_the_default_byte_limit),
+        cmocka_unit_test(the_chunk_size_covers_simultaneous_opportunities),
+        cmocka_unit_test(changing_the_table_restarts_the_trace),
+        cmocka_unit_test(after_ns_delays_the_start_of_the_trace),
+        cmocka_unit_test(a_plan_owns_its_tables_and_detects_changed_values),
+        cmocka_unit_test(the_longest_trace_does_not_overflow),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/trace", tests, NULL, NULL);
 }
