@@ -7,12 +7,13 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/io/loop.h"
 
-/* What has waited for longer is taken as having come now: somebody has set the clock. */
+/* An older timestamp suggests that the wall clock was stepped, so the packet counts as arriving
+ * now. */
 #define ARRIVAL_AGE_MAX_NS (60 * NS_PER_S)
 
-/* Returns the loop's clock, read just after *wall_ns. Packets seem later by the time between the
- * two, never earlier. A thread that loses its processor there would take a packet from before a
- * heal for one after it, so the closest of a few readings counts. */
+/* Reads the wall clock into *wall_ns, and then returns the loop's clock. The gap between the two
+ * readings makes packets seem later, never earlier. If the thread were preempted there, a packet
+ * sent during a partition could seem to follow its end, so the closest of a few pairs is used. */
 static inline uint64_t arrival_read_clocks(const struct loop *loop, int64_t *wall_ns)
 {
     enum { TRIES = 3, CLOSE_NS = 1000 };
@@ -30,7 +31,8 @@ static inline uint64_t arrival_read_clocks(const struct loop *loop, int64_t *wal
     return now_ns;
 }
 
-/* By the loop's clock. stamp_ns: of the wall clock; wall_ns and now_ns: of arrival_read_clocks. */
+/* Converts a wall-clock timestamp to the loop's clock. wall_ns and now_ns come from
+ * arrival_read_clocks. */
 static inline uint64_t arrival_time(uint64_t stamp_ns, int64_t wall_ns, uint64_t now_ns)
 {
     uint64_t age_ns = (uint64_t)wall_ns - stamp_ns;

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <sys/wait.h>
 
-/* The thread sanitizer takes clone for a fork in a process with threads, and from then on sees no
- * more of what the calling thread does. glibc's other name for it is not watched. */
+/* ThreadSanitizer treats clone as a fork of a multithreaded process, and then stops tracking the
+ * calling thread. It does not intercept glibc's alias __clone. */
 #ifdef __SANITIZE_THREAD__
 int __clone(int (*run)(void *), void *stack, int flags, void *context, ...);
 #define clone __clone

@@ -2,8 +2,8 @@
 #ifndef SEVER_IO_CHILD_H
 #define SEVER_IO_CHILD_H
 
-/* The child shares our memory, so that nothing is copied, and the calling thread waits meanwhile.
- * flags: more of clone's. Returns what `run` does, or -errno. */
+/* The child shares the caller's memory, so nothing is copied, and the calling thread waits for it.
+ * `flags` are additional flags for clone. Returns the result of `run`, or -errno. */
 int child_call(int flags, int (*run)(void *context), void *context);
 
 #endif

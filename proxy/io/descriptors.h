@@ -13,7 +13,8 @@ struct descriptors {
 
 /* Allows all open files (RLIMIT_NOFILE) except a reserve of half of them, at most 1024. */
 void descriptors_open(struct descriptors *descriptors);
-/* False when there are not so many left. descriptors: NULL means as many as one likes. */
+/* Reserves `count` descriptors, or returns false if too few are left. NULL means that there is no
+ * limit. */
 bool descriptors_take(struct descriptors *descriptors, unsigned count);
 void descriptors_give(struct descriptors *descriptors, unsigned count);
 

@@ -4,7 +4,7 @@
 
 enum {
     NEXT_HEADER = 6,
-    MORE_FRAGMENTS = 0x01, /* in the last byte of the offset */
+    MORE_FRAGMENTS = 0x01, /* a flag in the low byte of the fragment offset field */
     FRAGMENT_HEADER = 8,
     SEGMENTS_LEFT = 3,
 };
@@ -15,7 +15,8 @@ bool extensions_is_one(uint8_t protocol)
            protocol == IPPROTO_FRAGMENT || protocol == IPPROTO_DSTOPTS || protocol == IPPROTO_AH;
 }
 
-/* Notes what the header says, of which 8 bytes are there. Returns its length. */
+/* Reads an extension header into *found, and returns its length. At least 8 bytes must be
+ * readable. */
 static uint32_t read_header(const unsigned char *header, struct extensions *found)
 {
     uint32_t length = ((uint32_t)header[1] + 1) * 8;

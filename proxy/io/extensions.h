@@ -7,22 +7,22 @@
 
 enum {
     EXTENSIONS_IPV6_HEADER = 40,
-    EXTENSIONS_MAX = 8, /* behind more nobody looks for a transport */
+    EXTENSIONS_MAX = 8, /* The search for the transport header stops after this many. */
 };
 
 struct extensions {
-    uint8_t protocol; /* IPPROTO_: of what follows */
-    /* Where that begins, from the IPv6 header's first byte on. 0: it is not in this packet (a later
-     * fragment), or there are too many. */
+    uint8_t protocol; /* the IPPROTO_ number of the header after the extensions */
+    /* This is that header's offset from the start of the IPv6 header. It is 0 for a later fragment,
+     * or if there are too many extension headers. */
     uint32_t transport;
-    bool fragment;       /* one of several */
-    bool later_fragment; /* and not the first one */
-    bool routed;         /* by a routing header to go on: its destination is not yet the last one */
+    bool fragment;       /* The packet is a fragment. */
+    bool later_fragment; /* It is a fragment other than the first. */
+    bool routed; /* A routing header has segments left, so the destination is not the final one. */
 };
 
 bool extensions_is_one(uint8_t protocol);
-/* packet: from the IPv6 header on, of which `length` bytes are there: that header at least. False
- * when an extension header does not end within them. */
+/* Parses a packet of `length` bytes, which must begin with a complete IPv6 header. Returns false if
+ * an extension header is truncated. */
 bool extensions_follow(const unsigned char *packet, uint32_t length, struct extensions *found);
 
 #endif

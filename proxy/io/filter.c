@@ -41,8 +41,8 @@
 enum {
     PACKET_BYTES_MAX = 65536,
     SEGMENTS_MAX = PACKET_BYTES_MAX / FILTER_SEGMENT_MIN + 1,
-    CHUNK_HOSTS = 32, /* 7 instructions each, and the verdict: within the reach of a jump */
-    TO_VERDICT = 254, /* jumps whose target is set when the chunk is complete */
+    CHUNK_HOSTS = 32, /* At 7 instructions per host, a jump can still reach the verdict. */
+    TO_VERDICT = 254, /* These placeholder targets are resolved when the chunk is complete. */
     TO_NEXT = 255,
     TCP_OFFSET_AT = 12, /* header length in 32-bit words, in the high half of the byte */
     TCP_FLAGS_AT = 13,
@@ -50,7 +50,7 @@ enum {
     IP6_SOURCE_AT = 8,
 };
 
-/* code: room for BPF_MAXINSNS; what does not fit is counted but not stored. */
+/* `code` has room for BPF_MAXINSNS instructions. Further ones are counted but not stored. */
 struct assembler {
     struct sock_filter *code;
     size_t length;
@@ -71,7 +71,7 @@ static size_t emit(struct assembler *to, unsigned code, uint32_t k)
     return emit_jump(to, code, k, 0, 0);
 }
 
-/* The place in the stored code, or a place that nobody reads when it did not fit. */
+/* Returns the stored instruction, or a dummy if it did not fit. */
 static struct sock_filter *instruction(struct assembler *to, size_t at)
 {
     static struct sock_filter beyond;
@@ -95,13 +95,13 @@ static int program_end(struct assembler *from, struct filter_program *program)
     return 0;
 }
 
-/* A random word below this is a loss; 2^32: every word is. */
+/* Returns the value below which a random 32-bit word means a loss. For certain loss it is 2^32. */
 static uint64_t threshold(uint32_t ppb)
 {
     return (((uint64_t)ppb << 32) + RANDOM_PPB_ONE / 2) / RANDOM_PPB_ONE;
 }
 
-/* Returns PASS or 0 by one draw. */
+/* Emits code that passes or drops the whole packet by one draw. */
 static void emit_draw(struct assembler *to, uint32_t loss_ppb)
 {
     uint64_t bound = threshold(loss_ppb);
@@ -113,7 +113,8 @@ static void emit_draw(struct assembler *to, uint32_t loss_ppb)
     emit(to, BPF_RET | BPF_K, 0);
 }
 
-/* A = bytes of data kept; the header's length is X. Returns how much of the packet is kept. */
+/* Emits code that returns how much of the packet to keep. It expects the payload bytes to keep in
+ * A, and the header length in X. */
 static void emit_keep(struct assembler *to)
 {
     emit(to, BPF_ALU | BPF_ADD | BPF_X, 0);
@@ -179,15 +180,15 @@ void filter_compile(const struct filter_spec *spec, struct filter_program *progr
     else
         emit_loss(&to, spec->loss_ppb, bytes > FILTER_SEGMENT_MIN ? bytes : FILTER_SEGMENT_MIN);
     int result = program_end(&to, program);
-    assert(result == 0); /* three instructions for each of SEGMENTS_MAX, and some */
+    assert(result == 0); /* The program always fits: it has about 3 * SEGMENTS_MAX instructions. */
     (void)result;
 }
 
-/* A host as the program looks for it. */
+/* Holds a source address in the form that the program compares. */
 struct host {
     uint32_t loss_ppb;
     uint32_t words[4];
-    size_t word_count; /* 1: IPv4, 4: IPv6 */
+    size_t word_count; /* 1 for IPv4, or 4 for IPv6 */
 };
 
 static int host_read(const struct filter_source *source, struct host *host)
@@ -212,7 +213,7 @@ static int host_read(const struct filter_source *source, struct host *host)
     return 0;
 }
 
-/* By family, then the higher loss first, then by address. */
+/* Orders hosts by family, then by descending loss, and then by address. */
 static int host_compare(const void *left, const void *right)
 {
     const struct host *a = left, *b = right;
@@ -226,7 +227,7 @@ static int host_compare(const void *left, const void *right)
     return 0;
 }
 
-/* The words of the packet's source into as many cells of the scratch memory. */
+/* Emits code that copies the words of the source address into scratch memory. */
 static void emit_source(struct assembler *to, size_t word_count)
 {
     uint32_t source_at = word_count == 1 ? IP4_SOURCE_AT : IP6_SOURCE_AT;
@@ -255,7 +256,7 @@ static void emit_tree(struct assembler *to, const struct host *hosts, size_t cou
     }
 }
 
-/* Jumps to the draw, which is behind all chunks, have k = PASS until it is known where that is. */
+/* The shared draw follows all chunks. Jumps to it have k = PASS until its position is known. */
 static void emit_verdict(struct assembler *to, uint32_t loss_ppb)
 {
     uint64_t bound = threshold(loss_ppb);
@@ -267,7 +268,7 @@ static void emit_verdict(struct assembler *to, uint32_t loss_ppb)
     emit(to, BPF_JMP | BPF_JA, PASS);
 }
 
-/* hosts: of one family and loss. */
+/* All hosts must have the same family and loss. */
 static void emit_chunk(struct assembler *to, const struct host *hosts, size_t count)
 {
     size_t begin = to->length;
@@ -285,7 +286,7 @@ static void emit_chunk(struct assembler *to, const struct host *hosts, size_t co
     }
 }
 
-/* hosts: of one family. */
+/* All hosts must have the same family. */
 static void emit_hosts(struct assembler *to, const struct host *hosts, size_t count,
                        uint32_t others_ppb)
 {
@@ -304,8 +305,8 @@ static void emit_hosts(struct assembler *to, const struct host *hosts, size_t co
         emit_verdict(to, others_ppb);
 }
 
-/* Where all chunks that lose but do not cut draw: X is their threshold. Left out when nobody does,
- * as bpf(2) takes no program with unreachable code. */
+/* Emits the draw that all chunks with partial loss share. It expects their threshold in X. It is
+ * omitted if no chunk uses it, because bpf(2) rejects unreachable code. */
 static void emit_shared_draw(struct assembler *to)
 {
     size_t draw = to->length, users = 0;
@@ -324,7 +325,7 @@ static void emit_shared_draw(struct assembler *to)
     emit(to, BPF_RET | BPF_K, 0);
 }
 
-/* hosts: sorted, the IPv4 ones first. */
+/* The hosts must be sorted, with IPv4 first. */
 static void emit_sources(struct assembler *to, const struct host *hosts, size_t count,
                          size_t ip4_count, uint32_t others_ppb)
 {

@@ -28,39 +28,42 @@
 struct sock_filter;
 
 enum {
-    FILTER_SEGMENT_DEFAULT = 1460, /* bytes in a segment of Ethernet, TCP's options included */
+    FILTER_SEGMENT_DEFAULT = 1460, /* the segment size on Ethernet, including TCP options */
     FILTER_SEGMENT_MIN = 536,
-    FILTER_SEGMENT_PACKET = 65536, /* a packet is one segment, whatever it carries */
+    FILTER_SEGMENT_PACKET = 65536, /* Treats each packet as one segment, whatever its size. */
 };
 
-/* What comes in on a connection. Neither cut nor loss: all of it passes. */
+/* Describes the filter for a connection's incoming segments. If it is all zero, they all pass. */
 struct filter_spec {
-    bool cut;               /* nothing does */
-    uint32_t loss_ppb;      /* each segment is lost with this probability; RANDOM_PPB_ONE: a cut */
-    uint32_t segment_bytes; /* data in one segment, or a little more, for what has one byte too many
-                               counts as two; 0: FILTER_SEGMENT_DEFAULT; at least _MIN */
+    bool cut;          /* All segments are dropped. */
+    uint32_t loss_ppb; /* the loss probability per segment; RANDOM_PPB_ONE equals a cut */
+    /* This is the payload size of a segment. Err on the high side, because a packet with one byte
+     * more counts as two segments. 0 selects FILTER_SEGMENT_DEFAULT, and the minimum is
+     * FILTER_SEGMENT_MIN. */
+    uint32_t segment_bytes;
 };
 
-/* What comes in from one host. */
+/* Describes the loss of incoming packets from one host. */
 struct filter_source {
-    struct address host; /* IPv4 or IPv6; ::ffff:a.b.c.d is a.b.c.d; the port does not matter */
-    uint32_t loss_ppb;   /* RANDOM_PPB_ONE: a cut */
+    struct address host; /* The port is ignored, and ::ffff:a.b.c.d equals a.b.c.d. */
+    uint32_t loss_ppb;   /* RANDOM_PPB_ONE equals a cut. */
 };
 
 struct filter_program {
     struct sock_filter *code; /* classic BPF */
-    uint16_t length;          /* instructions */
-    int fd;                   /* the loaded program; -1: not loaded */
+    uint16_t length;          /* the number of instructions */
+    int fd;                   /* the loaded program, or -1 */
 };
 
-/* One segment is one draw. What a segment is, the peer decides by what this side announces: on
- * loopback 64 KiB, unless FILTER_SEGMENT_DEFAULT was set before the connection began (on the
- * listener, or before connect: socket_set_segment_bytes). That takes a third of what loopback
- * carries, so only where a loss is to be expected. Without it, segment_bytes should be what the
- * segments are, FILTER_SEGMENT_PACKET for loopback's: drawn for as if they were Ethernet's, hardly
- * one gets through whole, and a bulk stream nearly stands. The kernel hands over many segments at
- * once, of which then those before the first lost one are kept; what carries FIN or RST is kept or
- * lost as a whole. */
+/* Compiles a filter that loses each segment independently. The kernel may deliver many segments as
+ * one packet, and the filter then keeps those before the first lost one. A packet with FIN or RST
+ * is kept or dropped whole.
+ *
+ * The peer sizes its segments by the MSS that this side announces. On loopback that is 64 KiB,
+ * unless socket_set_segment_bytes lowered it on the listener or before connect. Lowering it costs a
+ * third of the throughput, so do so only if loss is expected. Otherwise set segment_bytes to the
+ * real size, which is FILTER_SEGMENT_PACKET on loopback. If 64 KiB segments were treated as many
+ * small ones, few would pass whole, and a bulk stream would almost stall. */
 void filter_compile(const struct filter_spec *spec, struct filter_program *program);
 /* Compiles a filter for a listener that identifies clients by address. Unlisted hosts lose
  * others_ppb, and a host that is listed twice gets the higher loss. Each SYN gets one draw,
@@ -69,21 +72,20 @@ void filter_compile(const struct filter_spec *spec, struct filter_program *progr
  * kernel's limit, and -EINVAL for an address without a host. */
 int filter_compile_sources(const struct filter_source *sources, size_t count, uint32_t others_ppb,
                            struct filter_program *program);
-/* Hands the program to the kernel once for all sockets, by bpf(2). Without it (-EPERM for an
- * ordinary user and inside a user namespace) the program works all the same, but attaching is
- * slower. */
+/* Loads the program with bpf(2), once for all sockets. This fails with -EPERM for an ordinary user
+ * and in a user namespace. The program then still works, but attaching it is slower. */
 int filter_load(struct filter_program *program);
-/* What is attached stays attached. */
+/* Sockets to which the program is attached keep it. */
 void filter_free(struct filter_program *program);
 
 /* Replaces the socket's filter immediately. On a listener it applies to new clients, and survives
  * shutdown and another listen. On an unconnected socket it applies to the SYN-ACK. */
 int filter_attach(int fd, const struct filter_program *program);
-int filter_detach(int fd); /* 0 also when there is none */
-/* Whether filters can be attached here, tried on a socket of its own: 0 or -errno. */
+int filter_detach(int fd); /* Also returns 0 if the socket has no filter. */
+/* Tests on a temporary socket whether filters can be attached. Returns 0 or -errno. */
 int filter_allowed(void);
-/* Packets that were dropped on this socket since it began, by filters and by full buffers; -errno
- * when unknown. A packet that loss has shortened is not among them. */
+/* Returns the number of packets that filters and full buffers have dropped on this socket, or
+ * -errno. Packets that a loss filter only truncated are not counted. */
 int64_t filter_dropped(int fd);
 
 #endif

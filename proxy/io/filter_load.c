@@ -30,7 +30,7 @@ enum {
 struct translation {
     struct bpf_insn *code;
     size_t length;
-    size_t *begins; /* by classic instruction */
+    size_t *begins; /* the index in `code` at which each classic instruction begins */
 };
 
 static void put(struct translation *to, unsigned code, unsigned target, unsigned source, int offset,
@@ -91,7 +91,7 @@ static void put_instruction(struct translation *to, const struct sock_filter *fr
     case BPF_LD:
         put_load(to, from);
         break;
-    case BPF_LDX: /* immediate */
+    case BPF_LDX: /* Only immediate loads occur. */
         put(to, BPF_ALU | BPF_MOV | BPF_K, X, 0, 0, (int32_t)from->k);
         break;
     case BPF_ST:
@@ -107,7 +107,7 @@ static void put_instruction(struct translation *to, const struct sock_filter *fr
     case BPF_RET:
         put_return(to, from);
         break;
-    default: /* BPF_MISC: TAX */
+    default: /* The only BPF_MISC instruction that occurs is TAX. */
         put(to, BPF_ALU | BPF_MOV | BPF_X, X, A, 0, 0);
     }
 }
@@ -148,7 +148,7 @@ int filter_load(struct filter_program *program)
     if (result == 0) {
         if (program->fd >= 0)
             close(program->fd);
-        program->fd = (int)fd; /* close-on-exec */
+        program->fd = (int)fd; /* The kernel has set close-on-exec. */
     }
     return result;
 }

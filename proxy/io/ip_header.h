@@ -7,13 +7,14 @@
 
 #include "proxy/base/address.h"
 
-enum { IP_HEADER_ROOM = 48 }; /* IPv6 and UDP; IPv4 and UDP take 28 */
+enum { IP_HEADER_ROOM = 48 }; /* the size of IPv6 and UDP headers; IPv4 and UDP need 28 */
 
-/* Writes the headers right in front of `payload`, of which `length` bytes follow; IP_HEADER_ROOM
- * bytes before it are the caller's. IPv4 when both addresses are (::ffff:a.b.c.d counts as
- * a.b.c.d), else IPv6, where IPv4 becomes ::ffff:a.b.c.d. Time to live 64, not fragmented; the IPv4
- * checksum is right, the UDP checksum is 0. A length field that overflows (no IP packet holds the
- * datagram) says 65535. Returns the bytes of the headers; 0 when an address has no host. */
+/* Writes the headers directly before a payload of `length` bytes, where the caller must provide
+ * IP_HEADER_ROOM bytes. Returns their size, or 0 if an address has no host.
+ *
+ * The packet is IPv4 if both addresses are IPv4 or IPv4-mapped, and otherwise IPv6. It has a TTL of
+ * 64 and is not a fragment. The IPv4 checksum is valid, and the UDP checksum is 0. A length that
+ * overflows its field is written as 65535. */
 uint32_t ip_header_write(unsigned char *payload, uint32_t length, const struct address *source,
                          const struct address *destination);
 

@@ -7,7 +7,7 @@
  * in the rest of the batch, so it is not called again. The batch is short (EVENTS_MAX) and removal
  * is rare, so a scan is cheaper than generation counters.
  *
- * If a callback expects another event at once, the loop lingers before it sleeps: it polls epoll
+ * If a callback expects another event at once, the loop busy-polls before it sleeps: it calls epoll
  * without waiting. Waking up costs more than handling a packet, especially on an idle core. The
  * loop yields occasionally, because the peer may be waiting for this core.
  *
@@ -41,18 +41,18 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/relaxed.h"
 #include "proxy/base/text.h"
+#include "proxy/io/busy_poll.h"
 #include "proxy/io/early.h"
-#include "proxy/io/linger.h"
 
 enum {
     EVENTS_MAX = 128,
     LATENESS_BUCKETS = sizeof(((struct loop_lateness *)NULL)->buckets) / sizeof(uint64_t),
 };
 
-/* The kernel allows itself to be late by 0.1 % of epoll's timeout, by 0.5 % for a process that is
- * nice: from here on that is more than what is exact. */
+/* The kernel may overrun epoll's timeout by 0.1 %, or by 0.5 % for a niced process. For sleeps of
+ * this length or more, that is too imprecise. */
 #define LONG_SLEEP_NS (20 * NS_PER_MS)
-/* A yield may take some time slices of others. Before a precise timer is due there is none. */
+/* A yield can cost several time slices, so the loop never yields this close to a precise timer. */
 #define YIELD_LOST_NS (10 * NS_PER_MS)
 
 struct loop {
@@ -63,8 +63,8 @@ struct loop {
     bool stopping;
     bool slack_set;
     bool running_timers;
-    bool is_event_expected; /* by a callback of the turn before */
-    struct linger_state linger;
+    bool is_event_expected; /* A callback of the previous turn called loop_busy_poll. */
+    struct busy_poll_state busy_poll;
     struct early early;
     uint64_t now_ns;
     loop_turn_fn turn_start;
@@ -73,8 +73,8 @@ struct loop {
     int batch_next, batch_count;
     struct loop_timer **heap;
     size_t heap_count, heap_capacity;
-    _Atomic uint64_t lateness[LATENESS_BUCKETS]; /* written by the loop's thread alone */
-    _Atomic uint64_t lateness_sum_ns;            /* the same */
+    _Atomic uint64_t lateness[LATENESS_BUCKETS]; /* Only the loop's thread writes these two. */
+    _Atomic uint64_t lateness_sum_ns;
 };
 
 int loop_create(struct loop **out, struct error *error)
@@ -139,7 +139,7 @@ void loop_wake(struct loop *loop)
         return;
     uint64_t one = 1;
     ssize_t written = write(loop->wake_fd, &one, sizeof(one));
-    (void)written; /* cannot fail: the counter is never near its limit */
+    (void)written; /* The write cannot fail, because the counter never nears its limit. */
 }
 
 int loop_watch_add(struct loop *loop, struct loop_watch *watch, int fd, uint32_t events,
@@ -214,7 +214,7 @@ static void heap_down(struct loop *loop, size_t index)
 void loop_timer_set(struct loop *loop, struct loop_timer *timer, uint64_t due_ns)
 {
     assert(timer->fn != NULL);
-    timer->put_off = due_ns <= loop->now_ns;
+    timer->is_deferred = due_ns <= loop->now_ns;
     if (loop->running_timers && due_ns <= loop->now_ns)
         due_ns = loop->now_ns + 1;
     if (!timer->loop) {
@@ -265,17 +265,17 @@ void loop_get_lateness(const struct loop *loop, struct loop_lateness *lateness)
     }
 }
 
-/* In this order: a wake after the exchange writes again; one before it is answered by the hook,
- * which the caller calls next and which sees what the waking thread did. */
+/* The order matters. A wake-up after the exchange writes to the eventfd again. An earlier one is
+ * handled by the turn-start hook, which runs next and sees the waking thread's changes. */
 static void drain_wake(struct loop *loop)
 {
     uint64_t count;
     ssize_t got = read(loop->wake_fd, &count, sizeof(count));
-    (void)got; /* nonblocking: nothing there is fine */
+    (void)got; /* The read does not block, and an empty counter is harmless. */
     atomic_exchange(&loop->wake_pending, false);
 }
 
-/* Between two callbacks: a wake need not wait for the rest of the turn. */
+/* Handles a wake-up between two callbacks, so that it need not wait for the end of the turn. */
 static void handle_wake(struct loop *loop)
 {
     if (!atomic_load_explicit(&loop->wake_pending, memory_order_acquire))
@@ -290,7 +290,7 @@ static void run_timers(struct loop *loop)
     loop->running_timers = true;
     while (loop->heap_count && loop->heap[0]->due_ns <= loop->now_ns) {
         struct loop_timer *timer = loop->heap[0];
-        if (!timer->put_off)
+        if (!timer->is_deferred)
             note_lateness(loop, loop->now_ns - timer->due_ns);
         loop_timer_cancel(timer);
         timer->fn(timer);
@@ -299,8 +299,8 @@ static void run_timers(struct loop *loop)
     loop->running_timers = false;
 }
 
-/* The wake descriptor's watch has no object, the timer's is the loop: an expired one is no event.
- */
+/* Fetches events, and removes those of the timerfd. Its data pointer is the loop, whereas that of
+ * the wake descriptor is NULL. */
 static int take_events(struct loop *loop, int timeout_ms)
 {
     int count = epoll_wait(loop->epoll_fd, loop->batch, EVENTS_MAX, timeout_ms);
@@ -309,7 +309,7 @@ static int take_events(struct loop *loop, int timeout_ms)
         if (loop->batch[i].data.ptr != loop)
             continue;
         ssize_t got = read(loop->timer_fd, &expirations, sizeof(expirations));
-        (void)got; /* nonblocking: it may have been set anew */
+        (void)got; /* The read fails harmlessly if the timer has been re-armed. */
         loop->batch[i--] = loop->batch[--count];
     }
     return count;
@@ -343,12 +343,12 @@ static int look_for_events(struct loop *loop)
         count = take_events(loop, 0);
         if (count == 0 && before_ns >= yield_ns) {
             sched_yield();
-            yield_ns = before_ns + LINGER_YIELD_NS;
+            yield_ns = before_ns + BUSY_POLL_YIELD_NS;
         }
         now_ns = monotonic_now_ns();
         gap_ns = now_ns - before_ns;
-    } while (count == 0 && gap_ns < LINGER_OTHER_NS && now_ns - begin_ns < LINGER_NS);
-    linger_note(&loop->linger, count > 0, gap_ns);
+    } while (count == 0 && gap_ns < BUSY_POLL_PREEMPTED_NS && now_ns - begin_ns < BUSY_POLL_NS);
+    busy_poll_note(&loop->busy_poll, count > 0, gap_ns);
     return count;
 }
 
@@ -373,7 +373,7 @@ static int sleep_until(struct loop *loop, uint64_t deadline_ns)
     return count;
 }
 
-/* Asks at least once, so that events come before a timer that is due already. */
+/* Polls at least once, so that events are handled before a timer that is already due. */
 static int spin_until(struct loop *loop, uint64_t due_ns)
 {
     uint64_t begin_ns = monotonic_now_ns(), now_ns = begin_ns, gap_ns = 0;
@@ -390,7 +390,7 @@ static int spin_until(struct loop *loop, uint64_t due_ns)
     return count;
 }
 
-/* A long one in several, the last of which is short. */
+/* Splits a long sleep into several, so that the last one is short and therefore precise. */
 static int sleep_precisely(struct loop *loop, uint64_t now_ns, uint64_t deadline_ns)
 {
     while (now_ns < deadline_ns && deadline_ns - now_ns >= LONG_SLEEP_NS) {
@@ -404,7 +404,7 @@ static int sleep_precisely(struct loop *loop, uint64_t now_ns, uint64_t deadline
 
 static int wait_precisely(struct loop *loop, uint64_t due_ns)
 {
-    uint64_t now_ns = monotonic_now_ns(), early_ns = early_ask(&loop->early, now_ns);
+    uint64_t now_ns = monotonic_now_ns(), early_ns = early_margin_ns(&loop->early, now_ns);
     if (now_ns + early_ns < due_ns) {
         int count = sleep_precisely(loop, now_ns, due_ns - early_ns);
         if (count != 0 || early_ns == 0)
@@ -413,10 +413,10 @@ static int wait_precisely(struct loop *loop, uint64_t due_ns)
     return spin_until(loop, due_ns);
 }
 
-/* Nothing bounds for how long another keeps the core that it is given. */
-static bool may_linger(uint64_t deadline_ns, bool precise)
+/* Polling yields the core for an unbounded time, so it is allowed only well before the deadline. */
+static bool may_busy_poll(uint64_t deadline_ns, bool precise)
 {
-    return deadline_ns > monotonic_now_ns() + (precise ? YIELD_LOST_NS : LINGER_NS);
+    return deadline_ns > monotonic_now_ns() + (precise ? YIELD_LOST_NS : BUSY_POLL_NS);
 }
 
 static int wait_for_events(struct loop *loop, uint64_t deadline_ns)
@@ -427,7 +427,8 @@ static int wait_for_events(struct loop *loop, uint64_t deadline_ns)
         deadline_ns = loop->heap[0]->due_ns;
         precise = loop->heap[0]->precise;
     }
-    if (is_event_expected && may_linger(deadline_ns, precise) && linger_is_due(&loop->linger)) {
+    if (is_event_expected && may_busy_poll(deadline_ns, precise) &&
+        busy_poll_is_due(&loop->busy_poll)) {
         int found = look_for_events(loop);
         if (found > 0)
             return found;

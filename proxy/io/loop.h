@@ -19,26 +19,26 @@ struct loop;
 struct loop_watch;
 struct loop_timer;
 
-/* events: EPOLLIN, EPOLLOUT, EPOLLERR, EPOLLHUP, EPOLLRDHUP as the kernel gave them. */
+/* `events` has the kernel's flags: EPOLLIN, EPOLLOUT, EPOLLERR, EPOLLHUP and EPOLLRDHUP. */
 typedef void (*loop_watch_fn)(struct loop_watch *watch, uint32_t events);
 typedef void (*loop_timer_fn)(struct loop_timer *timer);
 typedef void (*loop_turn_fn)(void *context);
 
-struct loop_watch {    /* zero-initialise; find your object with loop_container */
+struct loop_watch {    /* Zero-initialise it. loop_container finds the enclosing object. */
     struct loop *loop; /* NULL while not added */
     int fd;
     uint32_t events;
     loop_watch_fn fn;
 };
 
-struct loop_timer {    /* zero-initialise */
+struct loop_timer {    /* It must be zero-initialised. */
     struct loop *loop; /* NULL while not armed */
     uint64_t due_ns;
     size_t heap_index;
-    bool put_off; /* armed for now: work for later in the turn, no deadline */
-    /* Set by its owner before it is armed, like fn: being late by as much as a sleep ends late is
-     * too much. The loop wakes early for it and spins until it is due, for a bounded share of the
-     * thread's time, and not where other threads want the core (early.h). */
+    bool is_deferred; /* It was already due when it was armed, so its lateness is not measured. */
+    /* The owner sets this before arming the timer if an ordinary sleep would end too late. The loop
+     * then wakes early and spins until the timer is due. It spins for only a bounded share of its
+     * time, and not on a contended core (early.h). */
     bool precise;
     loop_timer_fn fn;
 };
@@ -46,55 +46,54 @@ struct loop_timer {    /* zero-initialise */
 #define loop_container(pointer, type, member)                                                      \
     ((type *)(void *)((char *)(pointer)-offsetof(type, member)))
 
-/* -errno when the kernel refuses epoll or eventfd. */
+/* Returns 0, or -errno if the kernel refuses epoll or eventfd. */
 int loop_create(struct loop **loop, struct error *error);
-void loop_destroy(struct loop *loop); /* watchers and timers still in it are forgotten */
+void loop_destroy(struct loop *loop); /* Remaining watches and timers are abandoned. */
 
 /* Runs turns until loop_stop. Returns 0, or -errno when epoll itself fails. */
 int loop_run(struct loop *loop);
-/* One turn: waits for events, a due timer, a wake, or deadline_ns (UINT64_MAX: none; 0: don't
- * wait). */
+/* Runs one turn, which waits for an event, a timer, a wake-up or deadline_ns. UINT64_MAX means no
+ * deadline, and 0 means not to wait. */
 int loop_turn(struct loop *loop, uint64_t deadline_ns);
-void loop_stop(struct loop *loop); /* loop_run returns after this turn */
+void loop_stop(struct loop *loop); /* Makes loop_run return after this turn. */
 
-/* Monotonic time of this turn, ns. */
+/* Returns the monotonic timestamp of the current turn. */
 uint64_t loop_now_ns(const struct loop *loop);
-/* The time right now, not before that of the turn. For one thing only: when bytes came that were
- * read in this turn. Everything else goes by the turn's time. */
+/* Returns the current time, which is never before the turn's timestamp. Use it only to stamp the
+ * arrival of data, and use loop_now_ns for everything else. */
 uint64_t loop_arrival_ns(const struct loop *loop);
 
-/* Called at the start of every turn before any event is dispatched, and after the timestamp was
- * taken: where a worker takes over a newly published ruleset. A loop_wake that comes in the middle
- * of a turn calls it again between two callbacks, so that a wake is answered after one callback,
- * not after a whole batch of them. NULL for none. */
+/* Sets a hook, or removes it with NULL. The hook runs in every turn after the timestamp is taken
+ * and before events are dispatched. Workers use it to switch to a new ruleset. A loop_wake during a
+ * turn runs it again after the current callback, so it does not wait for the whole batch. */
 void loop_set_turn_start(struct loop *loop, loop_turn_fn fn, void *context);
 
-/* For a callback that expects another event at once: the loop looks for it for some 100 us before
- * it sleeps again, as long as that pays (linger.h). */
+/* A callback calls this if it expects another event very soon. The loop then polls for about 100 us
+ * before it sleeps, unless recent polling has mostly failed (busy_poll.h). */
 void loop_linger(struct loop *loop);
 
-/* Makes the loop take a turn soon. Any thread, and signal handlers. */
+/* Makes the loop run a turn soon. It is safe in any thread and in signal handlers. */
 void loop_wake(struct loop *loop);
 
-/* Watches fd (the caller's to close, after loop_watch_remove). events may be 0 and may include
- * EPOLLET. -errno. */
+/* Watches fd, which the caller closes after loop_watch_remove. `events` may be 0 and may include
+ * EPOLLET. Returns 0 or -errno. */
 int loop_watch_add(struct loop *loop, struct loop_watch *watch, int fd, uint32_t events,
                    loop_watch_fn fn);
-/* No system call when nothing changes. Only for an added watch. */
+/* Changes the events of an added watch. It makes no system call if they are the same. */
 void loop_watch_modify(struct loop_watch *watch, uint32_t events);
-void loop_watch_remove(struct loop_watch *watch); /* fine when not added */
+void loop_watch_remove(struct loop_watch *watch); /* Does nothing if the watch is not added. */
 
-/* Arms or re-arms: fn runs once, in the first turn at or after due_ns; armed by a timer's fn for
- * now or earlier, it runs in the next turn. timer->fn set by the caller. The heap grows by
- * allocation only when more timers are armed at once than ever before. */
+/* Arms or re-arms a timer, whose fn the caller has set. It runs once, in the first turn at or after
+ * due_ns. If a timer's callback arms one that is already due, that runs in the next turn. This
+ * allocates only if more timers are armed than ever before. */
 void loop_timer_set(struct loop *loop, struct loop_timer *timer, uint64_t due_ns);
-void loop_timer_cancel(struct loop_timer *timer); /* fine when not armed */
+void loop_timer_cancel(struct loop_timer *timer); /* Does nothing if the timer is not armed. */
 
-/* Lateness of timers since creation: how long after due_ns each ran; one that was armed for now or
- * earlier has no deadline and does not count. For the status report, from any thread. */
+/* This histogram records how long after due_ns each timer ran, for the status report. It omits
+ * timers that were already due when they were armed. Any thread may read it. */
 struct loop_lateness {
     uint64_t count, sum_ns;
-    uint64_t buckets[32]; /* bucket i: lateness in [2^i, 2^(i+1)) ns, bucket 0 also below 1 ns */
+    uint64_t buckets[32]; /* Bucket i covers [2^i, 2^(i+1)) ns. Bucket 0 also counts 0 ns. */
 };
 void loop_get_lateness(const struct loop *loop, struct loop_lateness *lateness);
 

@@ -21,7 +21,7 @@
 
 enum { CLASSES = 5, HOT_SLABS = 16, NO_SLAB = -1, NO_CLASS = -1 };
 
-/* All multiples of 64. The largest: 15 to a slab. */
+/* All sizes are multiples of 64. A slab holds 15 blocks of the largest. */
 static const size_t class_bytes[CLASSES] = {256, 1024, 4096, 16384, POOL_BLOCK_MAX};
 
 struct free_block {
@@ -30,10 +30,10 @@ struct free_block {
 
 struct slab {
     struct free_block *free;
-    uint32_t used;   /* blocks taken */
-    uint32_t carved; /* blocks ever given out since the slab joined its class */
+    uint32_t used;   /* the number of blocks in use */
+    uint32_t carved; /* the blocks carved since the slab joined its class */
     int class_index;
-    int next, previous; /* the class's list of slabs with room, or the idle list */
+    int next, previous; /* links in the class's list of slabs with room, or in an idle list */
 };
 
 struct pool {
@@ -43,7 +43,7 @@ struct pool {
     int idle_cold; /* list of the other idle slabs */
     size_t hot_count;
     int room[CLASSES];
-    uint64_t room_blocks[CLASSES]; /* blocks that the class's own slabs can give */
+    uint64_t room_blocks[CLASSES]; /* the free blocks in each class's own slabs */
     uint64_t idle_count;
     _Atomic uint64_t used_bytes;
     struct slab slabs[];
@@ -120,7 +120,7 @@ void pool_destroy(struct pool *pool)
     free(pool);
 }
 
-/* The class gets an idle slab. False when there is none. */
+/* Assigns an idle slab to the class. Returns false if there is none. */
 static bool slab_join(struct pool *pool, int class_index)
 {
     int *list = pool->idle_hot != NO_SLAB ? &pool->idle_hot : &pool->idle_cold;

@@ -18,23 +18,23 @@ enum {
 
 struct pool;
 
-/* limit_bytes: rounded up to whole slabs, at least one for each size class. -ENOMEM when the
- * address space is refused. */
+/* Creates a pool. limit_bytes is rounded up to whole slabs, and to at least one for each size
+ * class. Returns -ENOMEM if the address space cannot be reserved. */
 int pool_create(uint64_t limit_bytes, struct pool **pool, struct error *error);
-void pool_destroy(struct pool *pool); /* NULL is fine; blocks still taken are gone */
+void pool_destroy(struct pool *pool); /* Accepts NULL. Blocks still in use become invalid. */
 
-/* A block of at least size bytes (1..POOL_BLOCK_MAX), 64-byte aligned, content undefined; NULL when
- * the bound is reached. */
+/* Returns an uninitialised, 64-byte aligned block of at least `size` bytes (1 to POOL_BLOCK_MAX),
+ * or NULL if the pool is exhausted. */
 void *pool_take(struct pool *pool, size_t size);
 void pool_give(struct pool *pool, void *block);
 
-/* What a block of this size counts for against the bound. */
+/* Returns how many bytes of the pool a request of this size uses. */
 size_t pool_block_bytes(size_t size);
 /* Returns the size of a block that was taken. */
 size_t pool_bytes_of(const struct pool *pool, const void *block);
-/* How many blocks of this size can be taken now. */
+/* Returns how many blocks of this size are available. */
 uint64_t pool_available(const struct pool *pool, size_t size);
-/* Bytes of all taken blocks (any thread), and the bound. */
+/* Returns the total size of the blocks in use. Any thread may call it. */
 uint64_t pool_used_bytes(const struct pool *pool);
 uint64_t pool_limit_bytes(const struct pool *pool);
 

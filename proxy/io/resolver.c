@@ -176,12 +176,12 @@ static void end_lookups(struct resolver *resolver, struct resolver_lookup **list
     while (*list) {
         struct resolver_lookup *lookup = *list;
         pthread_t thread = lookup->thread;
-        int asked = LOOKUP_ASKED;
+        int pending = LOOKUP_ASKED;
         *list = lookup->next;
         resolver->thread_count--;
         while (lookup->first)
             resolver_cancel(lookup->first);
-        if (atomic_compare_exchange_strong(&lookup->state, &asked, LOOKUP_ABANDONED)) {
+        if (atomic_compare_exchange_strong(&lookup->state, &pending, LOOKUP_ABANDONED)) {
             pthread_detach(thread);
             continue;
         }
@@ -220,7 +220,7 @@ static struct resolver_lookup *lookup_for(struct resolver *resolver, const char 
 }
 
 /* The lookup is on neither list meanwhile, so a callback that waits again gets a new answer. */
-static void answer(struct resolver *resolver, struct resolver_lookup *lookup)
+static void notify_waiters(struct resolver *resolver, struct resolver_lookup *lookup)
 {
     while (lookup->first) {
         struct resolver_waiter *waiter = lookup->first;
@@ -254,7 +254,7 @@ static void on_done(struct loop_watch *watch, uint32_t events)
     while (done) {
         struct resolver_lookup *lookup = done;
         done = lookup->next;
-        answer(resolver, lookup);
+        notify_waiters(resolver, lookup);
     }
 }
 

@@ -17,25 +17,25 @@ enum { ROUTE_SLOTS_MAX = 4096, ROUTE_NODE_SLOTS = 129 };
 
 struct route_spec {
     uint16_t slot;   /* below ROUTE_SLOTS_MAX */
-    uint64_t serial; /* another value: it is another route, connections of the old one end */
-    int fd;          /* bound and listening; the control thread's to close, after the plane left */
+    uint64_t serial; /* A new value marks a replaced route, whose old connections end. */
+    int fd; /* the listening socket, which the control thread closes after the plane is done */
     struct address upstream;
-    /* Instead of an upstream address: a name to look up for each dial, "" for none, and the port.
-     * The text lives as long as the table. */
+    /* Unless it is "", this name replaces `upstream` and is resolved for each connection. The
+     * string lives as long as the table. */
     const char *upstream_name;
     uint16_t upstream_port;
     /* For a spread route, all workers count its connections here by source node slot
      * (ROUTE_NODE_SLOTS). If this is NULL, the worker counts for itself. */
     _Atomic uint32_t *ordinals;
-    bool close_unreached; /* a failed dial ends the peer's connection with FIN, not RST */
-    bool from_peer;       /* the dialling node is found by the peer's address */
-    uint16_t from;        /* else this one */
+    bool close_unreached; /* If the upstream is unreachable, the peer gets FIN instead of RST. */
+    bool from_peer;       /* The peer's address identifies the source node. */
+    uint16_t from;        /* the source node, unless from_peer is set */
     uint16_t to;
 };
 
-/* One address of one node. */
+/* Maps one source address to its node. */
 struct route_source {
-    struct address host; /* port 0 */
+    struct address host; /* The port is 0. */
     uint16_t node;
 };
 
@@ -44,10 +44,10 @@ struct route_table {
     size_t route_count;
     const struct route_source *sources;
     size_t source_count;
-    uint64_t sources_serial; /* another value: the sources have changed */
+    uint64_t sources_serial; /* This changes whenever the sources change. */
 };
 
-/* The node that has this peer address; ROUTE_NO_NODE when none has. */
+/* Returns the node that has the peer's address, or ROUTE_NO_NODE. */
 static inline uint16_t route_find_source(const struct route_table *table,
                                          const struct address *peer)
 {

@@ -9,8 +9,9 @@
 
 #include <linux/sched.h>
 
-/* The kernel's first struct sched_attr. Its header (linux/sched/types.h) and the C library's
- * sched.h define the same names, which ones depends on the version of both. */
+/* This copies the first version of the kernel's struct sched_attr. linux/sched/types.h cannot be
+ * included, because it conflicts with the C library's sched.h in ways that depend on their
+ * versions. */
 struct attributes {
     uint32_t size, policy;
     uint64_t flags;

@@ -6,11 +6,12 @@
 
 #define SLICE_NS UINT64_C(300000)
 
-/* Gives the calling thread, and what it starts later, a slice of SLICE_NS at most: where every core
- * is busy it then runs soon after it is woken, not when another's slice is over. Its share of the
- * processor, nice value and policy stay as they are. Needs no privilege. 0; or -errno, and all is
- * as before: -EOPNOTSUPP where the kernel (before 6.12) or the thread's policy has no such slices.
- */
+/* Limits the time slice of the calling thread and its future children to SLICE_NS. On a busy
+ * machine, the thread then runs soon after it wakes, without waiting for another thread's slice to
+ * end. Its CPU share, nice value and policy are unchanged, and no privilege is needed.
+ *
+ * Returns 0, or -errno without changing anything. -EOPNOTSUPP means that the kernel (before 6.12)
+ * or the thread's policy does not support this. */
 int slice_shorten(void);
 
 #endif

@@ -52,20 +52,20 @@ static int open_bound(const struct address *address, int type, bool share_port,
     return fd;
 }
 
-/* A port that the kernel chose belongs to the socket only while it listens, and socket_refuse would
- * lose it; one that was asked for by number stays. So the port is chosen by a socket that holds it
- * until the real one has asked for it. */
+/* A socket keeps a kernel-assigned port only while it listens, so socket_refuse would lose it. An
+ * explicitly bound port is kept. A placeholder socket therefore obtains the port, and holds it
+ * until the listener has bound it by number. */
 static int open_listener(const struct address *address, bool share_port, struct address *bound,
                          struct error *error)
 {
     struct address chosen = {0};
     if (address->storage.ss_family == AF_UNIX || address_port(address) != 0)
         return open_bound(address, SOCK_STREAM, share_port, bound, error);
-    int node_init = open_bound(address, SOCK_STREAM, share_port, &chosen, error);
-    if (node_init < 0)
-        return node_init;
+    int placeholder = open_bound(address, SOCK_STREAM, share_port, &chosen, error);
+    if (placeholder < 0)
+        return placeholder;
     int fd = open_bound(&chosen, SOCK_STREAM, share_port, bound, error);
-    close(node_init);
+    close(placeholder);
     return fd;
 }
 
@@ -78,7 +78,7 @@ int socket_listen(const struct address *address, bool share_port, struct address
     return fd;
 }
 
-/* While it does not listen, a socket that may be reused leaves its port to anybody who asks. */
+/* Any other socket could bind the port of one that has SO_REUSEADDR and is not listening. */
 static void set_reuse(int fd, int on)
 {
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
@@ -104,12 +104,10 @@ int socket_listen_again(int listener)
     return listen(listener, LISTEN_BACKLOG) ? -errno : 0;
 }
 
-/* --- files of unix sockets --- */
-
 /* Locates a Unix socket's file. Its directory is held open, so it stays the same while the file is
  * inspected and removed, even if part of the path is renamed. */
 struct place {
-    int directory; /* negative: there is none */
+    int directory;
     const char *name;
     struct stat status;
 };
@@ -154,7 +152,7 @@ void socket_remove_file(const struct address *bound, const struct socket_file *f
     close(place.directory);
 }
 
-/* Whether nobody listens on it. */
+/* Returns whether the socket file has no listener. */
 static bool is_dead(const struct place *place)
 {
     struct address address = {.storage.ss_family = AF_UNIX, .length = sizeof(struct sockaddr_un)};
@@ -173,7 +171,7 @@ void socket_remove_stale(const struct address *address)
     struct place place;
     if (!find_file(address, &place))
         return;
-    /* connect would be refused by any other kind of file, too */
+    /* The file type matters, because connecting to any other kind of file is also refused. */
     if (S_ISSOCK(place.status.st_mode) && place.status.st_uid == geteuid() && is_dead(&place))
         unlinkat(place.directory, place.name, 0);
     close(place.directory);
@@ -232,7 +230,7 @@ int socket_connect(const struct address *address, const struct address *source, 
     if (fd < 0)
         return fd;
     if (source && source->storage.ss_family == address->storage.ss_family) {
-        /* the port is chosen at connect, by the whole 4-tuple */
+        /* This defers the choice of port to connect, which knows the whole 4-tuple. */
         setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &on, sizeof(on));
         if (bind(fd, (const struct sockaddr *)&source->storage, source->length))
             return fail(fd, "bind to", source, error);

@@ -9,76 +9,75 @@
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 
-/* Listening stream socket (TCP with SO_REUSEADDR, or unix). share_port: SO_REUSEPORT too.
- * On success *bound (may be NULL) has the address with the port really taken. */
+/* Opens a listening TCP socket with SO_REUSEADDR, or a Unix socket. share_port also sets
+ * SO_REUSEPORT. Unless `bound` is NULL, it receives the address with the actual port. */
 int socket_listen(const struct address *address, bool share_port, struct address *bound,
                   struct error *error);
-/* A listening TCP socket refuses connections from now on: peers get RST (ECONNREFUSED), those that
- * were not accepted yet included. It keeps its port, and epoll must not watch it meanwhile.
- * -EOPNOTSUPP for a unix socket: it could not listen again. */
+/* Makes a TCP listener refuse connections with RST (ECONNREFUSED), including those in its accept
+ * queue. It keeps its port, and epoll must not watch it meanwhile. Returns -EOPNOTSUPP for a Unix
+ * socket, which could not listen again. */
 int socket_refuse(int listener);
-/* Listens again. -EADDRINUSE when another socket listens on the port meanwhile. */
+/* Undoes socket_refuse. Returns -EADDRINUSE if another socket now listens on the port. */
 int socket_listen_again(int listener);
-/* Removes the file of a unix socket on which nobody listens any more (left by a process that was
- * killed), so that it can be bound. No effect on other addresses, on a socket that is in use, and
- * on whatever is another user's. */
+/* Removes a Unix socket file that a killed process left behind, so that the path can be bound
+ * again. It ignores other address families, sockets in use, and other users' files. */
 void socket_remove_stale(const struct address *address);
-/* The file of a unix socket that this process has bound, so that it removes no other's. */
+/* Identifies the file of a Unix socket that this process has bound, so that it never removes
+ * another process's file. */
 struct socket_file {
     dev_t device;
-    ino_t inode; /* 0: there is none */
+    ino_t inode; /* 0 if there is no file */
 };
-/* After a successful bind; none for other addresses. */
+/* Records the file after a successful bind. For other address families, it zeroes *file. */
 void socket_remember_file(const struct address *bound, struct socket_file *file);
-/* Removes what is at the address's path if it still is that file. */
+/* Removes the socket file, unless another file has replaced it. */
 void socket_remove_file(const struct address *bound, const struct socket_file *file);
-/* Datagram socket bound to address. */
 int socket_bind_datagram(const struct address *address, bool share_port, struct address *bound,
                          struct error *error);
-/* Starts a stream connect from source (NULL: any; its port is ignored when 0). Returns the
- * descriptor; the connection is there or in progress (wait for EPOLLOUT, then socket_take_error).
- * An immediate refusal is returned as -errno. */
+/* Starts to connect a stream socket. `source` may be NULL, and its port may be 0. Returns the
+ * descriptor, or -errno for an immediate failure. The connection may still be in progress, so wait
+ * for EPOLLOUT and then call socket_take_error. */
 int socket_connect(const struct address *address, const struct address *source,
                    struct error *error);
-/* The two halves of it: a socket that can be prepared before its SYN is sent, and the connect
- * (0 or -errno; the socket stays the caller's). */
+/* These are the two steps of socket_connect, for callers that configure the socket before its SYN
+ * is sent. The second returns 0 or -errno, and never closes the socket. */
 int socket_open_stream(int family, struct error *error);
 int socket_start_connect(int fd, const struct address *address);
 /* Marks a TCP socket as an upstream connection of a route, so that an API that identifies peers by
  * socket owner (api/access/peer.h) does not mistake it for severd's own user. */
 void socket_mark_relayed(int fd);
-/* What TCP announces as the most that a segment may carry, options included, for both ways: before
- * connect, or on a listener for the connections that begin from now on. 0: what the path allows,
- * and what socket_refuse leaves. No effect on others. */
+/* Sets TCP's maximum segment size, including options, for both directions. Call it before connect,
+ * or on a listener for its future connections. 0 restores the path's default, as socket_refuse also
+ * does. It has no effect on other kinds of socket. */
 void socket_set_segment_bytes(int fd, int bytes);
-/* The most data that a segment which comes in on a TCP connection has, without TCP's options: what
- * both ends allow, or more if more has been seen. -errno; -ENOTCONN before that
- * is known. */
+/* Returns the maximum payload of an incoming TCP segment, excluding options. That is the negotiated
+ * MSS, or the observed size if that is larger. Returns -ENOTCONN before the handshake, or another
+ * -errno. */
 int socket_segment_bytes(int fd);
 /* Counts the segments that a TCP socket has received, including keep-alive probes and
  * acknowledgements. The count wraps. It is 0 for other sockets. */
 uint32_t socket_segments_received(int fd);
-/* Connected datagram socket. */
 int socket_connect_datagram(const struct address *address, struct error *error);
-/* Accepts one connection: descriptor, -EAGAIN when there is none, other -errno. peer may be NULL.
- */
+/* Accepts one connection. Returns its descriptor, -EAGAIN if none is pending, or another -errno.
+ * `peer` may be NULL. */
 int socket_accept(int listener, struct address *peer);
-/* SO_ERROR: 0 or -errno. */
+/* Reads and clears SO_ERROR. Returns 0 or -errno. */
 int socket_take_error(int fd);
-bool socket_is_connected(int fd); /* the peer has answered, and has not gone since */
+/* Returns whether the handshake is complete and the connection still exists. */
+bool socket_is_connected(int fd);
 bool socket_is_tcp(int fd);
-void socket_set_nodelay(int fd); /* TCP_NODELAY; no effect on others */
-/* Asks for room of `bytes` for what waits to be received: above net.core.rmem_max where that is
- * allowed. The kernel makes it twice as much, and counts more than a packet's bytes. */
+void socket_set_nodelay(int fd); /* Sets TCP_NODELAY, if the socket is TCP. */
+/* Sets the size of the receive buffer, beyond net.core.rmem_max if permitted. The kernel doubles
+ * the value, and also charges each packet's overhead to it. */
 void socket_set_receive_bytes(int fd, int bytes);
 int socket_receive_bytes(int fd); /* Returns the kernel's figure, or 0 if it is unknown. */
-/* While on, TCP asks a silent peer every few seconds whether it is still there: one that has gone
- * answers with RST. One that does not answer at all counts as gone after a quarter of an hour, when
- * it was prepared once. */
+/* These control TCP keep-alive probes. Prepare a socket once, and then switch probing on or off. A
+ * silent peer is probed every few seconds, and replies with RST if it has closed. One that never
+ * replies times out after 15 minutes. */
 void socket_prepare_probing(int fd);
 void socket_set_probing(int fd, bool on);
-void socket_close_reset(int fd); /* SO_LINGER 0, then close: the peer sees RST */
-/* Bytes that wait in the receive buffer (SIOCINQ); 0 when unknown. */
+void socket_close_reset(int fd); /* Closes with SO_LINGER 0, so the peer gets RST. */
+/* Returns the number of bytes in the receive buffer (SIOCINQ), or 0 if it is unknown. */
 unsigned socket_pending_bytes(int fd);
 
 #endif

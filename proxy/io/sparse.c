@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <sys/mman.h>
 
-/* In front of the table, which then begins at a cache line. */
+/* This header precedes the table, and aligns it to a cache line. */
 struct head {
     alignas(64) size_t mapped_bytes;
 };

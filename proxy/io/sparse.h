@@ -7,6 +7,6 @@
 
 /* Returns NULL if there is no memory, like calloc. */
 void *sparse_allocate(size_t count, size_t size);
-void sparse_free(void *table); /* may be NULL */
+void sparse_free(void *table); /* Accepts NULL. */
 
 #endif

@@ -18,7 +18,8 @@
 #include "proxy/base/kernel.h"
 #include "proxy/io/ip_header.h"
 
-enum { ICMP_HEADER = 8 }; /* type, code, checksum, unused: the same in both versions */
+/* ICMP and ICMPv6 both have a type, a code, a checksum and 4 unused bytes. */
+enum { ICMP_HEADER = 8 };
 
 static int open_raw(int family, int protocol)
 {
@@ -49,7 +50,7 @@ bool unreachable_works(const struct unreachable *unreachable)
     return unreachable->ipv4 >= 0 || unreachable->ipv6 >= 0;
 }
 
-/* A message with room for the one control message that says where it leaves from. */
+/* Holds a message, and the control message that sets its source address. */
 struct message {
     struct msghdr header;
     struct iovec vector;
@@ -94,8 +95,9 @@ static void address_ipv6(struct message *message, const struct address *to, cons
     set_source(message, IPPROTO_IPV6, IPV6_PKTINFO, &info, sizeof(info));
 }
 
-/* Not a group, not everybody, not nobody: who sent it may have written any source. */
-static bool is_one_host(const struct address *address)
+/* Rejects multicast, broadcast and unspecified addresses, because a source address can be
+ * forged. */
+static bool is_unicast(const struct address *address)
 {
     uint8_t host[16];
     if (address_is_any(address))
@@ -115,23 +117,24 @@ bool unreachable_send(const struct unreachable *unreachable, const struct addres
                  [UNREACHABLE_HOST] = {ICMP_HOST_UNREACH, ICMP6_DST_UNREACH_ADDR},
                  [UNREACHABLE_NETWORK] = {ICMP_NET_UNREACH, ICMP6_DST_UNREACH_NOROUTE}};
     unsigned char bytes[ICMP_HEADER + IP_HEADER_ROOM] = {0};
-    if (!is_one_host(source))
+    if (!is_unicast(source))
         return false;
     uint8_t to[16], from[16];
     struct message message = {
         .header = {.msg_name = &message.to, .msg_iov = &message.vector, .msg_iovlen = 1}};
-    /* The headers end where the buffer does, so that the error begins where it must. */
-    uint32_t about = ip_header_write(bytes + sizeof(bytes), length, source, destination);
-    unsigned char *icmp = bytes + sizeof(bytes) - about - ICMP_HEADER;
+    /* The quoted headers vary in size, so the message is built backwards from the end of the
+     * buffer. */
+    uint32_t quoted_bytes = ip_header_write(bytes + sizeof(bytes), length, source, destination);
+    unsigned char *icmp = bytes + sizeof(bytes) - quoted_bytes - ICMP_HEADER;
     int fd = unreachable->ipv4;
-    message.vector = (struct iovec){icmp, about + ICMP_HEADER};
+    message.vector = (struct iovec){icmp, quoted_bytes + ICMP_HEADER};
     if (address_get_ipv4(source, to) && address_get_ipv4(destination, from)) {
         struct icmphdr header = {.type = ICMP_DEST_UNREACH, .code = codes[what].ipv4};
         memcpy(icmp, &header, sizeof(header));
-        header.checksum = internet_checksum(icmp, about + ICMP_HEADER);
+        header.checksum = internet_checksum(icmp, quoted_bytes + ICMP_HEADER);
         memcpy(icmp, &header, sizeof(header));
         address_ipv4(&message, to, from);
-    } else if (about && address_get_ipv6(destination, from)) {
+    } else if (quoted_bytes && address_get_ipv6(destination, from)) {
         fd = unreachable->ipv6;
         icmp[0] = ICMP6_DST_UNREACH;
         icmp[1] = codes[what].ipv6;

@@ -15,7 +15,7 @@
 enum unreachable_what { UNREACHABLE_PORT, UNREACHABLE_HOST, UNREACHABLE_NETWORK };
 
 struct unreachable {
-    int ipv4, ipv6; /* raw sockets; -1: refused */
+    int ipv4, ipv6; /* raw sockets, or -1 if unavailable */
 };
 
 void unreachable_open(struct unreachable *unreachable);

@@ -1,5 +1,6 @@
-/* What the rigs of the data planes have in common. Each plane's rig.h includes this, and defines
- * struct rig and rig_turn, which turns its loops once and waits for a millisecond at most. */
+/* Provides what the test rigs of all data planes share. Each plane's rig.h includes this, and
+ * defines struct rig and rig_turn, which runs one turn of its loops and waits at most a
+ * millisecond. */
 #ifndef SEVER_TESTS_PROXY_RIG_H
 #define SEVER_TESTS_PROXY_RIG_H
 
@@ -24,7 +25,7 @@ static inline void rig_turn(struct rig *rig);
         uint64_t await_deadline = monotonic_now_ns() + RIG_PATIENCE_NS;                            \
         while (!(condition)) {                                                                     \
             if (monotonic_now_ns() > await_deadline)                                               \
-                fail_msg("waited in vain for: %s", #condition);                                    \
+                fail_msg("timed out waiting for: %s", #condition);                                 \
             rig_turn(rig);                                                                         \
         }                                                                                          \
     } while (0)
@@ -32,11 +33,12 @@ static inline void rig_turn(struct rig *rig);
 static inline void rig_turn_for(struct rig *rig, uint64_t duration_ns)
 {
     uint64_t end_ns = monotonic_now_ns() + duration_ns;
-    for (int i = 0; i < 4 || monotonic_now_ns() < end_ns; i++) /* on a busy machine, too */
+    /* At least four turns run, even on a busy machine. */
+    for (int i = 0; i < 4 || monotonic_now_ns() < end_ns; i++)
         rig_turn(rig);
 }
 
-/* The next version of the ruleset as a plan, which the states know. */
+/* Compiles the next version of the ruleset, and updates the fault states for it. */
 static inline struct fault_plan *
 rig_compile(struct ruleset *ruleset, const struct fault_plan *previous, struct fault_states *states)
 {

@@ -18,7 +18,7 @@ static int64_t left_with_limit(rlim_t files)
     return atomic_load(&descriptors.left);
 }
 
-static void a_part_is_kept(void **state)
+static void half_of_the_descriptors_up_to_1024_are_reserved(void **state)
 {
     (void)state;
     assert_int_equal(left_with_limit(64), 32);
@@ -27,7 +27,7 @@ static void a_part_is_kept(void **state)
     assert_int_equal(left_with_limit(4000), 2976);
 }
 
-static void all_or_none_are_taken(void **state)
+static void a_request_for_descriptors_is_all_or_nothing(void **state)
 {
     (void)state;
     struct descriptors descriptors;
@@ -40,13 +40,14 @@ static void all_or_none_are_taken(void **state)
     descriptors_give(&descriptors, 2);
     assert_true(descriptors_take(&descriptors, 2));
     assert_int_equal(atomic_load(&descriptors.left), 0);
-    assert_true(descriptors_take(NULL, 1000000)); /* no bound */
+    assert_true(descriptors_take(NULL, 1000000)); /* NULL means no limit. */
     descriptors_give(NULL, 1);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_part_is_kept),
-                                       cmocka_unit_test(all_or_none_are_taken)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(half_of_the_descriptors_up_to_1024_are_reserved),
+        cmocka_unit_test(a_request_for_descriptors_is_all_or_nothing)};
     return cmocka_run_group_tests_name("proxy/io/descriptors", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* The programs, run by an interpreter of our own that decides what the random word is. What the
- * kernel makes of them is tests/platform/test_filter.c's to say. */
+/* Runs the filter programs in a BPF interpreter whose random word the test controls.
+ * tests/platform/test_filter.c runs them in the kernel. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -17,15 +17,14 @@
 
 enum { IP_BYTES_MAX = 40, TCP_BYTES = 32, HOSTS_MAX = 600 };
 
-/* What a filter sees: the packet from the TCP header on (only the headers have bytes here), and the
- * IP header before it. */
+/* Models a packet as a filter sees it. Only the IP and TCP headers are stored. */
 struct packet {
     uint8_t ip[IP_BYTES_MAX], tcp[TCP_BYTES];
     uint32_t length; /* TCP header and data */
     uint32_t random;
 };
 
-/* Loads from [at, at + size) of the packet as the kernel does; fails the test out of bounds. */
+/* Loads `size` bytes from the packet as the kernel does. A load out of bounds fails the test. */
 static uint32_t load(const struct packet *packet, uint32_t at, unsigned size)
 {
     const uint8_t *bytes = packet->tcp;
@@ -93,7 +92,7 @@ static uint32_t load_a(const struct sock_filter *code, const struct packet *pack
     }
 }
 
-/* How many bytes of the packet are kept. */
+/* Runs the program, and returns how many bytes of the packet it keeps. */
 static uint32_t run(const struct filter_program *program, const struct packet *packet)
 {
     uint32_t a = 0, x = 0, memory[BPF_MEMWORDS] = {0};
@@ -133,12 +132,12 @@ static uint32_t run(const struct filter_program *program, const struct packet *p
 static struct packet data_packet(uint32_t data_bytes, uint8_t flags)
 {
     struct packet packet = {.length = TCP_BYTES + data_bytes};
-    packet.tcp[12] = TCP_BYTES / 4 << 4 | 0x0f; /* the low half is flags, not length */
+    packet.tcp[12] = TCP_BYTES / 4 << 4 | 0x0f; /* The filter must ignore the low four bits. */
     packet.tcp[13] = TH_ACK | flags;
     return packet;
 }
 
-static void a_cut_keeps_nothing_and_nothing_keeps_all(void **state)
+static void a_cut_drops_everything_and_an_empty_filter_drops_nothing(void **state)
 {
     (void)state;
     struct packet packet = data_packet(5000, 0);
@@ -156,14 +155,15 @@ static void a_cut_keeps_nothing_and_nothing_keeps_all(void **state)
     filter_free(&program);
 }
 
-/* The number of the first lost segment by the textbook, for a random word. */
+/* Returns the number of the first lost segment for a random word, from the geometric
+ * distribution. */
 static uint32_t first_lost(double p, uint32_t random)
 {
     double u = (random + 0.5) / 4294967296.0;
     return (uint32_t)ceil(log1p(-u) / log1p(-p));
 }
 
-static void keeps_what_precedes_the_first_lost_segment(void **state)
+static void data_before_the_first_lost_segment_is_kept(void **state)
 {
     (void)state;
     static const uint32_t losses[] = {1000, 10000000, 100000000, 500000000, 999999999};
@@ -184,12 +184,12 @@ static void keeps_what_precedes_the_first_lost_segment(void **state)
             struct packet packet = data_packet(length, flags);
             packet.random = (uint32_t)random_next(&dice);
             if (k % 2)
-                packet.random >>= k % 31; /* near 0, where the small losses are */
+                packet.random >>= k % 31; /* Small loss rates need values near 0. */
             uint32_t lost = first_lost(loss_ppb / 1e9, packet.random);
             uint32_t neighbours[] = {first_lost(loss_ppb / 1e9, packet.random - 8),
                                      first_lost(loss_ppb / 1e9, packet.random + 8)};
             if (neighbours[0] != lost || neighbours[1] != lost)
-                continue; /* parts per billion round */
+                continue; /* Rounding to parts per billion could change the result here. */
             uint32_t expected = TCP_BYTES + length;
             if (lost == 1)
                 expected = 0;
@@ -204,7 +204,7 @@ static void keeps_what_precedes_the_first_lost_segment(void **state)
     assert_compare(shortened, >, 1000);
 }
 
-static void segments_have_a_least_size(void **state)
+static void a_small_segment_size_is_raised_to_the_minimum(void **state)
 {
     (void)state;
     struct filter_program least, smaller;
@@ -225,7 +225,7 @@ static void set_host(struct filter_source *source, const char *text, uint32_t lo
     source->loss_ppb = loss_ppb;
 }
 
-/* A packet from this host. IPv4-mapped hosts come as IPv4. */
+/* Returns a packet from this host. An IPv4-mapped host sends IPv4. */
 static struct packet packet_from(const struct address *host, uint32_t random)
 {
     struct packet packet = data_packet(0, TH_SYN);
@@ -239,7 +239,7 @@ static struct packet packet_from(const struct address *host, uint32_t random)
     const struct in6_addr *in6 =
         &((const struct sockaddr_in6 *)(const void *)&host->storage)->sin6_addr;
     if (IN6_IS_ADDR_V4MAPPED(in6)) {
-        packet.ip[0] = 0x46; /* with options */
+        packet.ip[0] = 0x46; /* an IPv4 header with options */
         memcpy(packet.ip + 12, in6->s6_addr + 12, 4);
     } else {
         packet.ip[0] = 0x60;
@@ -248,8 +248,7 @@ static struct packet packet_from(const struct address *host, uint32_t random)
     return packet;
 }
 
-/* The highest loss listed for the host, read from the program by bisection of the random word:
- * the number of words that lose. */
+/* Returns how many values of the random word drop the host's packet, found by bisection. */
 static uint64_t losing_words(const struct filter_program *program, const struct address *host)
 {
     struct packet packet = packet_from(host, UINT32_MAX);
@@ -273,7 +272,7 @@ static void assert_loss(const struct filter_program *program, const struct addre
     assert_compare(fabs((double)losing_words(program, host) - expected), <=, 0.51);
 }
 
-static void sources_are_told_apart(void **state)
+static void each_source_host_gets_its_own_loss_rate(void **state)
 {
     (void)state;
     struct filter_source sources[8], strangers[6];
@@ -282,8 +281,8 @@ static void sources_are_told_apart(void **state)
     set_host(&sources[2], "::ffff:127.0.0.4", 250000000);
     set_host(&sources[3], "fd00::2", RANDOM_PPB_ONE);
     set_host(&sources[4], "fd00::3", 1);
-    set_host(&sources[5], "fd00:1::3", 500000000); /* the last word is that of the one before */
-    set_host(&sources[6], "127.0.0.3", 300000000); /* again: the higher counts */
+    set_host(&sources[5], "fd00:1::3", 500000000); /* It shares its last word with fd00::3. */
+    set_host(&sources[6], "127.0.0.3", 300000000); /* For a duplicate, the higher loss applies. */
     set_host(&sources[7], "127.0.0.9", 0);
     struct filter_program program;
     assert_int_equal(filter_compile_sources(sources, 8, 0, &program), 0);
@@ -294,15 +293,14 @@ static void sources_are_told_apart(void **state)
     set_host(&strangers[2], "fd00::1", 0);
     set_host(&strangers[3], "fd01::2", 0);
     set_host(&strangers[4], "fd00::1:0:0:3", 0);
-    set_host(&strangers[5], "::7f00:2", 0); /* not 127.0.0.2, though its last word is */
+    set_host(&strangers[5], "::7f00:2", 0); /* Its last word equals 127.0.0.2. */
     for (size_t i = 0; i < 6; i++)
         assert_loss(&program, &strangers[i].host, 0);
     filter_free(&program);
 }
 
-/* Hosts that are not listed have a loss of their own, which may be more or less than a listed
- * one's. */
-static void others_may_lose_too(void **state)
+/* That loss may be higher or lower than a listed host's. */
+static void unlisted_hosts_get_the_default_loss_rate(void **state)
 {
     (void)state;
     static const uint32_t others[] = {1, 200000000, RANDOM_PPB_ONE};
@@ -326,7 +324,7 @@ static void others_may_lose_too(void **state)
         }
 }
 
-static void no_sources_lose_nothing(void **state)
+static void an_empty_source_list_drops_nothing(void **state)
 {
     (void)state;
     struct filter_source stranger;
@@ -343,8 +341,8 @@ static void no_sources_lose_nothing(void **state)
 
 enum layout { SAME_NETWORK, UNRELATED, TWINS, IP4, MIXED, LAYOUTS };
 
-/* 512 hosts in the ways that make programs long: hosts of one network, hosts that share no word,
- * hosts whose words are equal in many combinations. loss_of: by host number. */
+/* Generates hosts in layouts that make programs long: in one network, with no common word, or with
+ * many common words. loss_of gives the loss of each host. */
 static size_t make_hosts(struct filter_source *sources, enum layout layout, size_t count,
                          uint32_t (*loss_of)(size_t i))
 {
@@ -356,7 +354,8 @@ static size_t make_hosts(struct filter_source *sources, enum layout layout, size
             uint64_t bits = random_draw(layout, i, (uint32_t)word) | 1;
             if (layout == SAME_NETWORK && word < 2)
                 bits = 0xfd00;
-            if (layout == TWINS) /* base-8 digits of i: all four words are shared by many */
+            /* The words are the octal digits of i, so many hosts share each. */
+            if (layout == TWINS)
                 bits = 0x100 + (i >> (3 * word) & (word < 3 ? 7 : 0));
             uint32_t value = htonl((uint32_t)bits);
             memcpy(in6.sin6_addr.s6_addr + 4 * word, &value, 4);
@@ -387,7 +386,7 @@ static uint32_t two_kinds(size_t i)
     return i % 2 ? 50000000 : RANDOM_PPB_ONE;
 }
 
-static void four_addresses_of_128_nodes_fit(void **state)
+static void a_program_fits_128_nodes_with_four_addresses_each(void **state)
 {
     (void)state;
     uint32_t (*const losses[])(size_t i) = {all_cut, node_by_node, two_kinds};
@@ -402,10 +401,10 @@ static void four_addresses_of_128_nodes_fit(void **state)
                 longest = program.length;
             for (size_t i = 0; i < count; i++)
                 assert_loss(&program, &sources[i].host, sources[i].loss_ppb);
-            for (size_t i = 0; i < count; i++) { /* a neighbour that is not listed */
+            for (size_t i = 0; i < count; i++) { /* Similar but unlisted addresses must pass. */
                 if (sources[i].host.storage.ss_family != AF_INET6)
                     continue;
-                ((uint8_t *)&sources[i].host.storage)[23] ^= 0x80; /* the last one of the host */
+                ((uint8_t *)&sources[i].host.storage)[23] ^= 0x80; /* the address's last byte */
                 assert_loss(&program, &sources[i].host, 0);
             }
             filter_free(&program);
@@ -429,8 +428,7 @@ static void too_many_hosts_are_refused(void **state)
     filter_free(&program);
 }
 
-/* Errors of the calls themselves; no kernel that we know lets a pipe have a filter. */
-static void errors_are_told(void **state)
+static void an_invalid_descriptor_returns_ebadf(void **state)
 {
     (void)state;
     struct filter_program program;
@@ -439,22 +437,22 @@ static void errors_are_told(void **state)
     assert_int_equal(filter_detach(-1), -EBADF);
     assert_int_equal(filter_dropped(-1), -EBADF);
     filter_free(&program);
-    filter_free(&program); /* twice is nothing */
+    filter_free(&program); /* Freeing twice is harmless. */
     assert_int_equal(program.fd, -1);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cut_keeps_nothing_and_nothing_keeps_all),
-        cmocka_unit_test(keeps_what_precedes_the_first_lost_segment),
-        cmocka_unit_test(segments_have_a_least_size),
-        cmocka_unit_test(sources_are_told_apart),
-        cmocka_unit_test(others_may_lose_too),
-        cmocka_unit_test(no_sources_lose_nothing),
-        cmocka_unit_test(four_addresses_of_128_nodes_fit),
+        cmocka_unit_test(a_cut_drops_everything_and_an_empty_filter_drops_nothing),
+        cmocka_unit_test(data_before_the_first_lost_segment_is_kept),
+        cmocka_unit_test(a_small_segment_size_is_raised_to_the_minimum),
+        cmocka_unit_test(each_source_host_gets_its_own_loss_rate),
+        cmocka_unit_test(unlisted_hosts_get_the_default_loss_rate),
+        cmocka_unit_test(an_empty_source_list_drops_nothing),
+        cmocka_unit_test(a_program_fits_128_nodes_with_four_addresses_each),
         cmocka_unit_test(too_many_hosts_are_refused),
-        cmocka_unit_test(errors_are_told),
+        cmocka_unit_test(an_invalid_descriptor_returns_ebadf),
     };
     return cmocka_run_group_tests_name("proxy/io/filter", tests, NULL, NULL);
 }

@@ -10,12 +10,12 @@
 
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
-#include "proxy/io/linger.h"
+#include "proxy/io/busy_poll.h"
 #include "proxy/io/loop.h"
 
 enum { WATCHES = 8, ATTEMPTS = 1000 };
 
-/* Socket pairs whose first ends are watched. */
+/* Holds socket pairs, whose near ends the loop watches. */
 struct fixture {
     struct loop *loop;
     int near[WATCHES], far[WATCHES];
@@ -127,7 +127,7 @@ static void remove_and_add_again(struct fixture *f, int index)
     }
 }
 
-static void the_same_memory_added_again_gets_it_next_turn(void **state)
+static void a_watch_added_again_gets_its_event_in_the_next_turn(void **state)
 {
     (void)state;
     fixture.on_call = remove_and_add_again;
@@ -158,7 +158,7 @@ static void a_watch_may_remove_itself(void **state)
     assert_int_equal(total_calls(), WATCHES);
 }
 
-static void modify_changes_what_is_watched(void **state)
+static void modifying_a_watch_changes_its_events(void **state)
 {
     (void)state;
     for (int i = 0; i < WATCHES; i++)
@@ -172,7 +172,6 @@ static void modify_changes_what_is_watched(void **state)
     assert_int_equal(fixture.calls[5], 1);
 }
 
-/* Timers: a list that says the order in which they ran. */
 enum { TIMERS = 200 };
 
 struct test_timer {
@@ -210,8 +209,7 @@ static void clear_timers(void)
     ran = 0;
 }
 
-/* Arms, re-arms and cancels at random; the model says which must run, the callback in what order.
- */
+/* Arms, re-arms and cancels timers at random. The callback checks their order. */
 static void timers_run_in_order_of_due_time(void **state)
 {
     (void)state;
@@ -241,7 +239,7 @@ static void timers_run_in_order_of_due_time(void **state)
     }
 }
 
-static void cancelling_is_final(void **state)
+static void a_cancelled_timer_never_runs(void **state)
 {
     (void)state;
     clear_timers();
@@ -250,7 +248,7 @@ static void cancelling_is_final(void **state)
     arm(1, now_ns + 1);
     arm(2, now_ns + 2);
     loop_timer_cancel(&timers[0].timer);
-    loop_timer_cancel(&timers[0].timer); /* fine */
+    loop_timer_cancel(&timers[0].timer); /* Cancelling twice is harmless. */
     loop_timer_cancel(&timers[2].timer);
     assert_int_equal(loop_turn(fixture.loop, now_ns + NS_PER_S), 0);
     assert_int_equal(ran, 1);
@@ -276,7 +274,7 @@ static void a_timer_armed_for_now_by_a_timer_runs_next_turn(void **state)
     loop_timer_set(fixture.loop, &repeat, loop_now_ns(fixture.loop));
     assert_int_equal(loop_turn(fixture.loop, loop_now_ns(fixture.loop) + NS_PER_S), 0);
     assert_int_equal(ran, 3);
-    poke_all(); /* and events still get their turn */
+    poke_all(); /* The repeating timer must not starve events. */
     assert_int_equal(loop_turn(fixture.loop, UINT64_MAX), 0);
     assert_int_equal(total_calls(), WATCHES);
     assert_int_equal(ran, 4);
@@ -300,11 +298,11 @@ static void count_run(struct loop_timer *timer)
     fixture.order_count++;
 }
 
-/* Stands in for the library's: what others do while the loop lets them have the core. */
+/* Controls the fake sched_yield below, which imitates other threads using the core. */
 static struct others {
     int calls;
-    uint64_t keeps_ns; /* the core, each time */
-    bool answers;      /* so that an event is there afterwards */
+    uint64_t keeps_ns; /* how long each yield takes */
+    bool responds;     /* Each yield makes an event arrive. */
 } others;
 
 int sched_yield(void)
@@ -313,13 +311,13 @@ int sched_yield(void)
     while (monotonic_now_ns() < end_ns)
         ;
     others.calls++;
-    if (others.answers)
+    if (others.responds)
         poke_all();
     return 0;
 }
 
-/* A turn that may linger; how often it yielded. */
-static int linger(uint64_t wait_ns)
+/* Runs a turn in which polling is allowed, and returns how often it yielded. */
+static int poll_turn(uint64_t wait_ns)
 {
     others.calls = 0;
     loop_linger(fixture.loop);
@@ -327,85 +325,86 @@ static int linger(uint64_t wait_ns)
     return others.calls;
 }
 
-/* How often a turn yields that nothing ends but its time: the most of some, for whoever else has
- * the core in the middle of one ends it, too. */
-static int linger_to_the_end(void)
+/* Returns how often a poll yields before it times out. A real preemption ends a poll early, so this
+ * takes the maximum of many attempts. */
+static int poll_until_timeout(void)
 {
     int most = 0;
     for (int i = 0; i < ATTEMPTS && (i < 50 || most < 2); i++, open_again()) {
-        int calls = linger(2 * LINGER_NS);
+        int calls = poll_turn(2 * BUSY_POLL_NS);
         most = calls > most ? calls : most;
     }
     return most;
 }
 
-/* How many turns in a row linger, of so many. */
-static int count_lingering(int turns)
+/* Returns how many consecutive turns poll, up to `turns`. */
+static int count_polling_turns(int turns)
 {
     int count = 0;
-    while (count < turns && linger(2 * LINGER_NS) > 0)
+    while (count < turns && poll_turn(2 * BUSY_POLL_NS) > 0)
         count++;
     return count;
 }
 
-static void lingering_waits_for_an_answer(void **state)
+static void busy_polling_continues_until_an_event_arrives(void **state)
 {
     (void)state;
-    enum { TURNS = 3 * LINGER_ROUND };
+    enum { TURNS = 3 * BUSY_POLL_ROUND };
     int count = 0;
-    others = (struct others){.keeps_ns = LINGER_OTHER_NS / 3};
-    assert_in_range(linger_to_the_end(), 2, LINGER_NS / others.keeps_ns + 1);
-    others = (struct others){.answers = true};
+    others = (struct others){.keeps_ns = BUSY_POLL_PREEMPTED_NS / 3};
+    assert_in_range(poll_until_timeout(), 2, BUSY_POLL_NS / others.keeps_ns + 1);
+    others = (struct others){.responds = true};
     for (int i = 0; i < ATTEMPTS && count < TURNS; i++) {
         open_again();
-        count = count_lingering(TURNS);
+        count = count_polling_turns(TURNS);
         assert_in_range(total_calls(), count * WATCHES, (count + 1) * WATCHES);
     }
-    assert_int_equal(count, TURNS); /* it paid */
+    assert_int_equal(count, TURNS); /* Polling succeeded, so it never backed off. */
 }
 
-static void lingering_yields_now_and_then(void **state)
+static void busy_polling_yields_periodically(void **state)
 {
     (void)state;
     others = (struct others){0};
-    assert_in_range(linger_to_the_end(), 2, LINGER_NS / LINGER_YIELD_NS);
+    assert_in_range(poll_until_timeout(), 2, BUSY_POLL_NS / BUSY_POLL_YIELD_NS);
 }
 
-/* A turn that had no time left to linger counts as one that was left out, so there may be more. */
-static void lingering_ends_where_another_keeps_the_core(void **state)
+/* A turn that had no time left to poll also counts as skipped, so the count can exceed the
+ * pause. */
+static void busy_polling_stops_on_a_contended_core(void **state)
 {
     (void)state;
-    int left_out = 0;
-    others = (struct others){.keeps_ns = LINGER_OTHER_NS};
-    assert_int_equal(linger(NS_PER_S / 10), 1);
+    int skipped = 0;
+    others = (struct others){.keeps_ns = BUSY_POLL_PREEMPTED_NS};
+    assert_int_equal(poll_turn(NS_PER_S / 10), 1);
     open_again();
-    others.keeps_ns = LINGER_BUSY_NS;
-    assert_int_equal(linger(NS_PER_S / 10), 1);
-    while (left_out < ATTEMPTS && linger(2 * LINGER_NS) == 0)
-        left_out++;
-    assert_in_range(left_out, 3 * LINGER_ROUND, ATTEMPTS - 1);
+    others.keeps_ns = BUSY_POLL_CONTENDED_NS;
+    assert_int_equal(poll_turn(NS_PER_S / 10), 1);
+    while (skipped < ATTEMPTS && poll_turn(2 * BUSY_POLL_NS) == 0)
+        skipped++;
+    assert_in_range(skipped, 3 * BUSY_POLL_ROUND, ATTEMPTS - 1);
 }
 
-static void no_lingering_where_a_timer_might_be_late(void **state)
+static void busy_polling_is_skipped_shortly_before_a_timer(void **state)
 {
     (void)state;
     struct loop_timer timer = {.fn = count_run};
     others = (struct others){0};
-    assert_int_equal(linger(LINGER_NS / 2), 0);
-    loop_timer_set(fixture.loop, &timer, monotonic_now_ns() + LINGER_NS / 2);
-    assert_int_equal(linger(NS_PER_S), 0);
-    timer.precise = true; /* not even long before it is due */
-    loop_timer_set(fixture.loop, &timer, monotonic_now_ns() + 50 * LINGER_NS);
-    assert_int_equal(linger(NS_PER_S), 0);
+    assert_int_equal(poll_turn(BUSY_POLL_NS / 2), 0);
+    loop_timer_set(fixture.loop, &timer, monotonic_now_ns() + BUSY_POLL_NS / 2);
+    assert_int_equal(poll_turn(NS_PER_S), 0);
+    timer.precise = true; /* A precise timer prevents polling long before it is due. */
+    loop_timer_set(fixture.loop, &timer, monotonic_now_ns() + 50 * BUSY_POLL_NS);
+    assert_int_equal(poll_turn(NS_PER_S), 0);
     assert_int_equal(fixture.order_count, 2);
 }
 
-static void events_and_deadlines_end_lingering(void **state)
+static void events_and_deadlines_end_busy_polling(void **state)
 {
     (void)state;
     others = (struct others){0};
     poke_all();
-    assert_int_equal(linger(NS_PER_S), 0);
+    assert_int_equal(poll_turn(NS_PER_S), 0);
     assert_int_equal(total_calls(), WATCHES);
     uint64_t deadline_ns = monotonic_now_ns() + 2 * NS_PER_MS;
     loop_linger(fixture.loop);
@@ -428,17 +427,17 @@ static void *wake_later(void *context)
     return NULL;
 }
 
-static void another_thread_can_wake_it(void **state)
+static void another_thread_can_wake_the_loop(void **state)
 {
     (void)state;
     pthread_t thread;
     turn_starts = 0;
     loop_set_turn_start(fixture.loop, on_turn_start, NULL);
     assert_int_equal(pthread_create(&thread, NULL, wake_later, fixture.loop), 0);
-    assert_int_equal(loop_turn(fixture.loop, UINT64_MAX), 0); /* would hang otherwise */
+    assert_int_equal(loop_turn(fixture.loop, UINT64_MAX), 0); /* Only the wake-up can end this. */
     pthread_join(thread, NULL);
     assert_int_equal(turn_starts, 1);
-    /* and again: the wake was taken in */
+    /* The first wake-up was consumed, so later ones work too. */
     loop_wake(fixture.loop);
     loop_wake(fixture.loop);
     assert_int_equal(loop_turn(fixture.loop, UINT64_MAX), 0);
@@ -454,7 +453,7 @@ static void wake_in_the_middle(struct fixture *f, int index)
     loop_wake(f->loop);
 }
 
-/* The hook of a wake runs before the next callback, not after the whole batch. */
+/* A wake-up must run the hook before the next callback, not after the whole batch. */
 static int calls_at_hook;
 
 static void note_calls(void *context)
@@ -464,7 +463,7 @@ static void note_calls(void *context)
     calls_at_hook = total_calls();
 }
 
-static void a_wake_in_mid_turn_is_answered_between_callbacks(void **state)
+static void a_wakeup_during_a_turn_is_handled_between_callbacks(void **state)
 {
     (void)state;
     turn_starts = 0;
@@ -484,7 +483,7 @@ static void stop_at_third(struct fixture *f, int index)
         loop_stop(f->loop);
 }
 
-static void run_goes_on_until_stop(void **state)
+static void the_loop_runs_until_it_is_stopped(void **state)
 {
     (void)state;
     fixture.on_call = stop_at_third;
@@ -493,13 +492,13 @@ static void run_goes_on_until_stop(void **state)
     assert_int_equal(total_calls(), 3);
 }
 
-static void adding_a_bad_descriptor_says_so(void **state)
+static void watching_an_invalid_descriptor_returns_ebadf(void **state)
 {
     (void)state;
     struct loop_watch watch = {0};
     assert_int_equal(loop_watch_add(fixture.loop, &watch, -1, EPOLLIN, on_event), -EBADF);
     assert_null(watch.loop);
-    loop_watch_remove(&watch); /* fine when not added */
+    loop_watch_remove(&watch); /* Removing a watch that was not added is harmless. */
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_fixture, close_fixture)
@@ -509,22 +508,22 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(every_event_is_delivered_once),
         TEST(a_removed_watch_gets_no_event_of_this_turn),
-        TEST(the_same_memory_added_again_gets_it_next_turn),
+        TEST(a_watch_added_again_gets_its_event_in_the_next_turn),
         TEST(a_watch_may_remove_itself),
-        TEST(modify_changes_what_is_watched),
+        TEST(modifying_a_watch_changes_its_events),
         TEST(timers_run_in_order_of_due_time),
-        TEST(cancelling_is_final),
+        TEST(a_cancelled_timer_never_runs),
         TEST(a_timer_armed_for_now_by_a_timer_runs_next_turn),
         TEST(the_deadline_ends_a_turn),
-        TEST(lingering_waits_for_an_answer),
-        TEST(lingering_yields_now_and_then),
-        TEST(lingering_ends_where_another_keeps_the_core),
-        TEST(no_lingering_where_a_timer_might_be_late),
-        TEST(events_and_deadlines_end_lingering),
-        TEST(another_thread_can_wake_it),
-        TEST(a_wake_in_mid_turn_is_answered_between_callbacks),
-        TEST(run_goes_on_until_stop),
-        TEST(adding_a_bad_descriptor_says_so),
+        TEST(busy_polling_continues_until_an_event_arrives),
+        TEST(busy_polling_yields_periodically),
+        TEST(busy_polling_stops_on_a_contended_core),
+        TEST(busy_polling_is_skipped_shortly_before_a_timer),
+        TEST(events_and_deadlines_end_busy_polling),
+        TEST(another_thread_can_wake_the_loop),
+        TEST(a_wakeup_during_a_turn_is_handled_between_callbacks),
+        TEST(the_loop_runs_until_it_is_stopped),
+        TEST(watching_an_invalid_descriptor_returns_ebadf),
     };
     return cmocka_run_group_tests_name("proxy/io loop", tests, NULL, NULL);
 }

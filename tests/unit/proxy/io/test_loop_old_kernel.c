@@ -1,5 +1,5 @@
-/* The loop on a kernel without epoll_pwait2, and in a container whose profile does not know it: a
- * seccomp filter refuses the call with ENOSYS, then with EPERM. */
+/* Tests the loop without epoll_pwait2. A seccomp filter imitates an old kernel with ENOSYS, and an
+ * old container profile with EPERM. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -68,7 +68,7 @@ static void timers_run_in_order_and_never_early(void **state)
     uint64_t now_ns = monotonic_now_ns();
     loop_timer_set(fixture.loop, &fixture.second, now_ns + 3600 * NS_PER_S);
     loop_timer_set(fixture.loop, &fixture.first, now_ns + 5 * NS_PER_MS);
-    assert_int_equal(loop_run(fixture.loop), 0); /* not until the second is due */
+    assert_int_equal(loop_run(fixture.loop), 0); /* It must not wait for the second timer. */
     assert_int_equal(fixture.count, 1);
     assert_int_equal(fixture.order[0], 0);
     assert_compare(fixture.ran_ns[0], >=, now_ns + 5 * NS_PER_MS);
@@ -92,7 +92,7 @@ static void on_readable(struct loop_watch *watch, uint32_t events)
 }
 
 /* After a timer has expired, turns wait for events as before; a deadline of 0 does not wait. */
-static void events_wakes_and_deadlines_work(void **state)
+static void events_wakeups_and_deadlines_work_with_the_timerfd_fallback(void **state)
 {
     (void)state;
     struct fixture fixture = {.first = {.fn = on_first}};
@@ -123,7 +123,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(timers_run_in_order_and_never_early),
-        cmocka_unit_test(events_wakes_and_deadlines_work),
+        cmocka_unit_test(events_wakeups_and_deadlines_work_with_the_timerfd_fallback),
     };
     int failed = cmocka_run_group_tests_name("proxy/io/loop on an old kernel", tests,
                                              become_an_old_kernel, NULL);

@@ -1,6 +1,6 @@
-/* Precise timers in virtual time: the clock, and what the loop waits by, are the test's. A sleep
- * takes until its timeout and as long again as the machine is late; to ask without a wait takes a
- * microsecond. Descriptors are real, and are asked without a wait. */
+/* Tests precise timers in virtual time, by replacing the clock and the loop's wait calls. A sleep
+ * ends LATE_NS after its timeout, and a poll takes one microsecond. The descriptors are real, but
+ * are only polled. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -15,10 +15,10 @@
 #include "proxy/io/early.h"
 #include "proxy/io/loop.h"
 
-#define LATE_NS (40 * NS_PER_US) /* of each sleep */
+#define LATE_NS (40 * NS_PER_US) /* the lateness of each sleep */
 #define NEVER UINT64_MAX
 
-enum { TRAINING = 50 }; /* timers after which the loop knows how late sleeps end */
+enum { TRAINING = 50 }; /* After this many timers, the loop has learned the lateness. */
 
 uint64_t __wrap_monotonic_now_ns(void);
 int __real_epoll_wait(int epoll_fd, struct epoll_event *events, int most, int timeout_ms);
@@ -33,16 +33,16 @@ static struct {
     struct loop_timer timer;
     struct loop_watch watch;
     int near, far;
-    bool old_kernel; /* without epoll_pwait2 */
-    bool has_slack;  /* 0.1 % of a sleep */
+    bool old_kernel; /* epoll_pwait2 is unavailable. */
+    bool has_slack;  /* Sleeps overrun by a further 0.1 %. */
     uint64_t now_ns;
-    uint64_t event_ns, wake_ns;   /* when they come */
-    uint64_t handled_ns, hook_ns; /* when they were handled: the callback, the turn-start hook */
+    uint64_t event_ns, wake_ns;   /* when the next event and wake-up occur */
+    uint64_t handled_ns, hook_ns; /* when the event callback and the turn-start hook ran */
     uint64_t ran_ns;              /* when the timer ran */
-    uint64_t due_ns, timerfd_ns;  /* of the timer, of the timerfd */
-    uint64_t sleep_end_ns;        /* of the last sleep, as it was asked for */
-    unsigned sleeps, polls;       /* since it was armed */
-    uint64_t stolen_ns;           /* what each poll takes longer */
+    uint64_t due_ns, timerfd_ns;  /* the deadlines of the timer and the timerfd */
+    uint64_t sleep_end_ns;        /* the requested end of the last sleep */
+    unsigned sleeps, polls;       /* counts since the timer was armed */
+    uint64_t stolen_ns;           /* the preemption added to each poll */
 } world;
 
 uint64_t __wrap_monotonic_now_ns(void)
@@ -50,7 +50,7 @@ uint64_t __wrap_monotonic_now_ns(void)
     return world.now_ns;
 }
 
-/* What happens until then does, and ends the sleep. */
+/* If *when_ns is due by until_ns, advances the clock to it, clears it and returns true. */
 static bool comes(uint64_t *when_ns, uint64_t until_ns)
 {
     if (*when_ns > until_ns)
@@ -78,7 +78,7 @@ static int sleep_until(int epoll_fd, struct epoll_event *events, int most, uint6
 {
     world.sleeps++;
     world.sleep_end_ns = end_ns;
-    assert_int_not_equal(end_ns, NEVER); /* it would never end */
+    assert_int_not_equal(end_ns, NEVER); /* Such a sleep would never end. */
     uint64_t slack_ns = world.has_slack ? (end_ns - world.now_ns) / 1000 : 0;
     if (!advance(end_ns))
         world.now_ns += LATE_NS + slack_ns;
@@ -141,7 +141,7 @@ static void on_turn_start(void *context)
     world.hook_ns = loop_now_ns(world.loop);
 }
 
-/* Arms the timer, and runs the loop until it has run; returns how late that was. */
+/* Arms the timer, runs the loop until it fires, and returns its lateness. */
 static uint64_t run_timer(uint64_t in_ns)
 {
     world.due_ns = world.now_ns + in_ns;
@@ -197,7 +197,7 @@ static int close_world(void **state)
     return 0;
 }
 
-static void it_is_in_time_once_it_has_learned(void **state)
+static void precise_timers_are_punctual_after_calibration(void **state)
 {
     (void)state;
     world.timer.precise = true;
@@ -211,7 +211,7 @@ static void it_is_in_time_once_it_has_learned(void **state)
     }
 }
 
-static void it_is_in_time_after_long_sleeps(void **state)
+static void precise_timers_are_punctual_after_long_sleeps(void **state)
 {
     (void)state;
     static const uint64_t waits_ms[] = {25, 100, 500, 2000, 10000, 100000};
@@ -221,7 +221,8 @@ static void it_is_in_time_after_long_sleeps(void **state)
         assert_in_range(run_timer(waits_ms[i % 6] * NS_PER_MS), 0, 20 * NS_PER_US);
         assert_compare(world.sleeps, <=, 4);
     }
-    for (int i = 0; i < 100; i++) { /* nor are others' sleeps taken for its own */
+    /* Long sleeps for ordinary timers must not skew the estimate. */
+    for (int i = 0; i < 100; i++) {
         world.timer.precise = false;
         assert_in_range(run_timer(NS_PER_S), NS_PER_MS, 2 * NS_PER_MS);
         world.timer.precise = true;
@@ -229,7 +230,7 @@ static void it_is_in_time_after_long_sleeps(void **state)
     }
 }
 
-static void others_never_make_it_spin(void **state)
+static void ordinary_timers_never_spin(void **state)
 {
     (void)state;
     train();
@@ -239,15 +240,14 @@ static void others_never_make_it_spin(void **state)
         assert_int_equal(world.sleeps, 1);
         assert_int_equal(world.polls, 0);
     }
-    world.timer.precise = true; /* nor a deadline before it */
+    world.timer.precise = true; /* A turn's deadline before a precise timer does not spin either. */
     world.polls = 0;
     loop_timer_set(world.loop, &world.timer, world.now_ns + NS_PER_S);
     assert_int_equal(loop_turn(world.loop, world.now_ns + NS_PER_MS), 0);
     assert_int_equal(world.polls, 0);
 }
 
-/* They come in the middle of the spin, and are handled then, long before the timer. */
-static void events_and_wakes_are_answered_while_it_spins(void **state)
+static void events_and_wakeups_are_handled_during_a_spin(void **state)
 {
     (void)state;
     train();
@@ -278,8 +278,8 @@ static void events_come_before_a_timer_that_is_due(void **state)
     assert_int_equal(world.sleeps, 0);
 }
 
-/* As many timers as there can be. Besides it asks once for each that was due when it woke. */
-static void it_spins_for_a_share_of_the_time(void **state)
+/* Timers run back to back. The bound allows one extra poll for each timer that was already due. */
+static void spinning_is_limited_to_a_share_of_the_time(void **state)
 {
     (void)state;
     train();
@@ -293,7 +293,7 @@ static void it_spins_for_a_share_of_the_time(void **state)
                     (share_ns + EARLY_CREDIT_MAX_NS) / NS_PER_US + timers);
 }
 
-static void where_others_want_the_core_it_sleeps(void **state)
+static void the_loop_rarely_spins_on_a_contended_core(void **state)
 {
     (void)state;
     train();
@@ -304,7 +304,7 @@ static void where_others_want_the_core_it_sleeps(void **state)
         spins += world.polls > 0;
     }
     assert_in_range(spins, 20, 150);
-    world.stolen_ns = 0; /* they have ended */
+    world.stolen_ns = 0; /* The contention ends. */
     uint64_t begin_ns = world.now_ns;
     do
         run_timer(NS_PER_MS);
@@ -321,16 +321,16 @@ static void where_others_want_the_core_it_sleeps(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(it_is_in_time_once_it_has_learned),
-        TEST(it_is_in_time_after_long_sleeps),
-        TEST(others_never_make_it_spin),
-        TEST(events_and_wakes_are_answered_while_it_spins),
+        TEST(precise_timers_are_punctual_after_calibration),
+        TEST(precise_timers_are_punctual_after_long_sleeps),
+        TEST(ordinary_timers_never_spin),
+        TEST(events_and_wakeups_are_handled_during_a_spin),
         TEST(events_come_before_a_timer_that_is_due),
-        TEST(it_spins_for_a_share_of_the_time),
-        TEST(where_others_want_the_core_it_sleeps),
-        TEST_OLD(it_is_in_time_once_it_has_learned),
-        TEST_OLD(others_never_make_it_spin),
-        TEST_OLD(events_and_wakes_are_answered_while_it_spins),
+        TEST(spinning_is_limited_to_a_share_of_the_time),
+        TEST(the_loop_rarely_spins_on_a_contended_core),
+        TEST_OLD(precise_timers_are_punctual_after_calibration),
+        TEST_OLD(ordinary_timers_never_spin),
+        TEST_OLD(events_and_wakeups_are_handled_during_a_spin),
         TEST_OLD(events_come_before_a_timer_that_is_due),
     };
     return cmocka_run_group_tests_name("proxy/io precise timers", tests, NULL, NULL);

@@ -31,7 +31,7 @@ static void blocks_are_distinct_and_aligned(void **state)
     pool_destroy(pool);
 }
 
-static void the_bound_is_kept(void **state)
+static void the_pool_never_exceeds_its_limit(void **state)
 {
     (void)state;
     static const size_t sizes[] = {1, 256, 257, 4096, 16384, POOL_BLOCK_MAX};
@@ -56,8 +56,7 @@ static void the_bound_is_kept(void **state)
     }
 }
 
-/* A class that has used everything gives everything back to the others. */
-static void no_class_hoards(void **state)
+static void freed_slabs_become_available_to_other_size_classes(void **state)
 {
     (void)state;
     struct pool *pool;
@@ -77,7 +76,7 @@ static void no_class_hoards(void **state)
     free(blocks);
 }
 
-static void random_use_keeps_the_books(void **state)
+static void accounting_stays_correct_under_random_use(void **state)
 {
     (void)state;
     enum { SLOTS = 500 };
@@ -125,9 +124,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(blocks_are_distinct_and_aligned),
-        cmocka_unit_test(the_bound_is_kept),
-        cmocka_unit_test(no_class_hoards),
-        cmocka_unit_test(random_use_keeps_the_books),
+        cmocka_unit_test(the_pool_never_exceeds_its_limit),
+        cmocka_unit_test(freed_slabs_become_available_to_other_size_classes),
+        cmocka_unit_test(accounting_stays_correct_under_random_use),
         cmocka_unit_test(an_impossible_size_is_refused),
     };
     return cmocka_run_group_tests_name("proxy/io pool", tests, NULL, NULL);

@@ -1,4 +1,5 @@
-/* getaddrinfo is wrapped at link time: names ending in ".slow" hang until they are let go. */
+/* Tests the resolver with getaddrinfo wrapped at link time. Lookups of names that end in ".slow"
+ * block until release_lookups is called. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -15,7 +16,7 @@
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t changed = PTHREAD_COND_INITIALIZER;
-static bool open_gate;
+static bool released;
 static int lookups, hanging;
 
 int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
@@ -27,7 +28,7 @@ int __wrap_getaddrinfo(const char *name, const char *service, const struct addri
     lookups++;
     hanging += slow;
     pthread_cond_broadcast(&changed);
-    while (slow && !open_gate)
+    while (slow && !released)
         pthread_cond_wait(&changed, &lock);
     hanging -= slow;
     pthread_cond_broadcast(&changed);
@@ -47,8 +48,8 @@ struct wait {
     size_t count;
     struct address first;
     char hosts[128];
-    struct resolver_waiter *cancels; /* by its callback */
-    const char *again;               /* waits for this in its callback */
+    struct resolver_waiter *cancels; /* The callback cancels this waiter. */
+    const char *again;               /* The callback starts a lookup of this name. */
     struct resolver *resolver;
 };
 
@@ -83,7 +84,7 @@ static int set_up(void **state)
 {
     static struct bench bench;
     pthread_mutex_lock(&lock);
-    open_gate = false;
+    released = false;
     lookups = 0;
     pthread_mutex_unlock(&lock);
     assert_int_equal(loop_create(&bench.loop, NULL), 0);
@@ -92,10 +93,10 @@ static int set_up(void **state)
     return 0;
 }
 
-static void let_go(void)
+static void release_lookups(void)
 {
     pthread_mutex_lock(&lock);
-    open_gate = true;
+    released = true;
     pthread_cond_broadcast(&changed);
     while (hanging > 0)
         pthread_cond_wait(&changed, &lock);
@@ -107,7 +108,7 @@ static int tear_down(void **state)
     struct bench *bench = *state;
     resolver_destroy(bench->resolver);
     loop_destroy(bench->loop);
-    let_go();
+    release_lookups();
     return 0;
 }
 
@@ -128,13 +129,13 @@ static void await_hanging(int count)
     pthread_mutex_unlock(&lock);
 }
 
-static void a_name_becomes_its_address(void **state)
+static void a_name_resolves_to_its_address(void **state)
 {
     struct bench *bench = *state;
     struct wait wait = {0};
     char text[ADDRESS_TEXT_MAX];
     resolver_wait(bench->resolver, &wait.waiter, "db", on_response);
-    assert_int_equal(wait.answers, 0); /* never before resolver_wait has returned */
+    assert_int_equal(wait.answers, 0); /* The result arrives asynchronously. */
     await(bench, wait.answers == 1);
     assert_int_equal(wait.code, 0);
     assert_compare(wait.count, >=, 1);
@@ -142,7 +143,7 @@ static void a_name_becomes_its_address(void **state)
     assert_null(wait.waiter.lookup);
 }
 
-static void a_failure_says_why(void **state)
+static void lookup_failures_have_distinct_error_codes(void **state)
 {
     struct bench *bench = *state;
     struct wait unknown = {0}, later = {0};
@@ -154,20 +155,20 @@ static void a_failure_says_why(void **state)
     assert_int_equal(later.code, -EAGAIN);
 }
 
-static void a_name_is_looked_up_once_for_all(void **state)
+static void waiters_for_the_same_name_share_one_lookup(void **state)
 {
     struct bench *bench = *state;
     struct wait waits[5] = {0};
     for (int i = 0; i < 5; i++)
         resolver_wait(bench->resolver, &waits[i].waiter, "many.slow", on_response);
     await_hanging(1);
-    let_go();
+    release_lookups();
     for (int i = 0; i < 5; i++)
         await(bench, waits[i].answers == 1);
     assert_int_equal(lookups, 1);
 }
 
-static void names_that_hang_delay_no_other(void **state)
+static void hanging_lookups_do_not_delay_other_names(void **state)
 {
     struct bench *bench = *state;
     enum { NAMES = 40 };
@@ -182,7 +183,7 @@ static void names_that_hang_delay_no_other(void **state)
     await(bench, quick.answers == 1);
     for (int i = 0; i < NAMES; i++)
         assert_int_equal(slow[i].answers, 0);
-    let_go();
+    release_lookups();
     for (int i = 0; i < NAMES; i++)
         await(bench, slow[i].answers == 1);
     assert_int_equal(lookups, NAMES + 1);
@@ -216,21 +217,21 @@ static void families_alternate_and_duplicates_are_omitted(void **state)
     assert_string_equal(four.hosts, "127.0.0.2 ::2 127.0.0.3 ");
 }
 
-static void who_cancels_is_not_answered(void **state)
+static void a_cancelled_waiter_gets_no_callback(void **state)
 {
     struct bench *bench = *state;
     struct wait gone = {0}, other = {0};
     resolver_wait(bench->resolver, &gone.waiter, "x.slow", on_response);
     await_hanging(1);
     resolver_cancel(&gone.waiter);
-    resolver_cancel(&gone.waiter); /* fine when not waiting */
-    let_go();
+    resolver_cancel(&gone.waiter); /* Cancelling twice is harmless. */
+    release_lookups();
     resolver_wait(bench->resolver, &other.waiter, "y", on_response);
     await(bench, other.answers == 1);
     assert_int_equal(gone.answers, 0);
 }
 
-static void a_callback_may_cancel_others_and_wait_anew(void **state)
+static void a_callback_may_cancel_waiters_and_start_a_lookup(void **state)
 {
     struct bench *bench = *state;
     struct wait a = {.resolver = bench->resolver, .again = "z"}, b = {0}, c = {0};
@@ -244,15 +245,15 @@ static void a_callback_may_cancel_others_and_wait_anew(void **state)
     assert_int_equal(b.answers, 0);
 }
 
-static void destroying_leaves_a_hanging_lookup_behind(void **state)
+static void destroy_does_not_wait_for_a_hanging_lookup(void **state)
 {
     struct bench *bench = *state;
     struct wait wait = {0};
     resolver_wait(bench->resolver, &wait.waiter, "d.slow", on_response);
     await_hanging(1);
-    resolver_destroy(bench->resolver); /* returns at once, or the test times out */
+    resolver_destroy(bench->resolver); /* If this blocked, the test would time out. */
     assert_null(wait.waiter.lookup);
-    let_go();
+    release_lookups();
     assert_int_equal(resolver_create(bench->loop, &bench->resolver, NULL), 0);
     assert_int_equal(wait.answers, 0);
 }
@@ -261,15 +262,15 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(a_name_becomes_its_address),
-        TEST(a_failure_says_why),
-        TEST(a_name_is_looked_up_once_for_all),
-        TEST(names_that_hang_delay_no_other),
+        TEST(a_name_resolves_to_its_address),
+        TEST(lookup_failures_have_distinct_error_codes),
+        TEST(waiters_for_the_same_name_share_one_lookup),
+        TEST(hanging_lookups_do_not_delay_other_names),
         TEST(localhost_needs_no_lookup),
         TEST(families_alternate_and_duplicates_are_omitted),
-        TEST(who_cancels_is_not_answered),
-        TEST(a_callback_may_cancel_others_and_wait_anew),
-        TEST(destroying_leaves_a_hanging_lookup_behind),
+        TEST(a_cancelled_waiter_gets_no_callback),
+        TEST(a_callback_may_cancel_waiters_and_start_a_lookup),
+        TEST(destroy_does_not_wait_for_a_hanging_lookup),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

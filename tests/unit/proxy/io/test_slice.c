@@ -13,7 +13,7 @@
 
 enum { NICE = 5 };
 
-/* How a thread is scheduled: the kernel's struct sched_attr, as far as it matters here. */
+/* This copies the relevant part of the kernel's struct sched_attr. */
 struct attributes {
     uint32_t size, policy;
     uint64_t flags;
@@ -22,7 +22,7 @@ struct attributes {
     uint64_t slice_ns, deadline_ns, period_ns;
 };
 
-/* All zero when it fails. */
+/* Returns all zeros on failure. */
 static struct attributes read_attributes(void)
 {
     struct attributes now = {0};
@@ -30,7 +30,7 @@ static struct attributes read_attributes(void)
     return now;
 }
 
-/* What slice_shorten does to a thread of this policy. */
+/* Records the effect of slice_shorten on a thread with this policy. */
 struct trial {
     int policy;
     bool is_ready;
@@ -50,7 +50,7 @@ static void *run_trial(void *context)
     return NULL;
 }
 
-/* In a thread of its own, for a nice value is not lowered again without privilege. */
+/* Uses a separate thread, because lowering the nice value again would need privileges. */
 static struct trial try_policy(int policy)
 {
     struct trial trial = {.policy = policy};
@@ -65,19 +65,19 @@ static struct trial try_policy(int policy)
     return trial;
 }
 
-static void only_the_slice_gets_shorter(void **state)
+static void shortening_the_time_slice_keeps_policy_and_nice_value(void **state)
 {
     (void)state;
     static const int policies[] = {SCHED_OTHER, SCHED_BATCH};
     for (size_t i = 0; i < sizeof(policies) / sizeof(policies[0]); i++) {
         struct trial trial = try_policy(policies[i]);
-        bool has_slices = trial.before.slice_ns > 0; /* the kernel does */
+        bool has_slices = trial.before.slice_ns > 0; /* Older kernels report 0. */
         assert_int_equal(trial.result, has_slices ? 0 : -EOPNOTSUPP);
         assert_int_equal(trial.after.slice_ns, has_slices ? SLICE_NS : 0);
     }
 }
 
-static void a_shorter_slice_stays(void **state)
+static void an_already_shorter_time_slice_is_kept(void **state)
 {
     (void)state;
     struct attributes own = read_attributes();
@@ -90,7 +90,7 @@ static void a_shorter_slice_stays(void **state)
     assert_int_equal(read_attributes().slice_ns, SLICE_NS / 2);
 }
 
-static void other_policies_are_left_alone(void **state)
+static void a_sched_idle_thread_is_unchanged(void **state)
 {
     (void)state;
     struct trial trial = try_policy(SCHED_IDLE);
@@ -101,9 +101,9 @@ static void other_policies_are_left_alone(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_slice_gets_shorter),
-        cmocka_unit_test(other_policies_are_left_alone),
-        cmocka_unit_test(a_shorter_slice_stays), /* last: of this thread */
+        cmocka_unit_test(shortening_the_time_slice_keeps_policy_and_nice_value),
+        cmocka_unit_test(a_sched_idle_thread_is_unchanged),
+        cmocka_unit_test(an_already_shorter_time_slice_is_kept), /* last: of this thread */
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

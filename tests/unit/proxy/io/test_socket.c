@@ -7,7 +7,7 @@
 
 #include "proxy/io/socket.h"
 
-/* What a connect to the address comes to: 0 or -errno. */
+/* Connects to the address, and returns 0 or -errno. */
 static int try_connect(const struct address *address)
 {
     int fd = socket_connect(address, NULL, NULL);
@@ -28,7 +28,7 @@ static void listen_on(const char *text, bool share_port, struct address *bound, 
     assert_compare(*fd, >=, 0);
 }
 
-/* Whether the port was asked for by number or not. */
+/* This must hold for both explicit and kernel-assigned ports. */
 static void a_refusing_listener_keeps_its_port(void **state)
 {
     (void)state;
@@ -60,7 +60,7 @@ static void a_refusing_listener_keeps_its_port(void **state)
     }
 }
 
-static void who_waits_to_be_accepted_is_reset(void **state)
+static void refusing_resets_connections_in_the_accept_queue(void **state)
 {
     (void)state;
     struct address bound;
@@ -88,14 +88,14 @@ static void a_unix_listener_cannot_refuse(void **state)
     snprintf(text, sizeof(text), "unix:/tmp/sever-socket-%d", getpid());
     listen_on(text, false, &bound, &fd);
     assert_int_equal(socket_refuse(fd), -EOPNOTSUPP);
-    assert_int_equal(try_connect(&bound), 0); /* it goes on */
+    assert_int_equal(try_connect(&bound), 0); /* It is still listening. */
     close(fd);
     unlink(text + 5);
 }
 
-/* For connections that begin from then on, both ways; a listener that refuses forgets it, and takes
- * it all the same. */
-static void a_listener_announces_its_segments(void **state)
+/* The MSS applies to both directions of later connections. socket_refuse resets it, but it can be
+ * set again while the listener refuses. */
+static void a_listener_announces_its_configured_mss(void **state)
 {
     (void)state;
     static const int announced[] = {0, 1460, 0, 1460, 0};
@@ -127,9 +127,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_refusing_listener_keeps_its_port),
-        cmocka_unit_test(who_waits_to_be_accepted_is_reset),
+        cmocka_unit_test(refusing_resets_connections_in_the_accept_queue),
         cmocka_unit_test(a_unix_listener_cannot_refuse),
-        cmocka_unit_test(a_listener_announces_its_segments),
+        cmocka_unit_test(a_listener_announces_its_configured_mss),
     };
     return cmocka_run_group_tests_name("proxy/io socket", tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ static bool is_resident(char *byte)
     return resident & 1;
 }
 
-static void a_page_costs_nothing_until_it_is_used(void **state)
+static void a_page_is_not_resident_until_it_is_used(void **state)
 {
     (void)state;
     enum { ROWS = 1 << 14, ROW_BYTES = 4000, BYTES = ROWS * ROW_BYTES };
@@ -36,7 +36,7 @@ static void an_impossible_size_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_costs_nothing_until_it_is_used),
+        cmocka_unit_test(a_page_is_not_resident_until_it_is_used),
         cmocka_unit_test(an_impossible_size_is_refused),
     };
     return cmocka_run_group_tests_name("proxy/io sparse", tests, NULL, NULL);

@@ -44,7 +44,7 @@ static void close_rig(struct rig *rig)
     assert_false(unreachable_works(&rig->unreachable));
 }
 
-static void a_connected_sender_is_refused(void **state)
+static void a_connected_sender_gets_econnrefused(void **state)
 {
     (void)state;
     static const char *const pairs[][2] = {{"127.0.0.1", "127.0.0.1"},
@@ -55,7 +55,7 @@ static void a_connected_sender_is_refused(void **state)
         struct rig rig;
         open_rig(&rig, pairs[i][0], pairs[i][1]);
         if (!unreachable_works(&rig.unreachable)) {
-            print_message("no CAP_NET_RAW here: nobody can be told\n");
+            print_message("ICMP errors cannot be sent without CAP_NET_RAW\n");
             assert_false(unreachable_send(&rig.unreachable, &rig.client_address,
                                           &rig.server_address, 5, UNREACHABLE_PORT));
             close_rig(&rig);
@@ -68,13 +68,13 @@ static void a_connected_sender_is_refused(void **state)
         assert_int_equal(poll(&wait, 1, 20000), 1);
         assert_int_equal(recv(rig.client, &(char){0}, 1, MSG_DONTWAIT), -1);
         assert_int_equal(errno, ECONNREFUSED);
-        assert_int_equal(send(rig.client, "again", 5, 0), 5); /* told once for each */
+        /* Each error is reported only once. */
+        assert_int_equal(send(rig.client, "again", 5, 0), 5);
         close_rig(&rig);
     }
 }
 
-/* An error about another datagram than one of this socket reaches nobody. */
-static void another_is_not(void **state)
+static void an_error_for_another_port_does_not_reach_the_socket(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "::1"};
@@ -89,7 +89,7 @@ static void another_is_not(void **state)
     }
 }
 
-static void what_has_no_host_is_not_sent(void **state)
+static void no_icmp_error_is_sent_for_a_unix_address(void **state)
 {
     (void)state;
     struct unreachable unreachable;
@@ -103,8 +103,8 @@ static void what_has_no_host_is_not_sent(void **state)
     assert_false(unreachable_send(&unreachable, &host, &host, 1, UNREACHABLE_PORT));
 }
 
-/* Anybody can write these as a source. */
-static void groups_are_not_told(void **state)
+/* A sender can forge these source addresses. */
+static void icmp_errors_are_sent_only_to_unicast_addresses(void **state)
 {
     (void)state;
     static const char *const pairs[][2] = {{"0.0.0.0:1", "127.0.0.1:1"},
@@ -126,7 +126,7 @@ static void groups_are_not_told(void **state)
     unreachable_close(&unreachable);
 }
 
-static void headers_are_as_the_standards_say(void **state)
+static void rebuilt_ip_and_udp_headers_match_the_standards(void **state)
 {
     (void)state;
     static const unsigned char ipv4[] = {0x45, 0,    0,  38, 0, 0,  0x40, 0, 64, 17,
@@ -149,7 +149,7 @@ static void headers_are_as_the_standards_say(void **state)
     assert_memory_equal(buffer + IP_HEADER_ROOM - sizeof(ipv6), ipv6, sizeof(ipv6));
 }
 
-static void a_sender_that_asks_for_errors_learns_what_is_unreachable(void **state)
+static void ip_recverr_distinguishes_host_and_network_unreachable(void **state)
 {
     (void)state;
     for (int i = 0; i < 4; i++) {
@@ -173,12 +173,12 @@ static void a_sender_that_asks_for_errors_learns_what_is_unreachable(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_connected_sender_is_refused),
-        cmocka_unit_test(a_sender_that_asks_for_errors_learns_what_is_unreachable),
-        cmocka_unit_test(another_is_not),
-        cmocka_unit_test(what_has_no_host_is_not_sent),
-        cmocka_unit_test(groups_are_not_told),
-        cmocka_unit_test(headers_are_as_the_standards_say),
+        cmocka_unit_test(a_connected_sender_gets_econnrefused),
+        cmocka_unit_test(ip_recverr_distinguishes_host_and_network_unreachable),
+        cmocka_unit_test(an_error_for_another_port_does_not_reach_the_socket),
+        cmocka_unit_test(no_icmp_error_is_sent_for_a_unix_address),
+        cmocka_unit_test(icmp_errors_are_sent_only_to_unicast_addresses),
+        cmocka_unit_test(rebuilt_ip_and_udp_headers_match_the_standards),
     };
     return cmocka_run_group_tests_name("proxy/io/unreachable", tests, NULL, NULL);
 }
