@@ -9,17 +9,17 @@
 enum {
     HEADER = EXTENSIONS_IPV6_HEADER,
     NEXT_HEADER = 6,
-    VRRP = 112, /* and CARP */
+    VRRP = 112, /* CARP has the same protocol number. */
 };
 
 const uint8_t ipv6_protocols[IPV6_PROTOCOLS] = {IPPROTO_TCP,  IPPROTO_UDP, IPPROTO_ICMPV6,
                                                 IPPROTO_SCTP, IPPROTO_PIM, VRRP};
 
-/* libpcap's words for what is in brackets behind them. */
+/* These libpcap keywords can be indexed, as in tcp[13]. */
 static const struct {
     const char *word;
     uint8_t protocol;
-    bool is_ipv4; /* without brackets, too */
+    bool is_ipv4; /* The keyword means IPv4 only, even without an index. */
 } words[] = {
     {"tcp", IPPROTO_TCP, false},   {"udp", IPPROTO_UDP, false}, {"icmp", IPPROTO_ICMPV6, true},
     {"sctp", IPPROTO_SCTP, false}, {"pim", IPPROTO_PIM, false}, {"vrrp", VRRP, true},
@@ -57,7 +57,8 @@ bool ipv6_reads_extensions(const char *expression)
     return has_word(expression, "proto") || has_word(expression, "ah");
 }
 
-/* Text in the making. What is too long is cut, and then refused by libpcap: none is. */
+/* This output buffer truncates a text that is too long, which libpcap would then reject. It is
+ * large enough for any valid expression. */
 struct text {
     char *at, *end;
 };
@@ -71,7 +72,7 @@ static void put(struct text *text, const char *more, size_t length)
     *text->at = '\0';
 }
 
-/* The row of `words`; -1: it is none of that protocol. */
+/* Returns the word's index in `words`, or -1 if it is not a keyword for this protocol. */
 static int find_word(const char *at, size_t length, uint8_t protocol)
 {
     for (int i = 0; i < (int)(sizeof(words) / sizeof(words[0])); i++)
@@ -80,7 +81,7 @@ static int find_word(const char *at, size_t length, uint8_t protocol)
     return -1;
 }
 
-/* The brackets that are open, and whether a parenthesis that was added waits for its end. */
+/* Records, for each open bracket, whether an inserted parenthesis still needs to be closed. */
 struct brackets {
     bool added[RULESET_MATCH_MAX];
     size_t depth;
@@ -126,7 +127,8 @@ static bool rewrite(const char *expression, uint8_t protocol, struct text *text)
     return changed;
 }
 
-/* At both ends it says of which protocol: else libpcap does not see when it takes none of them. */
+/* The protocol test appears both before and after the expression. Otherwise libpcap would not
+ * notice when the expression can match no packet. */
 bool ipv6_rewrite(const char *expression, uint8_t protocol, char out[IPV6_TEXT_MAX])
 {
     struct text text = {out, out + IPV6_TEXT_MAX - 1};
@@ -142,7 +144,7 @@ bool ipv6_rewrite(const char *expression, uint8_t protocol, char out[IPV6_TEXT_M
     return changed;
 }
 
-/* The type and code of ICMP that mean the same. False: there are none. */
+/* Translates an ICMPv6 type and code to ICMP. Returns false if there is no equivalent. */
 static bool translate_icmp(const unsigned char message[2], unsigned char icmp[2])
 {
     enum { UNREACHABLE = 1, TOO_BIG, TIME_EXCEEDED, PARAMETER, ECHO = 128, ECHO_REPLY };
@@ -164,7 +166,7 @@ static bool translate_icmp(const unsigned char message[2], unsigned char icmp[2]
         icmp[0] = 11;
         icmp[1] = code;
         return true;
-    case PARAMETER: /* an unknown next header is an unreachable protocol */
+    case PARAMETER: /* An unknown next header maps to "protocol unreachable". */
         icmp[0] = code == 1 ? 3 : 12;
         icmp[1] = code == 1 ? 2 : 0;
         return true;

@@ -18,25 +18,27 @@ enum {
     IPV6_BYTES_MAX = 40 + 65535,
 };
 
-/* The transports that may have a program of their own. */
+/* Each of these transports may have its own program. */
 extern const uint8_t ipv6_protocols[IPV6_PROTOCOLS];
 
-/* The expression for packets of that transport. False: it is the same for them. */
+/* Rewrites the expression for IPv6 packets of this transport. Returns false if it needs no
+ * change. */
 bool ipv6_rewrite(const char *expression, uint8_t protocol, char text[IPV6_TEXT_MAX]);
 
-/* Whether it asks for extension headers itself, and so must see them. */
+/* Returns whether the expression inspects extension headers, which then must not be removed. */
 bool ipv6_reads_extensions(const char *expression);
 
-/* A packet as a program sees it. */
+/* Describes a packet as it is presented to a filter program. */
 struct ipv6_view {
     const unsigned char *bytes;
-    uint32_t length;  /* that are there */
-    uint8_t protocol; /* whose program it is for */
+    uint32_t length;  /* the captured length */
+    uint8_t protocol; /* the transport whose program applies */
 };
 
-/* packet: IPv6, with `length` bytes there, its header at least. copy: where it is written to when
- * it has extension headers, or is an ICMPv6 message that ICMP has, too, and `icmp` is true: then
- * its type and code are ICMP's (RFC 7915, 5.2). */
+/* Prepares an IPv6 packet for filtering. `length` must cover at least the IPv6 header. Extension
+ * headers are removed. If `icmp` is true, an ICMPv6 type and code are translated to their ICMP
+ * equivalent, if there is one (RFC 7915, 5.2). A packet that needs either change is written to
+ * `copy`. */
 void ipv6_show(const unsigned char *packet, uint32_t length, bool icmp,
                unsigned char copy[IPV6_BYTES_MAX], struct ipv6_view *view);
 

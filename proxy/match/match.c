@@ -19,10 +19,10 @@ enum { SNAPSHOT_BYTES = 65535 + IP_HEADER_ROOM, IPV6_HEADER = 40, NEXT_HEADER = 
 
 struct match_program {
     struct bpf_program code;
-    struct bpf_program ipv6[IPV6_PROTOCOLS]; /* without instructions: `code` */
-    bool reads_extensions;                   /* of IPv6: they are shown to it */
+    struct bpf_program ipv6[IPV6_PROTOCOLS]; /* If one is empty, `code` applies. */
+    bool reads_extensions;                   /* The program needs to see IPv6 extension headers. */
     char expression[RULESET_MATCH_MAX];
-    unsigned users; /* sets that have it; control thread only */
+    unsigned users; /* the reference count, used only by the control thread */
 };
 
 struct match_set {
@@ -30,8 +30,8 @@ struct match_set {
     struct match_program *by_slot[];
 };
 
-/* Whether the program takes any packet at all; -EINVAL. libpcap's optimizer refuses one that takes
- * none. */
+/* Returns 1 if the program can match a packet, 0 if it cannot, or -EINVAL. libpcap's optimizer
+ * rejects a program that matches nothing. */
 static int compile_text(pcap_t *dead, const char *text, struct bpf_program *code,
                         struct error *error)
 {
@@ -127,7 +127,7 @@ bool match_datagram(const struct match_program *program, const struct address *s
            match_packet(program, payload - headers, headers + length, headers + length);
 }
 
-/* The program of this expression if the slot had it before; else a new one. */
+/* Reuses the slot's previous program if the expression is unchanged, and otherwise compiles it. */
 static int take_program(const struct match_set *previous, uint16_t slot, const char *expression,
                         struct match_program **out, struct error *error)
 {

@@ -21,28 +21,30 @@
 
 struct match_program;
 
-/* -EINVAL with libpcap's message, or with the word that can't be looked up; -ENOMEM. The place of
- * the error is left empty. expression: not empty, shorter than RULESET_MATCH_MAX. */
+/* Compiles a non-empty expression that is shorter than RULESET_MATCH_MAX. Returns 0, -ENOMEM or
+ * -EINVAL. The message is libpcap's, or quotes a name that would need a lookup. The error has no
+ * place. */
 int match_compile(const char *expression, struct match_program **program, struct error *error);
-void match_destroy(struct match_program *program); /* NULL is fine */
+void match_destroy(struct match_program *program); /* Accepts NULL. */
 
-/* packet: from the IP header on, IPv4 or IPv6. captured: bytes that are there; length: bytes that
- * the packet has. */
+/* Matches a packet that begins with its IPv4 or IPv6 header. `captured` of its `length` bytes are
+ * available. */
 bool match_packet(const struct match_program *program, const void *packet, uint32_t captured,
                   uint32_t length);
-/* A datagram's payload: writes the headers into the IP_HEADER_ROOM bytes in front of it. */
+/* Matches a datagram's payload. It writes the headers into the IP_HEADER_ROOM bytes before it. */
 bool match_datagram(const struct match_program *program, const struct address *source,
                     const struct address *destination, unsigned char *payload, uint32_t length);
 
-/* The programs of a ruleset's faults, by fault slot. NULL is an empty set. */
+/* Holds the programs of a ruleset's faults, by fault slot. NULL is an empty set. */
 struct match_set;
 
-/* Compiles what `previous` (NULL: nothing) does not have already. *set becomes NULL when no fault
- * has a match. Errors have the place "faults[i].match". Control thread only, like destroy. */
+/* Compiles the ruleset's expressions, and reuses the programs of `previous`, which may be NULL.
+ * *set becomes NULL if no fault has a match. Errors have the place "faults[i].match". Only the
+ * control thread may create and destroy sets. */
 int match_set_create(const struct ruleset *ruleset, const struct fault_plan *plan,
                      const struct match_set *previous, struct match_set **set, struct error *error);
 void match_set_destroy(struct match_set *set);
-/* NULL when the fault in this slot has no match. Any thread. */
+/* Returns the fault's program, or NULL if it has no match. Any thread may call this. */
 const struct match_program *match_set_find(const struct match_set *set, uint16_t fault_slot);
 
 #endif

@@ -71,10 +71,11 @@ static const char *const known[] = {"dst",
                                     "icmp6-echo",
                                     "icmp6-echoreply"};
 
-/* For what is before the IP header, or beside the packet: known to libpcap, and never there. */
-static const char *const of_frames[] = {"arp",     "rarp",     "ether",  "vlan",    "mpls",
-                                        "pppoed",  "pppoes",   "llc",    "wlan",    "link",
-                                        "inbound", "outbound", "ifname", "gateway", "decnet"};
+/* These libpcap keywords refer to the link layer or to packet metadata, which filters here never
+ * see. */
+static const char *const link_layer[] = {"arp",     "rarp",     "ether",  "vlan",    "mpls",
+                                         "pppoed",  "pppoes",   "llc",    "wlan",    "link",
+                                         "inbound", "outbound", "ifname", "gateway", "decnet"};
 
 static bool is_one_of(const char *const words[], size_t count, const char *word)
 {
@@ -84,7 +85,7 @@ static bool is_one_of(const char *const words[], size_t count, const char *word)
     return false;
 }
 
-/* 1 to `most` runs of digits with `separator` between them. */
+/* Returns whether the word consists of 1 to `most` numbers with `separator` between them. */
 static bool is_numbers(const char *word, char separator, int most)
 {
     for (int count = 1; count <= most; count++) {
@@ -112,16 +113,16 @@ static bool is_ipv6(const char *word)
     return !strchr(word, '.') && inet_pton(AF_INET6, word, &address) == 1;
 }
 
-/* In brackets, behind what is no word: how many bytes are read. */
+/* Recognizes a size suffix that stands alone, such as the ":4" in tcp[(1 + 2):4]. */
 static bool is_size(const char *word)
 {
     return word[0] == ':' && word[1 + strspn(word + 1, DIGITS)] == '\0';
 }
 
-/* before: the word in front of it. */
-static bool is_fine(const char *word, const char *before)
+/* `before` is the preceding word. */
+static bool is_allowed(const char *word, const char *before)
 {
-    if (strcmp(before, "portrange") == 0) /* elsewhere 80-90 would be the name of a host */
+    if (strcmp(before, "portrange") == 0) /* Elsewhere, 80-90 would be a host name. */
         return is_numbers(word, '-', 2);
     return is_one_of(known, sizeof(known) / sizeof(known[0]), word) || is_numbers(word, '.', 4) ||
            is_numbers(word, ':', 2) || is_size(word) || is_hex_number(word) || is_ipv6(word);
@@ -140,10 +141,10 @@ int names_check(const char *expression, struct error *error)
         size_t kept = length < sizeof(word) ? length : sizeof(word) - 1;
         memcpy(word, at, kept);
         word[kept] = '\0';
-        if (is_one_of(of_frames, sizeof(of_frames) / sizeof(of_frames[0]), word))
+        if (is_one_of(link_layer, sizeof(link_layer) / sizeof(link_layer[0]), word))
             return error_set(error, -EINVAL,
                              "'%s' cannot be used, because a filter sees only IP packets", word);
-        if (kept < length || !is_fine(word, before))
+        if (kept < length || !is_allowed(word, before))
             return error_set(error, -EINVAL,
                              "'%s' is not a filter keyword, and names are not resolved: write "
                              "addresses, ports and protocols as numbers",

@@ -4,8 +4,8 @@
 
 #include "proxy/base/error.h"
 
-/* 0 when the expression has only numbers, addresses and words of the filter language; else -EINVAL
- * with the word. libpcap asks DNS and the files in /etc for all others, and would block. */
+/* Returns 0 if the expression has only numbers, addresses and keywords, and otherwise -EINVAL with
+ * the offending word. libpcap would look that word up in DNS or in /etc, which blocks. */
 int names_check(const char *expression, struct error *error);
 
 #endif

@@ -14,7 +14,7 @@ static void parse(const char *text, struct address *address)
         fail_msg("%s", error.message);
 }
 
-/* A datagram of `length` bytes 0, 1, 2, ... */
+/* Matches the expression against a datagram with the payload 0, 1, 2, and so on. */
 static bool matches(const char *expression, const char *source, const char *destination,
                     uint32_t length)
 {
@@ -33,7 +33,7 @@ static bool matches(const char *expression, const char *source, const char *dest
     return result;
 }
 
-static void expressions_see_addresses_and_bytes(void **state)
+static void expressions_match_datagram_addresses_and_payload(void **state)
 {
     (void)state;
     static const struct {
@@ -51,10 +51,10 @@ static void expressions_see_addresses_and_bytes(void **state)
         {"src host 2001:db8::1", false, true},
         {"dst net 10.0.0.0/8 and not port 54", true, false},
         {"ip6 net 2001:db8::/32", false, true},
-        {"less 50", true, false}, /* 10 bytes, and 28 or 48 of headers: 38 and 58 */
+        {"less 50", true, false}, /* With headers, the packets have 38 and 58 bytes. */
         {"greater 50", false, true},
         {"len = 38", true, false},
-        {"udp[4:2] = 18", true, true}, /* libpcap's own udp[] is IPv4 only */
+        {"udp[4:2] = 18", true, true}, /* libpcap itself supports udp[] only for IPv4. */
         {"udp[8] = 0 and udp[11] = 3", true, true},
         {"not udp[8] = 0", false, false},
         {"udp[udp[9] + 10] = 3", true, true},
@@ -73,7 +73,7 @@ static void expressions_see_addresses_and_bytes(void **state)
     }
 }
 
-static void families_that_differ_meet_in_ipv6(void **state)
+static void mixed_address_families_are_matched_as_ipv6(void **state)
 {
     (void)state;
     assert_true(matches("ip6 dst host 2001:db8::2", "10.0.0.1:1", "[2001:db8::2]:2", 1));
@@ -82,7 +82,7 @@ static void families_that_differ_meet_in_ipv6(void **state)
     assert_false(matches("udp", "unix:/x", "10.0.0.2:2", 1));
 }
 
-static void the_largest_and_the_empty_match(void **state)
+static void empty_and_maximum_size_datagrams_are_matched(void **state)
 {
     (void)state;
     assert_true(matches("udp[4:2] = 8", "10.0.0.1:1", "10.0.0.2:2", 0));
@@ -92,7 +92,8 @@ static void the_largest_and_the_empty_match(void **state)
     assert_true(matches("ip6", "[::1]:1", "[::1]:2", 65527));
 }
 
-/* A packet of `protocol` over IPv6, with what is in front of its transport. Returns its length. */
+/* Writes an IPv6 packet with these extension headers and transport bytes, and returns its
+ * length. */
 static uint32_t write_ipv6(unsigned char *packet, uint8_t protocol, const char *extensions,
                            size_t extensions_size, const char *transport, size_t size)
 {
@@ -106,8 +107,8 @@ static uint32_t write_ipv6(unsigned char *packet, uint8_t protocol, const char *
     return (uint32_t)(40 + extensions_size + size);
 }
 
-static bool judge(const char *expression, const unsigned char *packet, uint32_t captured,
-                  uint32_t length)
+static bool packet_matches(const char *expression, const unsigned char *packet, uint32_t captured,
+                           uint32_t length)
 {
     struct match_program *program;
     struct error error = {0};
@@ -119,18 +120,17 @@ static bool judge(const char *expression, const unsigned char *packet, uint32_t 
 }
 
 #define TCP(flags) "\x03\xe8\0\x50\0\0\0\0\0\0\0\0\x50" flags "\0\0\0\0\0\0"
-#define NEW_ONES "tcp[tcpflags] & tcp-syn != 0"
+#define HAS_SYN "tcp[tcpflags] & tcp-syn != 0"
 
-/* One expression, the same packet over IPv4 and IPv6. */
-static void packets_match_in_both_versions(void **state)
+static void an_expression_matches_ipv4_and_ipv6_alike(void **state)
 {
     (void)state;
     static const struct {
         const char *expression;
         bool syn, ack;
     } cases[] = {
-        {NEW_ONES, true, false},
-        {"not " NEW_ONES, false, true},
+        {HAS_SYN, true, false},
+        {"not " HAS_SYN, false, true},
         {"tcp[13]&2!=0 and dst port 80", true, false},
         {"(tcp [ tcpflags ] & (tcp-syn|tcp-ack)) == tcp-ack && len > 30", false, true},
         {"tcp[((tcp[12] & 0xf0) >> 2) - 7] = 2 || udp[0] = 3", true, false},
@@ -148,18 +148,19 @@ static void packets_match_in_both_versions(void **state)
         write_ipv6(ipv6, 6, "", 0, transports[ack], 20);
         for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
             bool expected = ack ? cases[i].ack : cases[i].syn;
-            if (judge(cases[i].expression, ipv4, 40, 40) != expected ||
-                judge(cases[i].expression, ipv6, 60, 60) != expected)
+            if (packet_matches(cases[i].expression, ipv4, 40, 40) != expected ||
+                packet_matches(cases[i].expression, ipv6, 60, 60) != expected)
                 fail_msg("'%s', %s", cases[i].expression, ack ? "ACK" : "SYN");
         }
-        assert_false(judge(NEW_ONES, ipv4, 30, 40)); /* the flags are not there */
-        assert_false(judge(NEW_ONES, ipv6, 50, 60));
-        assert_false(judge(NEW_ONES, ipv4, 0, 0));
+        assert_false(
+            packet_matches(HAS_SYN, ipv4, 30, 40)); /* The capture ends before the flags. */
+        assert_false(packet_matches(HAS_SYN, ipv6, 50, 60));
+        assert_false(packet_matches(HAS_SYN, ipv4, 0, 0));
     }
 }
 
-/* As over IPv4's options, and of several fragments the first has the ports. */
-static void extension_headers_are_passed_over(void **state)
+/* They are skipped like IPv4 options. Only the first fragment contains the ports. */
+static void ipv6_extension_headers_are_skipped(void **state)
 {
     (void)state;
     static const struct {
@@ -172,23 +173,25 @@ static void extension_headers_are_passed_over(void **state)
         {0, "\x2b\0\1\4\0\0\0\0\x06\0\0\0\0\0\0\0", 16, true, true, false},
         {44, "\x06\0\0\1\0\0\0\7", 8, true, true, true},
         {44, "\x06\0\0\x09\0\0\0\7", 8, false, false, true},
-        {60, "\x06\x09\1\4\0\0\0\0", 8, false, false, false}, /* longer than the packet */
+        {60, "\x06\x09\1\4\0\0\0\0", 8, false, false, false}, /* This header overruns the packet. */
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         unsigned char packet[80];
         uint32_t length =
             write_ipv6(packet, cases[i].protocol, cases[i].headers, cases[i].size, TCP("\x02"), 20);
-        if (judge(NEW_ONES, packet, length, length) != cases[i].syn ||
-            judge("tcp dst port 80", packet, length, length) != cases[i].port ||
-            judge("ip6[6] = 44 or ip proto 1", packet, length, length) != cases[i].fragment ||
-            judge("ip6 proto 44", packet, length, length) != cases[i].fragment)
+        if (packet_matches(HAS_SYN, packet, length, length) != cases[i].syn ||
+            packet_matches("tcp dst port 80", packet, length, length) != cases[i].port ||
+            packet_matches("ip6[6] = 44 or ip proto 1", packet, length, length) !=
+                cases[i].fragment ||
+            packet_matches("ip6 proto 44", packet, length, length) != cases[i].fragment)
             fail_msg("case %zu", i);
-        assert_true(judge("len = 68 or len = 76", packet, length, length));
+        assert_true(packet_matches("len = 68 or len = 76", packet, length, length));
     }
 }
 
-/* `icmp` is ping over either, and its errors; what IPv6 has besides is `icmp6`. */
-static void icmp_means_what_both_have(void **state)
+/* `icmp` matches echo and error messages in both IP versions. Other ICMPv6 messages need
+ * `icmp6`. */
+static void icmp_also_matches_equivalent_icmpv6_messages(void **state)
 {
     (void)state;
     static const struct {
@@ -205,19 +208,19 @@ static void icmp_means_what_both_have(void **state)
         {"\x04\1\0\0\0\0\0", "icmp[0:2] = 0x302", true},
         {"\x87\0\0\0\0\0\0", "icmp", false}, /* neighbour discovery */
         {"\x87\0\0\0\0\0\0", "icmp6", true},
-        {"\x80\0\0\0\0\0\0", "icmp or icmp6[0] = 129", false}, /* tells them apart itself */
+        {"\x80\0\0\0\0\0\0", "icmp or icmp6[0] = 129", false}, /* `icmp6` disables translation. */
         {"\x80\0\0\0\0\0\0", "icmp6[icmp6type] = icmp6-echo", true},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         unsigned char packet[48];
         uint32_t length = write_ipv6(packet, 58, "", 0, cases[i].message, 8);
-        if (judge(cases[i].expression, packet, length, length) != cases[i].expected)
+        if (packet_matches(cases[i].expression, packet, length, length) != cases[i].expected)
             fail_msg("'%s', type %u", cases[i].expression, packet[40]);
     }
 }
 
-/* Whatever would make libpcap ask DNS, or a file. */
-static void names_are_refused_at_once(void **state)
+/* libpcap would look these words up in DNS or in a file. */
+static void names_are_refused_without_a_lookup(void **state)
 {
     (void)state;
     static const char *const names[] = {
@@ -254,15 +257,14 @@ static void names_are_refused_at_once(void **state)
         assert_null(program);
         assert_string_not_equal(error.message, "");
     }
-    assert_compare(monotonic_now_ns() - begin_ns, <,
-                   5 * NS_PER_S); /* a server is given that long */
+    assert_compare(monotonic_now_ns() - begin_ns, <, 5 * NS_PER_S); /* the usual DNS timeout */
     char longest[RULESET_MATCH_MAX];
     memset(longest, 'a', sizeof(longest) - 1);
     longest[sizeof(longest) - 1] = '\0';
     assert_int_equal(match_compile(longest, &(struct match_program *){NULL}, NULL), -EINVAL);
 }
 
-static void errors_are_libpcaps(void **state)
+static void invalid_expressions_get_libpcap_error_messages(void **state)
 {
     (void)state;
     static const char *const wrong[] = {"udp port",
@@ -289,7 +291,7 @@ static void errors_are_libpcaps(void **state)
     }
 }
 
-static void what_is_of_frames_is_said_to_be(void **state)
+static void link_layer_keywords_are_refused_with_an_explanation(void **state)
 {
     (void)state;
     static const char *const wrong[] = {"not arp", "ether host 02:00:00:00:00:01", "vlan 3 and tcp",
@@ -337,7 +339,7 @@ static const struct match_program *program_of(const struct set_rig *rig, const c
     return match_set_find(rig->set, fault_plan_fault_slot(rig->plan, name, NULL));
 }
 
-static void a_set_keeps_what_is_the_same(void **state)
+static void unchanged_expressions_are_not_recompiled(void **state)
 {
     (void)state;
     struct set_rig rig = {0};
@@ -375,16 +377,16 @@ static void a_set_keeps_what_is_the_same(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(expressions_see_addresses_and_bytes),
-        cmocka_unit_test(families_that_differ_meet_in_ipv6),
-        cmocka_unit_test(the_largest_and_the_empty_match),
-        cmocka_unit_test(packets_match_in_both_versions),
-        cmocka_unit_test(extension_headers_are_passed_over),
-        cmocka_unit_test(icmp_means_what_both_have),
-        cmocka_unit_test(names_are_refused_at_once),
-        cmocka_unit_test(errors_are_libpcaps),
-        cmocka_unit_test(what_is_of_frames_is_said_to_be),
-        cmocka_unit_test(a_set_keeps_what_is_the_same),
+        cmocka_unit_test(expressions_match_datagram_addresses_and_payload),
+        cmocka_unit_test(mixed_address_families_are_matched_as_ipv6),
+        cmocka_unit_test(empty_and_maximum_size_datagrams_are_matched),
+        cmocka_unit_test(an_expression_matches_ipv4_and_ipv6_alike),
+        cmocka_unit_test(ipv6_extension_headers_are_skipped),
+        cmocka_unit_test(icmp_also_matches_equivalent_icmpv6_messages),
+        cmocka_unit_test(names_are_refused_without_a_lookup),
+        cmocka_unit_test(invalid_expressions_get_libpcap_error_messages),
+        cmocka_unit_test(link_layer_keywords_are_refused_with_an_explanation),
+        cmocka_unit_test(unchanged_expressions_are_not_recompiled),
     };
     return cmocka_run_group_tests_name("proxy/match", tests, NULL, NULL);
 }
