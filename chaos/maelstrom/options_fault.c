@@ -52,7 +52,7 @@ static int set(struct fault_reading *self, const char *key, const char *text)
     if (!row || count == 0)
         return error_set(self->error, -EINVAL,
                          "this fault has no parameter '%s' when it acts on messages", key);
-    if (!ruleset_parameter_is_there(row, self->rule))
+    if (!ruleset_parameter_applies(row, self->rule))
         return error_set(self->error, -EINVAL,
                          "'%s' belongs to another model: write model=NAME before it", key);
     if (row->kind == RULESET_PARAMETER_TABLE)

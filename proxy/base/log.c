@@ -116,7 +116,7 @@ uint64_t log_number(void)
     return log_shows(LOG_LEVEL_DEBUG) ? atomic_fetch_add(&last_number, 1) + 1 : 0;
 }
 
-void log_write_of(uint64_t number, const char *format, ...)
+void log_write_numbered(uint64_t number, const char *format, ...)
 {
     va_list args;
     va_start(args, format);

@@ -37,12 +37,13 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
 
 /* Returns a unique object number, or 0 if debug logging is disabled. It is thread-safe. */
 uint64_t log_number(void);
-void log_write_of(uint64_t number, const char *format, ...) __attribute__((format(printf, 2, 3)));
+void log_write_numbered(uint64_t number, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Works like log_debug, with the number in front. */
 #define log_report(number, ...)                                                                    \
     do {                                                                                           \
         if (log_shows(LOG_LEVEL_DEBUG))                                                            \
-            log_write_of(number, __VA_ARGS__);                                                     \
+            log_write_numbered(number, __VA_ARGS__);                                               \
     } while (0)
 
 #endif

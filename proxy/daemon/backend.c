@@ -55,8 +55,8 @@ static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
         sum->held_connections += fault_counter_get(&link->held_connections);
         sum->connections += fault_counter_get(&link->connections);
         sum->refused += fault_counter_get(&link->refused);
-        sum->untold_reset += fault_counter_get(&link->untold[FAULT_ANSWER_RESET]);
-        sum->untold_unreachable += fault_counter_get(&link->untold[FAULT_ANSWER_UNREACHABLE]);
+        sum->untold_reset += fault_counter_get(&link->untold[FAULT_REPLY_RESET]);
+        sum->untold_unreachable += fault_counter_get(&link->untold[FAULT_REPLY_UNREACHABLE]);
     }
 }
 

@@ -214,7 +214,7 @@ static void notify_sender(struct datagram_flow *flow, const struct datagram_unit
     if (!unreachable_works(&plane->unreachable) ||
         !sender_of(flow, unit->port, &source, &destination))
         return;
-    if (answer_limit_allow(&session->listener->limit, ANSWER_LIMIT_BURST, loop_now_ns(plane->loop)))
+    if (reply_limit_allow(&session->listener->limit, REPLY_LIMIT_BURST, loop_now_ns(plane->loop)))
         unreachable_send(&plane->unreachable, &source, &destination, unit->length, what);
     else
         relaxed_add(&route_counters(flow)->untold, 1);

@@ -9,7 +9,7 @@
 #include <sys/uio.h>
 #include <time.h>
 
-#include "proxy/base/answer_limit.h"
+#include "proxy/base/reply_limit.h"
 #include "proxy/datagram/datagram.h"
 #include "proxy/fault/pipeline.h"
 #include "proxy/io/unreachable.h"
@@ -109,7 +109,7 @@ struct datagram_listener {
     uint32_t overflowed;  /* the socket's drop count */
     bool seen;
     uint32_t session_count;
-    struct answer_limit limit;
+    struct reply_limit limit;
     struct upstream_log failures;
     uint32_t ordinals[ROUTE_NODE_SLOTS];
 };

@@ -116,7 +116,7 @@ static uint16_t session_from(struct datagram_session *session)
 /* Logs the faults that affect each flow, if they have changed. */
 static void report_flows(struct datagram_session *session)
 {
-    char faults[FAULT_MEETS_MAX];
+    char faults[FAULT_SUMMARY_MAX];
     for (int i = 0; i < DATAGRAM_FLOWS; i++) {
         struct datagram_flow *flow = &session->flows[i];
         if (fault_pipeline_report(flow->pipeline_ready ? flow->pipeline : NULL, flow->cut,

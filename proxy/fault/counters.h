@@ -15,7 +15,7 @@
 typedef _Atomic uint64_t fault_counter;
 
 /* A reject fault sends one of these replies to a lab's packet, on behalf of the receiver. */
-enum fault_answer { FAULT_ANSWER_RESET, FAULT_ANSWER_UNREACHABLE, FAULT_ANSWERS };
+enum fault_reply { FAULT_REPLY_RESET, FAULT_REPLY_UNREACHABLE, FAULT_REPLIES };
 
 struct fault_link_counters {
     fault_counter units; /* delivered packets, datagrams or chunks */
@@ -28,7 +28,7 @@ struct fault_link_counters {
     fault_counter held_connections;      /* connections that were open or attempted during a cut */
     fault_counter connections;           /* connections opened in this direction */
     fault_counter refused;               /* failed attempts to connect to the upstream */
-    fault_counter untold[FAULT_ANSWERS]; /* Counts a lab's rate-limited reject replies. */
+    fault_counter untold[FAULT_REPLIES]; /* Counts a lab's rate-limited reject replies. */
 };
 
 /* Index 0 is upstream (client->server), and 1 is downstream. Bytes count as received when they are

@@ -286,18 +286,18 @@ bool fault_pipeline_is_full(const struct fault_pipeline *pipeline)
 }
 
 bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
-                           char meets[FAULT_MEETS_MAX])
+                           char summary[FAULT_SUMMARY_MAX])
 {
-    size_t length = (size_t)snprintf(meets, FAULT_MEETS_MAX, "%s", cut ? "a partition" : "");
-    for (size_t i = 0; pipeline && i < pipeline->stage_count && length < FAULT_MEETS_MAX; i++) {
+    size_t length = (size_t)snprintf(summary, FAULT_SUMMARY_MAX, "%s", cut ? "a partition" : "");
+    for (size_t i = 0; pipeline && i < pipeline->stage_count && length < FAULT_SUMMARY_MAX; i++) {
         const struct fault_stage *stage = &pipeline->stages[i];
         if (stage->acts && !stage->idle)
-            length += (size_t)snprintf(meets + length, FAULT_MEETS_MAX - length, "%s%s",
+            length += (size_t)snprintf(summary + length, FAULT_SUMMARY_MAX - length, "%s%s",
                                        length ? ", " : "", stage->spec->name);
     }
     uint64_t before = *reported;
-    *reported = length ? random_key_fold_text(0, meets) : 0;
+    *reported = length ? random_key_fold_text(0, summary) : 0;
     if (!length)
-        snprintf(meets, FAULT_MEETS_MAX, "nothing");
+        snprintf(summary, FAULT_SUMMARY_MAX, "nothing");
     return *reported != before;
 }

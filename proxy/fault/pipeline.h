@@ -309,9 +309,9 @@ bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);
 
 /* Describes a flow's faults for the log, as in "a partition, lag, loss-1".
  * `pipeline` may be NULL. Returns false if *reported, initially 0, already stands for that text. */
-enum { FAULT_MEETS_MAX = 256 };
+enum { FAULT_SUMMARY_MAX = 256 };
 bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
-                           char meets[FAULT_MEETS_MAX]);
+                           char summary[FAULT_SUMMARY_MAX]);
 
 /* The caller sets unit->bytes and ->segments, and this sets at_ns to now_ns. It may call the sink.
  * now_ns may be later than the turn's time that run and apply get, because a unit that was read

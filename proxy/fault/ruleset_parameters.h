@@ -40,8 +40,8 @@ struct ruleset_parameter {
 /* Returns the type's parameters in the order in which they are serialized. */
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count);
 /* Returns whether the parameter applies to this fault. Some belong to only one loss model. */
-bool ruleset_parameter_is_there(const struct ruleset_parameter *parameter,
-                                const struct ruleset_fault *fault);
+bool ruleset_parameter_applies(const struct ruleset_parameter *parameter,
+                               const struct ruleset_fault *fault);
 
 /* Returns whether the value is in range. Signed values and their limits are in two's complement. */
 bool ruleset_parameter_allows(const struct ruleset_parameter *parameter, uint64_t value);

@@ -31,8 +31,8 @@
 #include <linux/filter.h>
 #include <linux/sock_diag.h>
 
+#include "proxy/base/memory.h"
 #include "proxy/base/random.h"
-#include "proxy/base/text.h"
 
 #define PASS UINT32_MAX
 #define NET(offset) ((uint32_t)SKF_NET_OFF + (offset))

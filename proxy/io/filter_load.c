@@ -13,7 +13,7 @@
 #include <linux/bpf.h>
 #include <linux/filter.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 #include "proxy/io/filter.h"
 
 enum {

@@ -38,9 +38,9 @@
 
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
+#include "proxy/base/memory.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/relaxed.h"
-#include "proxy/base/text.h"
 #include "proxy/io/busy_poll.h"
 #include "proxy/io/early.h"
 
@@ -123,7 +123,7 @@ void loop_set_turn_start(struct loop *loop, loop_turn_fn fn, void *context)
     loop->turn_context = context;
 }
 
-void loop_linger(struct loop *loop)
+void loop_busy_poll(struct loop *loop)
 {
     loop->is_event_expected = true;
 }

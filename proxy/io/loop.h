@@ -70,7 +70,7 @@ void loop_set_turn_start(struct loop *loop, loop_turn_fn fn, void *context);
 
 /* A callback calls this if it expects another event very soon. The loop then polls for about 100 us
  * before it sleeps, unless recent polling has mostly failed (busy_poll.h). */
-void loop_linger(struct loop *loop);
+void loop_busy_poll(struct loop *loop);
 
 /* Makes the loop run a turn soon. It is safe in any thread and in signal handlers. */
 void loop_wake(struct loop *loop);

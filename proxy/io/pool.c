@@ -17,7 +17,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 
 enum { CLASSES = 5, HOT_SLABS = 16, NO_SLAB = -1, NO_CLASS = -1 };
 

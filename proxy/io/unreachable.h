@@ -3,7 +3,7 @@
  *
  * This needs raw sockets and so CAP_NET_RAW. Without it nothing is sent, as unreachable_works
  * reports. No function blocks. The kernel's ICMP rate limit does not cover raw sockets, so the
- * caller must check answer_limit_allow (answer_limit.h) first. */
+ * caller must check reply_limit_allow (reply_limit.h) first. */
 #ifndef SEVER_IO_UNREACHABLE_H
 #define SEVER_IO_UNREACHABLE_H
 

@@ -11,7 +11,7 @@
 
 #include <pcap/pcap.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 #include "proxy/match/ipv6.h"
 #include "proxy/match/names.h"
 

@@ -2,8 +2,8 @@
 #ifndef SEVER_PACKET_INTERNAL_H
 #define SEVER_PACKET_INTERNAL_H
 
-#include "proxy/base/answer_limit.h"
 #include "proxy/base/log.h"
+#include "proxy/base/reply_limit.h"
 #include "proxy/fault/pipeline.h"
 #include "proxy/packet/frame.h"
 #include "proxy/packet/packet.h"
@@ -64,8 +64,8 @@ struct packet_link {
     struct fault_link_counters *counters;
     struct fault_pipeline *pipeline; /* Packets pass through it only while `piped` is set. */
     struct loop_timer timer;
-    struct answer_limit limits[FAULT_ANSWERS]; /* These limit the replies to rejects. */
-    uint64_t charge;                           /* the pool bytes that its units occupy */
+    struct reply_limit limits[FAULT_REPLIES]; /* These limit the replies to rejects. */
+    uint64_t charge;                          /* the pool bytes that its units occupy */
     uint64_t number;    /* the link's number in the log, or 0 before its first line */
     uint64_t logged;    /* Identifies the faults last logged. */
     uint64_t healed_ns; /* Packets that arrived before this time are dropped as cut. */
@@ -102,7 +102,7 @@ struct packet_node {
     uint64_t serial;
     uint16_t slot;
     bool seen;
-    struct answer_limit outside; /* Limits replies to packets for addresses outside the lab. */
+    struct reply_limit outside;  /* Limits replies to packets for addresses outside the lab. */
     struct packet_reader reader; /* This is all zeros if another worker reads the port. */
 };
 

@@ -60,14 +60,14 @@ static bool unit_complete(struct packet_link *link, struct packet_unit *unit)
 /* Sends a reply on behalf of the receiver, unless the reverse link is cut or the rate limit is
  * reached. */
 static void notify_sender(struct packet_link *link, const struct packet_port *port,
-                          enum fault_answer kind, const struct packet_view *answer,
+                          enum fault_reply kind, const struct packet_view *answer,
                           uint16_t fault_slot)
 {
     struct packet_plane *plane = link->plane;
     if (fault_plan_is_cut(plane->plan, link->to, link->from))
         return;
-    unsigned burst = kind == FAULT_ANSWER_RESET ? ANSWER_LIMIT_RESETS : ANSWER_LIMIT_BURST;
-    if (answer_limit_allow(&link->limits[kind], burst, loop_now_ns(plane->loop)))
+    unsigned burst = kind == FAULT_REPLY_RESET ? REPLY_LIMIT_RESETS : REPLY_LIMIT_BURST;
+    if (reply_limit_allow(&link->limits[kind], burst, loop_now_ns(plane->loop)))
         packet_send_reply(plane, port, link->to, link->from, answer, fault_slot);
     else
         relaxed_add(&link->counters->untold[kind], 1);
@@ -76,9 +76,9 @@ static void notify_sender(struct packet_link *link, const struct packet_port *po
 /* Writes the reply with which this fault rejects a packet, and returns its length. */
 static uint32_t write_reply(const struct ruleset_fault *spec, const unsigned char *bytes,
                             const struct frame *frame, unsigned char *answer,
-                            enum fault_answer *kind)
+                            enum fault_reply *kind)
 {
-    *kind = FAULT_ANSWER_UNREACHABLE;
+    *kind = FAULT_REPLY_UNREACHABLE;
     if (spec && spec->type == RULESET_MTU)
         return respond_too_big(bytes, frame,
                                (uint16_t)fault_path_mtu(spec, frame->kind == FRAME_IPV6), answer);
@@ -86,7 +86,7 @@ static uint32_t write_reply(const struct ruleset_fault *spec, const unsigned cha
         return respond_unreachable(bytes, frame,
                                    spec->reject.with == RULESET_REPLY_HOST_UNREACHABLE, answer);
     if (frame->protocol == IPPROTO_TCP)
-        *kind = FAULT_ANSWER_RESET;
+        *kind = FAULT_REPLY_RESET;
     return respond_reject(bytes, frame, answer);
 }
 
@@ -100,7 +100,7 @@ static void reject_unit(struct packet_link *link, struct packet_unit *unit, enum
     } answer = {.header = {0}};
     struct packet_view view = packet_unit_view(link->plane, unit);
     struct frame frame;
-    enum fault_answer kind;
+    enum fault_reply kind;
     /* The fault that marked a segment for a reset may be gone when the segment leaves. */
     const struct ruleset_fault *spec =
         cause == FAULT_CAUSE_REJECT ? fault_pipeline_fault(link->pipeline, fault_slot) : NULL;
@@ -373,7 +373,7 @@ static void link_apply(struct packet_link *link)
 /* Logs the faults that affect the link, if they have changed. */
 static void link_report(struct packet_link *link)
 {
-    char faults[FAULT_MEETS_MAX], place[FAULT_PLACE_MAX];
+    char faults[FAULT_SUMMARY_MAX], place[FAULT_PLACE_MAX];
     if (!fault_pipeline_report(link->pipeline_ready ? link->pipeline : NULL, link->cut,
                                &link->logged, faults))
         return;

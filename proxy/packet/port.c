@@ -108,7 +108,7 @@ static void on_event(struct loop_watch *watch, uint32_t events)
     reader->take(reader, count);
     packet_plane_settle(plane);
     packet_port_release(reader->port);
-    loop_linger(plane->loop);
+    loop_busy_poll(plane->loop);
     if (!reader->lost_timer.loop)
         loop_timer_set(plane->loop, &reader->lost_timer, loop_now_ns(plane->loop) + LOST_AFTER_NS);
 }

@@ -17,7 +17,7 @@ static void refuse_outside(struct packet_node *node, const struct packet_frame *
                                .length = respond_outside(frame->bytes, &parsed, answer.bytes),
                                .network = parsed.network};
     uint64_t now_ns = loop_now_ns(node->plane->loop);
-    if (view.length && answer_limit_allow(&node->outside, ANSWER_LIMIT_RESETS, now_ns))
+    if (view.length && reply_limit_allow(&node->outside, REPLY_LIMIT_RESETS, now_ns))
         packet_send_reply(node->plane, node->spec->port, FAULT_NO_NODE, node->slot, &view,
                           UINT16_MAX);
 }

@@ -89,7 +89,7 @@ const char *stream_end_name(const struct stream_end *end)
 void stream_flow_report(struct stream_flow *flow)
 {
     const struct stream_connection *connection = flow->connection;
-    char faults[FAULT_MEETS_MAX];
+    char faults[FAULT_SUMMARY_MAX];
     flow->log_pending = false;
     if (connection->state != STREAM_CLOSING && /* A closing connection's pipelines are stale. */
         fault_pipeline_report(connection->pipelines_ready ? flow->pipeline : NULL, flow->cut,

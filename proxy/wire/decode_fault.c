@@ -154,7 +154,7 @@ static void read_parameters(struct reader *reader, bool is_new, struct ruleset_f
     const struct ruleset_parameter *parameters = ruleset_parameters(fault->type, &count);
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_parameter *parameter = &parameters[i];
-        if (!ruleset_parameter_is_there(parameter, fault)) {
+        if (!ruleset_parameter_applies(parameter, fault)) {
             if (reader_has(reader, parameter->key))
                 reader_fail(reader, parameter->key, "'%s' is not a parameter of the model %s",
                             parameter->key, ruleset_loss_model_name(fault->loss.model));

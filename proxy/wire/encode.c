@@ -181,7 +181,7 @@ static void set_parameters(json_t *json, const struct ruleset_fault *fault)
         const struct ruleset_parameter *parameter = &parameters[i];
         bool unnamed = ruleset_parameter_is_text(parameter) &&
                        ruleset_parameter_text(parameter, fault)[0] == '\0';
-        if (!unnamed && ruleset_parameter_is_there(parameter, fault))
+        if (!unnamed && ruleset_parameter_applies(parameter, fault))
             set(json, parameter->key, encode_parameter(parameter, fault));
     }
 }

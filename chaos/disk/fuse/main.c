@@ -15,7 +15,7 @@
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
-#include "proxy/io/linger.h"
+#include "proxy/io/busy_poll.h"
 
 enum { DEVICE = 0, CONTROL = 1 };
 enum { BURST_MAX = 32 };           /* After so many requests, it polls the control socket. */
@@ -65,14 +65,14 @@ static bool examine(const struct fuse_in_header *header)
  * often follows. Returns the size of the request, which is not positive if none has come. */
 static ssize_t poll_for_request(void *buffer, size_t room, bool after_write)
 {
-    static struct linger_state lingers[2];
-    if (!linger_is_due(&lingers[after_write]))
+    static struct busy_poll_state polling[2];
+    if (!busy_poll_is_due(&polling[after_write]))
         return 0;
     ssize_t size = 0;
     for (uint64_t end_ns = monotonic_now_ns() + POLLING_NS;
          size <= 0 && monotonic_now_ns() < end_ns;)
         size = read(DEVICE, buffer, room);
-    linger_note(&lingers[after_write], size > 0, 0);
+    busy_poll_note(&polling[after_write], size > 0, 0);
     return size;
 }
 

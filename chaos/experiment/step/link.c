@@ -173,7 +173,7 @@ static int read_row(const struct reader *reader, const struct document_node *val
     size_t length = ruleset_parameter_name(row, &name);
     snprintf(key, sizeof(key), "%.*s", (int)length, name);
     const struct document_node *node = document_get(value, key);
-    bool there = ruleset_parameter_is_there(row, fault);
+    bool there = ruleset_parameter_applies(row, fault);
     if (node && !there)
         return reader_refuse(reader, node, "'%s' does not belong to the model %s", key,
                              ruleset_loss_model_name(fault->loss.model));
@@ -227,7 +227,7 @@ static void append_parameter(struct text *out, const struct ruleset_parameter *r
     bool is_text = ruleset_parameter_is_text(row);
     const char *text = is_text ? ruleset_parameter_text(row, fault) : "";
     uint64_t value = is_text ? 0 : ruleset_parameter_get(row, fault);
-    if (!ruleset_parameter_is_there(row, fault) || (!value && !*text && !row->required))
+    if (!ruleset_parameter_applies(row, fault) || (!value && !*text && !row->required))
         return;
     int length = (int)ruleset_parameter_name(row, &name);
     text_append(out, ", %.*s: ", length, name);

@@ -329,7 +329,7 @@ static int check_parameters(struct checker *checker, const struct ruleset_fault 
     const struct ruleset_parameter *parameters = ruleset_parameters(fault->type, &count);
     for (size_t i = 0; i < count; i++) {
         const struct ruleset_parameter *parameter = &parameters[i];
-        if (ruleset_parameter_is_text(parameter) || !ruleset_parameter_is_there(parameter, fault))
+        if (ruleset_parameter_is_text(parameter) || !ruleset_parameter_applies(parameter, fault))
             continue;
         uint64_t value = ruleset_parameter_get(parameter, fault);
         if (!ruleset_parameter_allows(parameter, value))

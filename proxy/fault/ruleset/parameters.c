@@ -4,8 +4,8 @@
 #include <assert.h>
 #include <string.h>
 
-bool ruleset_parameter_is_there(const struct ruleset_parameter *parameter,
-                                const struct ruleset_fault *fault)
+bool ruleset_parameter_applies(const struct ruleset_parameter *parameter,
+                               const struct ruleset_fault *fault)
 {
     return parameter->models == 0 || (parameter->models >> fault->loss.model & 1);
 }

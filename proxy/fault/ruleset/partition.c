@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "proxy/base/array.h"
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/ruleset/name_table.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "proxy/base/array.h"
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 #include "proxy/fault/ruleset/shared_values.h"
 #include "proxy/fault/ruleset_parameters.h"
 

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 
 struct shared {
     atomic_size_t users;

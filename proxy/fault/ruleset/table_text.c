@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "proxy/base/array.h"
-#include "proxy/base/text.h"
+#include "proxy/base/memory.h"
 #include "proxy/fault/ruleset_text.h"
 
 enum { SHOWN_BYTES = 20 }; /* An error message quotes at most this much of an invalid token. */

@@ -15,14 +15,14 @@
 #include "proxy/fault/plan.h"
 #include "proxy/fault/states.h"
 
-#define RIG_PATIENCE_NS (20 * NS_PER_S)
+#define RIG_TIMEOUT_NS (20 * NS_PER_S)
 
 struct rig;
 static inline void rig_turn(struct rig *rig);
 
 #define await(rig, condition)                                                                      \
     do {                                                                                           \
-        uint64_t await_deadline = monotonic_now_ns() + RIG_PATIENCE_NS;                            \
+        uint64_t await_deadline = monotonic_now_ns() + RIG_TIMEOUT_NS;                             \
         while (!(condition)) {                                                                     \
             if (monotonic_now_ns() > await_deadline)                                               \
                 fail_msg("timed out waiting for: %s", #condition);                                 \

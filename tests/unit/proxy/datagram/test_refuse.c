@@ -1,7 +1,7 @@
 /* Tests that a reject fault sends ICMP port unreachable if the process has the privilege. */
 #include "tests/unit/proxy/datagram/rig.h"
 
-#include "proxy/base/answer_limit.h"
+#include "proxy/base/reply_limit.h"
 
 enum { NOBODY = 65534 };
 
@@ -84,12 +84,12 @@ static void icmp_errors_are_rate_limited(void **state)
             send_text(rig.client, "x");
     await(&rig, rig_dropped(&rig, "a", "b", FAULT_CAUSE_REJECT) == FLOOD);
     uint64_t errors_max =
-        ANSWER_LIMIT_BURST + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / ANSWER_LIMIT_PER_S);
+        REPLY_LIMIT_BURST + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / REPLY_LIMIT_PER_S);
     uint64_t untold = fault_counter_get(&rig.counters->routes[rig.spec.slot].untold);
     if (!datagram_can_refuse())
         assert_int_equal(untold, 0);
     else if (errors_max < FLOOD)
-        assert_in_range(untold, FLOOD - errors_max, FLOOD - ANSWER_LIMIT_BURST);
+        assert_in_range(untold, FLOOD - errors_max, FLOOD - REPLY_LIMIT_BURST);
     rig_close(&rig);
 }
 

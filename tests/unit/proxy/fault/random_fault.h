@@ -59,7 +59,7 @@ static inline struct ruleset_fault random_fault_of(struct random_stream *dice,
     const struct ruleset_parameter *parameters = ruleset_parameters(type, &count);
     for (size_t i = 0; i < count; i++)
         if (!ruleset_parameter_is_text(&parameters[i]) &&
-            ruleset_parameter_is_there(&parameters[i], &fault))
+            ruleset_parameter_applies(&parameters[i], &fault))
             ruleset_parameter_set(
                 &parameters[i], &fault,
                 random_within(dice, parameters[i].minimum, parameters[i].maximum));

@@ -320,7 +320,7 @@ int sched_yield(void)
 static int poll_turn(uint64_t wait_ns)
 {
     others.calls = 0;
-    loop_linger(fixture.loop);
+    loop_busy_poll(fixture.loop);
     assert_int_equal(loop_turn(fixture.loop, monotonic_now_ns() + wait_ns), 0);
     return others.calls;
 }
@@ -407,7 +407,7 @@ static void events_and_deadlines_end_busy_polling(void **state)
     assert_int_equal(poll_turn(NS_PER_S), 0);
     assert_int_equal(total_calls(), WATCHES);
     uint64_t deadline_ns = monotonic_now_ns() + 2 * NS_PER_MS;
-    loop_linger(fixture.loop);
+    loop_busy_poll(fixture.loop);
     assert_int_equal(loop_turn(fixture.loop, deadline_ns), 0);
     assert_compare(loop_now_ns(fixture.loop), >=, deadline_ns);
 }

@@ -4,7 +4,7 @@
 #include "tests/lib/backlog.h"
 #include "tests/unit/proxy/packet/traffic.h"
 
-#include "proxy/base/answer_limit.h"
+#include "proxy/base/reply_limit.h"
 #include "proxy/packet/internal.h"
 
 static const struct ruleset_fault lossy = {
@@ -655,7 +655,7 @@ static void make_socketless_packet(unsigned char frame[RIG_HEADER + 40], const s
         ip[32] = 5 << 4;
 }
 
-static uint64_t untold(struct rig *rig, enum fault_answer kind)
+static uint64_t untold(struct rig *rig, enum fault_reply kind)
 {
     return fault_counter_get(
         &fault_counters_link(rig->workers[0].counters, rig_slot(rig, 0), rig_slot(rig, 1))
@@ -667,13 +667,13 @@ static void reject_replies_are_rate_limited(void **state)
 {
     (void)state;
     enum { FLOOD = 4000, AT_ONCE = 100 };
-    static const uint8_t protocols[FAULT_ANSWERS] = {
-        [FAULT_ANSWER_RESET] = IPPROTO_TCP, [FAULT_ANSWER_UNREACHABLE] = IPPROTO_UDP};
+    static const uint8_t protocols[FAULT_REPLIES] = {
+        [FAULT_REPLY_RESET] = IPPROTO_TCP, [FAULT_REPLY_UNREACHABLE] = IPPROTO_UDP};
     struct raw raw;
     unsigned char frame[RIG_HEADER + 40];
     raw_open(&raw, (struct rig_options){0});
     rig_add_fault(&raw.rig, 0, 1, always("no", RULESET_REJECT));
-    for (int kind = FAULT_ANSWERS - 1; kind >= 0; kind--) {
+    for (int kind = FAULT_REPLIES - 1; kind >= 0; kind--) {
         uint64_t before = rig_dropped(&raw.rig, 0, 1, FAULT_CAUSE_REJECT);
         uint64_t begin_ns = monotonic_now_ns();
         make_socketless_packet(frame, &raw.rig, protocols[kind]);
@@ -682,13 +682,13 @@ static void reject_replies_are_rate_limited(void **state)
                 assert_int_equal(send(raw.from, frame, sizeof(frame), 0), sizeof(frame));
             await(&raw.rig, rig_dropped(&raw.rig, 0, 1, FAULT_CAUSE_REJECT) - before == sent);
         }
-        unsigned burst = kind == FAULT_ANSWER_RESET ? ANSWER_LIMIT_RESETS : ANSWER_LIMIT_BURST;
+        unsigned burst = kind == FAULT_REPLY_RESET ? REPLY_LIMIT_RESETS : REPLY_LIMIT_BURST;
         uint64_t replies_max =
-            burst + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / ANSWER_LIMIT_PER_S);
+            burst + 1 + (monotonic_now_ns() - begin_ns) / (NS_PER_S / REPLY_LIMIT_PER_S);
         if (replies_max < FLOOD)
-            assert_in_range(untold(&raw.rig, (enum fault_answer)kind), FLOOD - replies_max,
+            assert_in_range(untold(&raw.rig, (enum fault_reply)kind), FLOOD - replies_max,
                             FLOOD - burst);
-        assert_true(kind == 0 || untold(&raw.rig, FAULT_ANSWER_RESET) == 0);
+        assert_true(kind == 0 || untold(&raw.rig, FAULT_REPLY_RESET) == 0);
     }
     raw_close(&raw);
 }

@@ -65,7 +65,7 @@ static void an_exhausted_pool_applies_backpressure(void **state)
                                     .write_max = 200000,
                                     .read_max = 200000};
     }
-    uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_TIMEOUT_NS;
     for (int quiet = 0; quiet < 30;) {
         quiet = step_all(&rig, up, PAIRS, &seed) ? 0 : quiet + 1;
         assert_compare(pool_used_bytes(rig.pool), <=, POOL);
@@ -118,7 +118,7 @@ static void peers_that_never_read_do_not_block_other_connections(void **state)
     while (!up.finished) {
         rig_stream_step(&up, &seed, true);
         assert_int_equal(loop_turn(rig.loop, monotonic_now_ns() + NS_PER_MS / 5), 0);
-        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_PATIENCE_NS);
+        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_TIMEOUT_NS);
     }
     for (int i = 0; i < STUCK; i++) {
         close(clients[i]);
@@ -152,7 +152,7 @@ static void bytes_cross_without_memory(bool spared)
     while (!up.finished) {
         rig_stream_step(&up, &seed, true);
         assert_int_equal(loop_turn(rig.loop, monotonic_now_ns() + NS_PER_MS / 5), 0);
-        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_PATIENCE_NS);
+        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_TIMEOUT_NS);
     }
     while (count > 0)
         pool_give(rig.pool, blocks[--count]);
@@ -203,7 +203,7 @@ static void fill_all(struct rig *rig, const int *clients, int count)
  * bound is therefore awaited, and applies to the pool's blocks rather than to their bytes. */
 static void fill_pool(struct rig *rig, const int *clients, int count, uint64_t least_bytes)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_TIMEOUT_NS;
     do {
         assert_compare(monotonic_now_ns(), <, deadline_ns);
         fill_all(rig, clients, count);

@@ -55,7 +55,7 @@ static uint64_t read_to_end(struct rig *rig, int fd, uint64_t stream)
     unsigned char bytes[7000];
     uint64_t at = 0;
     ssize_t got = 1;
-    uint64_t deadline_ns = monotonic_now_ns() + RIG_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + RIG_TIMEOUT_NS;
     while (got != 0) {
         got = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT);
         if (got < 0 && errno != EAGAIN)

@@ -10,7 +10,7 @@ static void pump_both(struct rig *rig, struct rig_stream *up, struct rig_stream 
         rig_stream_step(down, &seed, true);
         assert_int_equal(loop_turn(rig->loop, monotonic_now_ns() + NS_PER_MS / 5), 0);
         if (up->received + down->received > before || deadline_ns == 0)
-            deadline_ns = monotonic_now_ns() + RIG_PATIENCE_NS;
+            deadline_ns = monotonic_now_ns() + RIG_TIMEOUT_NS;
         before = up->received + down->received;
         if (monotonic_now_ns() > deadline_ns)
             fail_msg("stuck at %llu of %llu up, %llu of %llu down",
@@ -70,7 +70,7 @@ static void bytes_stay_intact_while_faults_change(void **state)
         struct rig_stream up = {.id = 5, .total = 6 << 20, .from = client, .to = server};
         struct rig_stream down = {.id = 6, .total = 3 << 20, .from = server, .to = client};
         up.write_max = up.read_max = down.write_max = down.read_max = 60000;
-        uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_PATIENCE_NS;
+        uint64_t deadline_ns = monotonic_now_ns() + 3 * RIG_TIMEOUT_NS;
         while (!up.finished || !down.finished) {
             rig_stream_step(&up, &seed, true);
             rig_stream_step(&down, &seed, true);

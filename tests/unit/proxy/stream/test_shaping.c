@@ -85,7 +85,7 @@ static uint64_t time_of_four(struct rig *rig, uint64_t each, uint64_t *fastest_n
             parts = received * PARTS / (4 * each);
         }
         rig_turn(rig);
-        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_PATIENCE_NS);
+        assert_compare(monotonic_now_ns() - begin_ns, <, RIG_TIMEOUT_NS);
     }
     uint64_t took_ns = monotonic_now_ns() - begin_ns;
     for (int i = 0; i < 4; i++) {

@@ -31,7 +31,7 @@ static void for_each_row(void (*check)(const struct ruleset_parameter *row,
         const struct ruleset_parameter *rows = ruleset_parameters(type, &count);
         for (size_t i = 0; i < count; i++) {
             struct ruleset_fault fault = random_fault_of(&rng, type, true);
-            while (!ruleset_parameter_is_there(&rows[i], &fault))
+            while (!ruleset_parameter_applies(&rows[i], &fault))
                 fault = random_fault_of(&rng, type, true);
             fault = on_link(fault);
             check(&rows[i], &fault);
@@ -198,7 +198,7 @@ static void expect_other_model_refuses(const struct ruleset_parameter *row,
         struct ruleset_fault other = *fault;
         while ((int)other.loss.model != model)
             other = on_link(random_fault_of(&rng, RULESET_LOSS, true));
-        if (!ruleset_parameter_is_there(row, &other))
+        if (!ruleset_parameter_applies(row, &other))
             expect_refusal(row, &other, json_integer(1), "is not a parameter of the model");
     }
 }

@@ -19,7 +19,7 @@ static void for_each_row(void (*check)(const struct ruleset_parameter *row,
         for (size_t i = 0; i < count; i++) {
             struct ruleset_fault fault =
                 random_fault_of(&dice, (enum ruleset_fault_type)type, false);
-            while (!ruleset_parameter_is_there(&rows[i], &fault))
+            while (!ruleset_parameter_applies(&rows[i], &fault))
                 fault = random_fault_of(&dice, (enum ruleset_fault_type)type, false);
             check(&rows[i], &fault);
         }
