@@ -91,16 +91,25 @@ static int check_operation(const struct reader *reader, const struct document_no
     return result;
 }
 
-static int read_template(const struct reader *reader, const struct document_node *node,
-                         const char *what, const char *const *more, char **text)
+/* Reads a template that may be the empty string. */
+static int read_text(const struct reader *reader, const struct document_node *node,
+                     const char *what, const char *const *more, char **text)
 {
-    if (node->kind != DOCUMENT_SCALAR || node->empty || !node->text[0])
-        return reader_refuse(reader, node, "%s must be a non-empty string", what);
+    if (node->kind != DOCUMENT_SCALAR || node->empty)
+        return reader_refuse(reader, node, "%s must be a string", what);
     if (strlen(node->text) > READER_ARGUMENT_MAX)
         return reader_refuse(reader, node, "%s is longer than %d bytes", what, READER_ARGUMENT_MAX);
     *text = memory_copy_text(node->text);
     int result = reader_check_template_with(reader, node, node->text, more);
     return result ? result : check_operation(reader, node, more);
+}
+
+static int read_template(const struct reader *reader, const struct document_node *node,
+                         const char *what, const char *const *more, char **text)
+{
+    if (node->kind != DOCUMENT_SCALAR || node->empty || !node->text[0])
+        return reader_refuse(reader, node, "%s must be a non-empty string", what);
+    return read_text(reader, node, what, more, text);
 }
 
 /* A map of templates. */
@@ -122,7 +131,7 @@ static int read_pairs(const struct reader *reader, const struct document_node *n
                                  what);
         pair->key = memory_copy_text(name);
         (*count)++;
-        result = read_template(reader, node->items[i + 1], name, more, &pair->value);
+        result = read_text(reader, node->items[i + 1], name, more, &pair->value);
     }
     return result;
 }
@@ -139,8 +148,8 @@ static int read_command(const struct reader *reader, const struct document_node 
     if (!result)
         words->items = memory_allocate_zeroed(node->count, sizeof(words->items[0]));
     for (size_t i = 0; i < node->count && !result; i++)
-        result = read_template(reader, node->items[i], "an argument", NULL,
-                               &words->items[words->count++]);
+        result = (i ? read_text : read_template)(reader, node->items[i], "an argument", NULL,
+                                                 &words->items[words->count++]);
     document_free(&scratch);
     return result;
 }
@@ -214,10 +223,16 @@ static int read_http(const struct reader *reader, const struct document_node *no
     const struct document_node *body = document_get(node, "body");
     const struct document_node *headers = document_get(node, "headers");
     if (!result && body)
-        result = read_template(reader, body, "body", more, &request->body);
-    return !result && headers ? read_pairs(reader, headers, "headers", HEADERS_MAX, more,
-                                           &request->headers, &request->header_count)
-                              : result;
+        result = read_text(reader, body, "body", more, &request->body);
+    if (result || !headers)
+        return result;
+    result = read_pairs(reader, headers, "headers", HEADERS_MAX, more, &request->headers,
+                        &request->header_count);
+    for (size_t i = 1; i < headers->count && !result; i += 2)
+        if (strpbrk(headers->items[i]->text, "\r\n"))
+            return reader_refuse(reader, headers->items[i],
+                                 "the value of a header can't contain a line break");
+    return result;
 }
 
 static int check_http_keys(const struct reader *reader, const struct document_node *node)

@@ -1,7 +1,7 @@
 /* Theory of operation
  *
- * A value without special characters is copied into the script as it is. Any other value is
- * assigned to a shell variable before the script starts, and the script gets a reference to that
+ * A non-empty value without special characters is copied into the script as it is. Any other value
+ * is assigned to a shell variable before the script starts, and the script gets a reference to that
  * variable, quoted to suit its context. A shell never executes the result of an expansion, so the
  * value stays data even if the scanner has misjudged the context.
  *
@@ -150,7 +150,7 @@ static int append_in_context(struct text *out, struct text *assignments, const c
 int shell_append_value(struct text *script, struct text *assignments, const char *value,
                        struct error *error)
 {
-    if (shell_is_plain(value)) {
+    if (*value && shell_is_plain(value)) {
         text_append(script, "%s", value);
         return 0;
     }

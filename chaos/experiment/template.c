@@ -9,8 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/field.h"
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/shell.h"
+#include "chaos/experiment/url.h"
 #include "proxy/base/text.h"
 
 static const struct experiment_pair *find(const struct experiment_pair *variables, size_t count,
@@ -86,23 +88,28 @@ struct expansion {
     const struct experiment_pair *variables;
     size_t count;
     unsigned open; /* braces of the text's own */
-    bool script;   /* a shell executes the result */
+    enum field_syntax syntax;
     struct text text, assignments;
 };
 
 static int append_value(struct expansion *now, const struct experiment_pair *variable,
                         struct error *error)
 {
-    if (!now->script) {
+    if (now->syntax == FIELD_URL)
+        return url_append_value(&now->text, variable->value, now->at, error);
+    if (now->syntax != FIELD_SCRIPT) {
         text_append(&now->text, "%s", variable->value);
         return 0;
     }
-    const char *blanks = strcmp(variable->key, "peers") == 0 ? " \t" : "";
+    if (strcmp(variable->key, "peers") != 0)
+        return shell_append_value(&now->text, &now->assignments, variable->value, error);
+    const char *blanks = " \t";
     int result = 0;
     for (const char *at = variable->value; !result && *at;) {
         struct text word = {0};
         text_append_bytes(&word, at, strcspn(at, blanks));
-        result = shell_append_value(&now->text, &now->assignments, text_get(&word), error);
+        if (word.length)
+            result = shell_append_value(&now->text, &now->assignments, text_get(&word), error);
         at += word.length;
         text_append_bytes(&now->text, at, strspn(at, blanks));
         at += strspn(at, blanks);
@@ -155,14 +162,15 @@ static char *join_script(const struct expansion *now)
     return all.data ? all.data : memory_copy_text("");
 }
 
-static int expand(const char *template, bool script, const struct experiment_pair *variables,
-                  size_t count, char **out, struct error *error)
+static int expand(const char *template, enum field_syntax syntax,
+                  const struct experiment_pair *variables, size_t count, char **out,
+                  struct error *error)
 {
     struct expansion now = {.template = template,
                             .at = template,
                             .variables = variables,
                             .count = count,
-                            .script = script};
+                            .syntax = syntax};
     int result = 0;
     while (!result && *now.at) {
         size_t plain = strcspn(now.at, "{}");
@@ -185,13 +193,19 @@ static int expand(const char *template, bool script, const struct experiment_pai
 int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
                       char **out, struct error *error)
 {
-    return expand(template, false, variables, count, out, error);
+    return expand(template, FIELD_TEXT, variables, count, out, error);
 }
 
 int experiment_expand_script(const char *template, const struct experiment_pair *variables,
                              size_t count, char **out, struct error *error)
 {
-    return expand(template, true, variables, count, out, error);
+    return expand(template, FIELD_SCRIPT, variables, count, out, error);
+}
+
+int experiment_expand_url(const char *template, const struct experiment_pair *variables,
+                          size_t count, char **out, struct error *error)
+{
+    return expand(template, FIELD_URL, variables, count, out, error);
 }
 
 static struct experiment_pair stand_in(const char *name)
@@ -230,7 +244,7 @@ static int try_expand(const struct reader *reader, const char *template, bool sc
         text_append(&value, "\1%s\1", more[i]);
         variables[count++] = (struct experiment_pair){memory_copy_text(more[i]), value.data};
     }
-    int result = expand(template, script, variables, count, out, error);
+    int result = expand(template, script ? FIELD_SCRIPT : FIELD_TEXT, variables, count, out, error);
     for (size_t i = 0; i < count; i++) {
         free(variables[i].key);
         free(variables[i].value);

@@ -3,15 +3,18 @@
  * nodes. The copies keep their positions, so later errors still point into the file.
  *
  * The rules are those of the other {placeholders}: a command is split into arguments first, and a
- * value in a shell script is quoted. Text that came from a value is not searched for references. */
+ * value is quoted in a shell script and encoded in a URL. Text that came from a value is not
+ * searched for references. */
 #include "chaos/experiment/variables.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 
+#include "chaos/experiment/field.h"
 #include "chaos/experiment/shell.h"
 #include "chaos/experiment/typing.h"
+#include "chaos/experiment/url.h"
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
 #include "proxy/base/utf8.h"
@@ -34,9 +37,6 @@ struct substitution {
     struct variable variables[EXPERIMENT_VARS_MAX];
     size_t count, bytes;
 };
-
-/* These say how the experiment reads a string at some place in the document. */
-enum context { CONTEXT_TEXT, CONTEXT_COMMAND, CONTEXT_SCRIPT };
 
 /* Returns the length of NAME in a valid "NAME=VALUE", and 0 for any other text. */
 static size_t name_length(const char *assignment)
@@ -223,7 +223,7 @@ static struct document_node *add_like(struct substitution *all, const struct doc
 
 /* Appends the value of the reference at *at, and moves *at past the reference. */
 static int append_reference(struct substitution *all, const struct document_node *node,
-                            const char **at, bool script, struct text *out)
+                            const char **at, enum field_syntax syntax, struct text *out)
 {
     const char *name = *at + strlen(OPENING);
     size_t length = strspn(name, NAME_CHARACTERS);
@@ -236,22 +236,24 @@ static int append_reference(struct substitution *all, const struct document_node
         return refuse_unknown(all, node, name, length);
     variable->used = true;
     *at = name + length + 1;
-    if (!script)
+    if (syntax == FIELD_SCRIPT)
+        shell_append_value(out, NULL, variable->value, &cause);
+    else if (syntax == FIELD_URL)
+        url_append_value(out, variable->value, *at, &cause);
+    else
         text_append(out, "%s", variable->value);
-    else if (shell_append_value(out, NULL, variable->value, &cause) < 0)
-        return reader_refuse_as(all->reader, node, &cause);
-    return 0;
+    return cause.code ? reader_refuse_as(all->reader, node, &cause) : 0;
 }
 
 static int replace_in_string(struct substitution *all, const struct document_node *node,
-                             bool script, struct document_node *copy)
+                             enum field_syntax syntax, struct document_node *copy)
 {
     struct text out = {0};
     bool replaced = false;
     int result = 0;
     for (const char *at = node->text; *at && !result;) {
         if (strncmp(at, OPENING, strlen(OPENING)) == 0 && (at == node->text || at[-1] != '$')) {
-            result = append_reference(all, node, &at, script, &out);
+            result = append_reference(all, node, &at, syntax, &out);
             replaced = true;
         } else {
             size_t length = at[0] == '{' && at[1] == '{' ? 2 : 1 + strcspn(at + 1, "{");
@@ -272,39 +274,23 @@ static int replace_in_string(struct substitution *all, const struct document_nod
     return result;
 }
 
-/* `section` is the key of the map that contains `key`. */
-static enum context context_of(const char *section, const char *key)
-{
-    static const char *const commands[] = {"command", "init", "once", "run"};
-    if (strcmp(section, "environment") == 0 || strcmp(section, "headers") == 0)
-        return CONTEXT_TEXT;
-    for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++)
-        if (strcmp(key, commands[i]) == 0 || strcmp(section, "also") == 0)
-            return CONTEXT_COMMAND;
-    if (*section && strcmp(key, "shell") == 0)
-        return CONTEXT_SCRIPT;
-    for (enum experiment_request_kind kind = 0; kind < EXPERIMENT_REQUESTS; kind++)
-        if (strcmp(section, "client") == 0 && strcmp(key, experiment_request_name(kind)) == 0)
-            return CONTEXT_SCRIPT;
-    return *section || strcmp(key, "requires") != 0 ? CONTEXT_TEXT : CONTEXT_SCRIPT;
-}
-
-/* Copies the value of `key` with its references replaced. The root has the key "". */
+/* Copies the value at `path` with its references replaced. */
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DOCUMENT_DEPTH_MAX. */
-static int replace(struct substitution *all, const struct document_node *node, const char *key,
-                   enum context context, struct document_node **copy)
+static int replace(struct substitution *all, const struct document_node *node,
+                   const struct field_path *path, enum field_syntax syntax,
+                   struct document_node **copy)
 {
-    if (context == CONTEXT_COMMAND && node->text && strstr(node->text, OPENING) &&
+    if (syntax == FIELD_COMMAND && node->text && strstr(node->text, OPENING) &&
         typing_split_command(all->reader, &node, all->document))
         return -EINVAL;
     *copy = add_like(all, node);
     if (node->text)
-        return replace_in_string(all, node, context == CONTEXT_SCRIPT, *copy);
+        return replace_in_string(all, node, syntax, *copy);
     struct shell_command command = {0};
     bool map = node->kind == DOCUMENT_MAP;
     int result = 0;
     for (size_t i = map; i < node->count && !result; i += map ? 2 : 1) {
-        const char *name = map ? node->items[i - 1]->text : key;
+        const char *name = map ? node->items[i - 1]->text : "";
         struct document_node *item = NULL;
         if (node == all->document->root && (!strcmp(name, "vars") || !strcmp(name, "matrix")))
             continue;
@@ -312,10 +298,12 @@ static int replace(struct substitution *all, const struct document_node *node, c
             return reader_refuse(all->reader, node->items[i - 1],
                                  "a variable can't be used as a key; a value that begins with '{' "
                                  "needs quotes, as in \"{var.NAME}\"");
-        bool script = context == CONTEXT_SCRIPT ||
-                      (context == CONTEXT_COMMAND && shell_command_expects_script(&command));
-        enum context inner = script ? CONTEXT_SCRIPT : CONTEXT_TEXT;
-        result = replace(all, node->items[i], name, map ? context_of(key, name) : inner, &item);
+        bool script = syntax == FIELD_SCRIPT ||
+                      (syntax == FIELD_COMMAND && shell_command_expects_script(&command));
+        const struct field_path member = {path, name};
+        enum field_syntax inner = script ? FIELD_SCRIPT : FIELD_TEXT;
+        result = replace(all, node->items[i], map ? &member : path,
+                         map ? field_syntax_of(&member) : inner, &item);
         if (map)
             document_append(*copy, node->items[i - 1]);
         document_append(*copy, item);
@@ -383,7 +371,7 @@ int variables_apply(const struct reader *reader, const struct experiment_overrid
     for (size_t i = 0; i < overrides->assignment_count && !result; i++)
         result = assign(&all, overrides->assignments[i]);
     if (!result && (vars || matrix))
-        result = replace(&all, root, "", CONTEXT_TEXT, &root);
+        result = replace(&all, root, NULL, FIELD_TEXT, &root);
     document->root = root;
     if (!result && overrides->duration_ns)
         override_duration(&all, overrides->duration_ns);

@@ -168,6 +168,84 @@ static void mistakes_are_refused_with_their_place(void **state)
         assert_refused(good, &refusals[i]);
 }
 
+/* `expected` is the probe's command or URL, or NULL if the value must be refused. */
+static void assert_probe(const char *name, const char *keys, const char *assignment,
+                         const char *expected)
+{
+    char text[512];
+    struct experiment experiment;
+    snprintf(text, sizeof(text), HEAD CLUSTER("command: db") "vars: {x: 1}\nprobes: {%s: {%s}}",
+             name, keys);
+    struct experiment_overrides overrides = {{assignment}, .assignment_count = 1};
+    assert_int_equal(parse_with(text, overrides, &experiment, NULL), expected ? 0 : -EINVAL);
+    if (!expected)
+        return;
+    const struct experiment_request *request =
+        &experiment.probes[0].client.requests[EXPERIMENT_REQUEST_READY];
+    assert_string_equal(request->command ? request->command : request->url, expected);
+    experiment_free(&experiment);
+}
+
+static void names_do_not_change_the_quoting(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"headers", "environment", "also", "client", "command"};
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        char text[512];
+        assert_probe(names[i], "shell: 'echo {var.x}'", "x=a; b", "echo 'a; b'");
+        assert_probe(names[i], "get: 'http://h/{var.x}'", "x=a b", "http://h/a%20b");
+        snprintf(text, sizeof(text),
+                 HEAD "vars: {x: 1}\ncluster: {nodes: [%s], ports: {client: 1}, command: db, "
+                      "overrides: {%s: {command: \"sh -c 'db {var.x}'\"}}}",
+                 names[i], names[i]);
+        assert_command(text, "x=a; b", "<sh><-c><db 'a; b'>");
+    }
+}
+
+static void an_empty_value_stays_an_argument(void **state)
+{
+    (void)state;
+    struct experiment experiment;
+    assert_probe("p", "shell: 'db {var.x} \"{var.x}\"'", "x=", "db '' \"\"");
+    assert_probe("p", "shell: 'sh -c \"db {var.x}\"'", "x=", "sh -c \"db ''\"");
+    assert_int_equal(
+        parse(HEAD "vars: {x: ''}\n" CLUSTER("command: db, system: client, client: {command: 'c "
+                                             "{var.x} d', environment: {E: '{var.x}'}}"),
+              &experiment, NULL),
+        0);
+    assert_words(&experiment.cluster.client.command, "<c><><d>");
+    experiment_free(&experiment);
+    assert_int_equal(
+        parse(HEAD "vars: {x: ''}\n" CLUSTER(
+                  "command: db, leader: 'role:leader', membership: {join: '--join {var.x} d'}"),
+              &experiment, NULL),
+        0);
+    assert_words(&experiment.cluster.launches[0].joining, "<db><--join><><d>");
+    experiment_free(&experiment);
+}
+
+static void a_value_cannot_break_an_http_request(void **state)
+{
+    (void)state;
+    static const char *const cases[][3] = {
+        {"get: '{var.x}'", "x=http://{address}:1/a%20b?c=d&e", "http://{address}:1/a%20b?c=d&e"},
+        {"get: '{var.x}/c'", "x=http://h/a b\r\n", "http://h/a%20b%0D%0A/c"},
+        {"get: 'http://{var.x}/'", "x=[::1]:80", "http://[::1]:80/"},
+        {"get: 'http://h:{var.x}/'", "x=1@other", NULL},
+        {"get: 'http://{var.x}:1/'", "x=h/a#", NULL},
+        {"get: 'http://u:{var.x}@h/'", "x=a@b/c", "http://u:a%40b%2Fc@h/"},
+        {"get: 'http://h{var.x}'", "x=/a?b=c", "http://h/a?b=c"},
+        {"put: 'http://h/{var.x}'", "x={name}/b?c#5%", "http://h/{name}/b%3Fc%235%25"},
+        {"put: 'http://h/a/{var.x}'", "x=../b", NULL},
+        {"get: 'http://h/?q={var.x}&r'", "x=a&b=+\xc3\xa9", "http://h/?q=a%26b%3D%2B%C3%A9&r"},
+        {"get: 'http://h/', headers: {A: '{var.x}'}", "x=a\nB: b", NULL},
+        {"get: 'http://h/', headers: {A: '{var.x}'}", "x=a\rB: b", NULL},
+        {"put: 'http://h/', headers: {A: '{var.x}'}, body: '{var.x}'", "x=", "http://h/"},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+        assert_probe("p", cases[i][0], cases[i][1], cases[i][2]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -176,6 +254,9 @@ int main(void)
         cmocka_unit_test(other_braces_and_dollars_keep_their_meaning),
         cmocka_unit_test(a_matrix_has_every_combination),
         cmocka_unit_test(mistakes_are_refused_with_their_place),
+        cmocka_unit_test(names_do_not_change_the_quoting),
+        cmocka_unit_test(an_empty_value_stays_an_argument),
+        cmocka_unit_test(a_value_cannot_break_an_http_request),
     };
     return cmocka_run_group_tests_name("variables", tests, NULL, NULL);
 }
