@@ -8,7 +8,6 @@
  * stacks and capacity that is never touched. */
 #include <errno.h>
 #include <fcntl.h>
-#include <jansson.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -19,32 +18,24 @@
 #include <unistd.h>
 
 #include "chaos/cli/check_finding.h"
+#include "chaos/run/out_of_memory.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
-enum { EXIT_OUT_OF_MEMORY = 100, POLL_MS = 2 };
+enum { POLL_MS = 2 };
 #define TIME_MARGIN_NS UINT64_C(300000000)
 #define MEMORY_MARGIN_BYTES (UINT64_C(2) << 20)
 
 enum stop { STOP_NONE, STOP_TIME, STOP_MEMORY };
-
-/* memory_must aborts right after the failed allocation. Any other abort takes its course. */
-static void on_abort(int number)
-{
-    (void)number;
-    if (errno == ENOMEM)
-        _exit(EXIT_OUT_OF_MEMORY);
-}
 
 static _Noreturn void run_child(const struct check_job *job, pid_t parent)
 {
     struct check_outcome outcome = {0};
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
         _exit(REPORT_CANNOT_RUN);
-    sigaction(SIGABRT, &(struct sigaction){.sa_handler = on_abort}, NULL);
-    json_set_alloc_funcs(memory_allocate, free); /* Otherwise it looks like a syntax error. */
+    out_of_memory_catch(NULL, NULL);
     check_file(job, &outcome);
     if (atomic_exchange(job->phase, CHECK_REPORTING) == CHECK_STOPPED)
         _exit(REPORT_UNKNOWN);
@@ -103,7 +94,7 @@ static enum report_outcome await_child(const struct check_job *job, pid_t child,
     while (waitpid(child, &status, 0) < 0 && errno == EINTR)
         continue;
     int signal_number = WIFSIGNALED(status) ? WTERMSIG(status) : 0;
-    bool exhausted = WIFEXITED(status) && WEXITSTATUS(status) == EXIT_OUT_OF_MEMORY;
+    bool exhausted = WIFEXITED(status) && WEXITSTATUS(status) == OUT_OF_MEMORY_STATUS;
     if (signal_number == SIGPIPE)
         raise(SIGPIPE);
     if (stop == STOP_NONE && phase == CHECK_REPORTING && !signal_number && !exhausted)

@@ -12,6 +12,7 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
+#include "chaos/run/out_of_memory.h"
 #include "chaos/run/replay_file.h"
 #include "chaos/run/shrink.h"
 #include "chaos/run/signals.h"
@@ -395,8 +396,10 @@ enum report_outcome account_close(struct account *account)
     signals_catch(account->defers_signals);
     if (report->history)
         check_report(report, print_checking, account);
+    account->is_checked = true;
     if (written)
         write_verdict(account);
+    account->has_verdict_files = written;
     account_print_verdict(account, account->options.is_seed_of_search
                                        ? totals_describe_run(report)
                                        : report_verdict_json(report));
@@ -409,6 +412,34 @@ enum report_outcome account_close(struct account *account)
         clearerr(stdout); /* it has been reported */
     }
     return report_decide(report);
+}
+
+/* The verdict omits everything that grows with the run. A violation that was found still stands. */
+int account_close_without_memory(void *context)
+{
+    struct account *account = context;
+    struct report report = account->report;
+    report.history = report.probes = NULL;
+    report.periods = NULL;
+    report.logs = NULL;
+    report.record_count = report.role_count = report.exit_count = 0;
+    report.has_html = false;
+    if (!account->is_checked) {
+        report.results = NULL;
+        report.result_count = 0;
+        report.explanation = (struct text){0};
+    }
+    snprintf(report.run_error, sizeof(report.run_error), "%s", OUT_OF_MEMORY_MESSAGE);
+    account_show_progress(account, NULL, 0);
+    if (account->directory &&
+        !(account->has_verdict_files && report_decide(&report) == REPORT_FAIL)) {
+        release_space(account);
+        report_remove_verdict(&report);
+        report_write_files(&report, "", NULL);
+    }
+    account_print_verdict(&(struct account){.options = account->options, .report = report},
+                          report_verdict_json(&report));
+    return (int)command_end_output(report_decide(&report));
 }
 
 void account_refuse(const struct account *account, const struct error *error)

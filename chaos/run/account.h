@@ -19,7 +19,9 @@ struct account {
     struct report report;
     char *directory; /* as told to people; NULL: nothing is written */
     char *absolute;
-    bool shrinks;        /* The run is shrunk when its verdict is printed. */
+    bool is_checked;        /* The results in the report are complete. */
+    bool has_verdict_files; /* The files in the directory are complete too. */
+    bool shrinks;           /* The run is shrunk when its verdict is printed. */
     bool defers_signals; /* account_close keeps catching signals, because a cluster is still up. */
     int folder;          /* the same, open; 0: not yet */
     int reserve;         /* a file that holds disk space for the verdict; 0 or less: none */
@@ -41,6 +43,9 @@ void account_begin(struct account *account);
 /* Writes what is known, judges, writes and prints the verdict. Signals that come while it judges
  * end the program. */
 enum report_outcome account_close(struct account *account);
+/* Writes and prints a short verdict for the account in `context`, and returns the exit status. It
+ * is meant for out_of_memory_catch. */
+int account_close_without_memory(void *context);
 /* Prints the verdict of the report. With --json it prints `verdict`, whose reference it takes. */
 void account_print_verdict(const struct account *account, json_t *verdict);
 /* Shows a line of progress, unless the event log is off, and returns how long to wait before the

@@ -17,6 +17,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/report/json_fields.h"
+#include "chaos/run/out_of_memory.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/array.h"
@@ -74,6 +75,7 @@ static _Noreturn void run_child(const struct pool *pool, pid_t parent, int outpu
     setpgid(0, 0);
     signals_catch(false);
     signals_close();
+    out_of_memory_catch(NULL, NULL);
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     pthread_sigmask(SIG_SETMASK, mask, NULL);
     dup2(output, STDOUT_FILENO);
@@ -130,8 +132,12 @@ static json_t *describe_loss(const struct child *child, int status)
     else if (child->stopped_ns)
         why = json_sprintf("the run did not end within %s, and was stopped",
                            units_format_duration(child->timeout_ns, limit));
+    else if (WIFEXITED(status) && WEXITSTATUS(status) == OUT_OF_MEMORY_STATUS)
+        why = json_string(OUT_OF_MEMORY_MESSAGE);
     else if (WIFSIGNALED(status))
-        why = json_sprintf("the run crashed (%s)", strsignal(WTERMSIG(status)));
+        why = json_sprintf(
+            "the run crashed (%s)%s", strsignal(WTERMSIG(status)),
+            WTERMSIG(status) == SIGKILL ? ", probably because the system ran out of memory" : "");
     else
         why = json_sprintf("the run exited with status %d and no verdict", WEXITSTATUS(status));
     return json_pack("{s:s, s:[], s:o}", "verdict", report_outcome_name(REPORT_CANNOT_RUN),

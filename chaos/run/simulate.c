@@ -4,6 +4,7 @@
 
 #include "chaos/run/account.h"
 #include "chaos/run/command_support.h"
+#include "chaos/run/out_of_memory.h"
 #include "chaos/run/search.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_events.h"
@@ -127,6 +128,7 @@ static int prepare(struct sim *sim, struct error *error)
     if (code < 0)
         return code;
     account_begin(account);
+    out_of_memory_catch(account_close_without_memory, account);
     signals_catch(true);
     return 0;
 }
@@ -144,6 +146,7 @@ enum report_outcome run_simulation(const struct run_options *options)
         account_refuse(&sim.account, &error);
     else
         outcome = perform(&sim);
+    out_of_memory_release();
     outcome = command_end_output(outcome);
     account_free(&sim.account);
     sim_result_free(&sim.result);

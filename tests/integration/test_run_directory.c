@@ -121,6 +121,20 @@ static void a_lesson_leaves_a_directory_that_others_can_change(void **state)
         0, "quorum.yaml");
 }
 
+static void a_simulation_without_memory_has_a_verdict(void **state)
+{
+    (void)state;
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+    skip(); /* A sanitizer cannot start under a memory limit. */
+#endif
+#define SIMULATE "ulimit -d 20000; sever sim example/*.yaml --duration 1h "
+    expect_on_run(SIMULATE "--out single", 2, "ran out of memory");
+    expect_on_run(SIMULATE "--out search --search 1 --json", 2, "ran out of memory");
+    expect_script("for file in single/report.txt single/junit.xml search/junit.xml; do grep 'out "
+                  "of memory' $file; done",
+                  0, "");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -131,6 +145,7 @@ int main(void)
         cmocka_unit_test(an_unpacked_artifact_can_be_read),
         cmocka_unit_test(another_user_cannot_borrow_private_files),
         cmocka_unit_test(a_lesson_leaves_a_directory_that_others_can_change),
+        cmocka_unit_test(a_simulation_without_memory_has_a_verdict),
     };
     return cmocka_run_group_tests_name("run directory", tests, sever_set_up, sever_tear_down);
 }
