@@ -30,6 +30,7 @@
 #include "chaos/disk/control.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
+#include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/sync_trap.h"
@@ -179,6 +180,12 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     bool again = node->disk.path.length > 0;
     if (!cluster->experiment->cluster.has_disks)
         return 0;
+    int data = file_tree_open(cluster->directory_fd,
+                              node->directory + strlen(cluster->directory) + 1, O_DIRECTORY);
+    if (data < 0)
+        return error_set_at(error, data, node->directory, "can't have disk faults: %s",
+                            file_tree_describe_error(data));
+    close(data);
     if (!again) {
         text_append(&node->disk.path, "/proc/%d/root%s", (int)node->home, node->directory);
         text_append(&node->disk.log_path, "%s/%s/disk.log", cluster->directory,

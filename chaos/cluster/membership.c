@@ -3,8 +3,6 @@
 #include "chaos/cluster/membership.h"
 
 #include <errno.h>
-#include <ftw.h>
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -13,6 +11,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/driver/resp_client.h"
 #include "chaos/experiment/experiment.h"
+#include "proxy/base/file_tree.h"
 
 #define CONNECT_TIMEOUT_NS (100 * NS_PER_MS)
 
@@ -83,20 +82,14 @@ void cluster_free_requests(struct real_cluster *cluster)
             resp_client_close(cluster->requests[slot]);
 }
 
-static int delete_entry(const char *path, const struct stat *status, int type, struct FTW *place)
-{
-    (void)status, (void)type;
-    return place->level == 0 ? 0 : remove(path);
-}
-
 /* The node's disk would write its files back later, so it ends first and is mounted again. */
 int cluster_wipe(struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *directory = cluster->nodes[node].directory;
-    char own[PATH_MAX];
     cluster_end_disk(cluster, node);
-    if (nftw(cluster_own_path(cluster, directory, own), delete_entry, 16,
-             FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
-        return error_set_at(error, -errno, directory, "can't be emptied: %s", strerror(errno));
+    int code = file_tree_empty(cluster->directory_fd, directory + strlen(cluster->directory) + 1);
+    if (code < 0)
+        return error_set_at(error, code, directory, "can't be emptied: %s",
+                            file_tree_describe_error(code));
     return cluster_mount_disk(cluster, node, error);
 }

@@ -9,9 +9,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/safe_path.h"
@@ -19,7 +21,7 @@
 
 #define ELSEWHERE "; use --out DIR to write elsewhere"
 
-enum { FRESH_ATTEMPTS = 10000, DISCARD_DEPTH_MAX = 64 };
+enum { FRESH_ATTEMPTS = 10000 };
 
 static bool is_empty(const char *path)
 {
@@ -39,12 +41,21 @@ static const char *own_path(int fd, char buffer[64])
     return buffer;
 }
 
+/* A file system that has no locks is used without one. */
+int directory_lock(int fd, const char *shown, struct error *error)
+{
+    if (fd < 0 || flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK)
+        return fd;
+    close(fd);
+    return error_set_at(error, -EEXIST, shown, "another sever command is using this directory");
+}
+
 static int make_given(const char *wanted, char **shown, struct error *error)
 {
     bool made;
     char own[64];
     *shown = memory_copy_text(wanted);
-    int fd = safe_path_make_directory(wanted, &made, error);
+    int fd = directory_lock(safe_path_make_directory(wanted, &made, error), wanted, error);
     if (fd != -ENOTDIR && (fd < 0 || is_empty(own_path(fd, own))))
         return fd;
     kernel_close(&fd);
@@ -74,6 +85,7 @@ static int make_fresh(const char *name, char **shown, struct error *error)
             text_append(&path, ".%d", attempt);
         const char *own = text_get(&path) + skipped;
         code = mkdirat(above, own, 0755) < 0 ? -errno : safe_path_open_directory(above, own, error);
+        code = directory_lock(code, own, NULL);
         if (code >= 0)
             *shown = memory_copy_text(text_get(&path));
         else if (code != -EEXIST)
@@ -101,28 +113,12 @@ int directory_make(const char *wanted, const char *name, char **shown, char **ab
     return error_set_at(error, -errno, *shown, "%s", strerror(errno));
 }
 
-/* Works on descriptors, because a directory of the nodes' user could become a link meanwhile. */
-static void remove_contents(int parent, const char *name, int depth)
-{
-    int fd = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    DIR *directory = fd < 0 ? NULL : memory_must(fdopendir(fd));
-    for (struct dirent *entry; directory && (entry = readdir(directory));) {
-        if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0 ||
-            unlinkat(fd, entry->d_name, 0) == 0 || depth == DISCARD_DEPTH_MAX)
-            continue;
-        remove_contents(fd, entry->d_name, depth + 1);
-        unlinkat(fd, entry->d_name, AT_REMOVEDIR);
-    }
-    if (directory)
-        closedir(directory);
-}
-
 /* Above a fresh directory is ./sever-results, which goes with the last one in it. */
 void directory_discard(int fd, const char *absolute, bool keep)
 {
     const char *slash = strrchr(absolute, '/');
     struct text above = {0};
-    remove_contents(fd, ".", 0);
+    file_tree_empty(fd, ".");
     if (keep || rmdir(absolute) < 0)
         return;
     text_append(&above, "%.*s", (int)(slash - absolute), absolute);

@@ -12,11 +12,15 @@
 /* wanted: a new or empty directory; NULL: a fresh one, ./sever-results/NAME, or NAME.2, NAME.3, ...
  * What was there before must be ours, and others must not be able to write to it (guard.h). *shown:
  * its path for people, *absolute: the same, absolute; the caller frees both, also after a failure.
- * Returns a descriptor of the directory, or negative errno. */
+ * Returns a descriptor of the directory, which holds its lock, or negative errno. */
 int directory_make(const char *wanted, const char *name, char **shown, char **absolute,
                    struct error *error);
+/* Locks a directory, or a file that stands for it, until `fd` is closed. Returns `fd`, which may
+ * already be an error. If another command has the lock, closes `fd` and returns -EEXIST. */
+int directory_lock(int fd, const char *shown, struct error *error);
 /* Removes the contents of a directory from directory_make when they are of no use, and the
- * directory too unless `keep` is set, as for one that existed before. Failures are ignored. */
+ * directory too unless `keep` is set, as for one that existed before. Mounts stay, and failures are
+ * ignored. */
 void directory_discard(int fd, const char *absolute, bool keep);
 /* Warns on standard error if `user` (or "") cannot reach the directory, as below /root. Call it
  * only after nodes have failed: they may not need it, or may reach it through a private one. */

@@ -13,9 +13,9 @@
 #include "chaos/report/json_fields.h"
 #include "chaos/run/children.h"
 #include "chaos/run/command_support.h"
-#include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/totals.h"
+#include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"
@@ -83,11 +83,10 @@ static void discard_files(const struct account *account, uint64_t seed)
 {
     char name[32];
     snprintf(name, sizeof(name), "seed-%" PRIu64, seed);
-    int folder = openat(account->folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    if (folder < 0)
-        return;
-    directory_discard(folder, account->absolute, true);
-    close(folder);
+    int code = file_tree_empty(account->folder, name);
+    if (code < 0 && code != -ENOENT)
+        command_print_line(stderr, "sever: warning: %s/%s was not removed: %s", account->directory,
+                           name, file_tree_describe_error(code));
     unlinkat(account->folder, name, AT_REMOVEDIR);
 }
 

@@ -18,9 +18,12 @@
 #include "chaos/run/command_support.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/failed_run.h"
+#include "chaos/run/shrunk_file.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_report.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/safe_path.h"
 #include "proxy/base/units.h"
 
 enum { SIMULATED_BUDGET = 500 }; /* in durations of the original run */
@@ -42,7 +45,9 @@ struct shrink {
     char obstacle[ERROR_MESSAGE_MAX]; /* why the last candidate that could not run did not */
     struct error error;               /* It ends the work. */
     char *scratch, *scratch_absolute; /* the directory for real runs */
-    int scratch_fd;
+    int scratch_fd, lock_fd;
+    uint64_t started; /* Each run gets a new directory, because a mount may keep an old one. */
+    char file[SHRUNK_FILE_NAME_MAX];
 };
 
 /* ---- writing experiments --------------------------------------------------------------------- */
@@ -89,10 +94,13 @@ static bool save(struct shrink *shrink)
         shrink->is_news = true;
         text_append(&text,
                     "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
-        append_command(shrink, "shrunk.yaml", &text);
+        shrunk_file_choose_name(run.directory_fd, shrink->file);
+        append_command(shrink, shrink->file, &text);
         text_append(&text, "\n");
-        if (write_candidate(shrink, shrink->best, &text) == 0)
-            report_write_file(&run, "shrunk.yaml", &text, &shrink->error);
+        if (write_candidate(shrink, shrink->best, &text) == 0) {
+            shrunk_file_append_checksum(&text);
+            report_write_file(&run, shrink->file, &text, &shrink->error);
+        }
     }
     text_free(&text);
     return !shrink->error.code;
@@ -139,13 +147,14 @@ static void show_progress(void *context)
 
 static uint64_t next_attempt(void *context, uint64_t number, size_t running)
 {
-    const struct shrink *shrink = context;
+    struct shrink *shrink = context;
     /* A real repetition is not begun if the time limit would certainly cut it off. */
     bool fits = shrink->minimizer.enough != SIZE_MAX || shrink->minimizer.simulated ||
                 monotonic_now_ns() + shrink->best->duration_ns < shrink->cancel_ns;
     (void)running;
     if (number == shrink->minimizer.count || !fits)
         return 0;
+    shrink->started++;
     return children_timeout_ns(shrink->best, &shrink->run.options);
 }
 
@@ -179,7 +188,7 @@ static json_t *run_attempt(void *context, uint64_t number)
         json_t *verdict = code < 0 ? NULL : simulate(shrink, &text);
         return verdict ? verdict : json_pack("{s:s?}", "obstacle", shrink->error.message);
     }
-    text_append(&out, "%s/%" PRIu64, shrink->scratch, number);
+    text_append(&out, "%s/%" PRIu64, shrink->scratch, shrink->started);
     options.text = text_get(&text);
     options.out = text_get(&out);
     children_become_run(&options);
@@ -228,6 +237,12 @@ static int prepare(struct shrink *shrink)
     int code = failed_run_read(setup->directory, setup->expectation, run, &shrink->error);
     if (code < 0)
         return code;
+    /* A search that shrinks its failure still has the lock of the directory itself. */
+    int replay =
+        safe_path_open_beneath(run->directory_fd, setup->directory, "replay.yaml", &shrink->error);
+    shrink->lock_fd = directory_lock(replay, setup->directory, &shrink->error);
+    if (shrink->lock_fd < 0)
+        return shrink->lock_fd;
     bool simulated = run->options.simulated;
     struct experiment experiment = run->experiment;
     experiment.expectation_count = 1;
@@ -265,7 +280,7 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
                                json_pack("{s:I, s:I}", "repetitions", (json_int_t)original->runs,
                                          "failures", (json_int_t)original->failures));
     if (shrink->minimizer.reproduced) {
-        text_append(&file, "%s/shrunk.yaml", shrink->setup.directory);
+        text_append(&file, "%s/%s", shrink->setup.directory, shrink->file);
         append_command(shrink, text_get(&file), &again);
     }
     json_object_update_new(
@@ -315,14 +330,14 @@ static json_t *perform(struct shrink *shrink)
     json_object_set_new(summary, "complete", json_boolean(!minimizer->cut_short));
     allow_time(shrink, time_ns);
     struct minimizer_tally tally = minimizer_confirm(minimizer);
-    summarize(shrink, &tally, summary);
     save(shrink);
+    summarize(shrink, &tally, summary);
     return summary;
 }
 
 json_t *shrink_run(const struct shrink_setup *setup)
 {
-    struct shrink shrink = {.setup = *setup, .scratch_fd = -1};
+    struct shrink shrink = {.setup = *setup, .scratch_fd = -1, .lock_fd = -1};
     shrink.began_ns = shrink.printed_ns = monotonic_now_ns();
     int code = prepare(&shrink);
     signals_catch(true);
@@ -332,6 +347,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
         close(shrink.scratch_fd);
     }
     signals_catch(false);
+    kernel_close(&shrink.lock_fd);
     minimizer_free(&shrink.minimizer);
     failed_run_free(&shrink.run);
     free(shrink.scratch);

@@ -358,6 +358,44 @@ static void a_full_host_fails_the_server(void **state)
     assert_int_equal(WEXITSTATUS(status), 1);
 }
 
+static void a_file_with_a_hard_link_elsewhere_is_not_changed(void **state)
+{
+    (void)state;
+    need_fuse();
+    put("fixture", "old", 0);
+    put("host/later", "old", 0);
+    put("host/mode", "old", 0);
+    OK(truncate("fixture", 1 << 30) | link("fixture", "host/one") | link("fixture", "host/two"));
+    start("ext4");
+    OK(link("host/later", "backup") | link("host/mode", "mode"));
+    assert_int_equal(put("disk/one", "new", O_SYNC) | put("disk/later", "er", O_SYNC), 0);
+    OK(chmod("disk/mode", 0700));
+    power_off();
+    assert_int_equal(status_of("fixture").st_size, 1 << 30);
+    assert_int_equal(status_of("host/two").st_size, (1 << 30) + 3);
+    assert_compare(status_of("host/two").st_blocks, <, 10000);
+    assert_string_equal(get("host/two"), "old");
+    assert_string_equal(get("backup"), "old");
+    assert_string_equal(get("host/later"), "older");
+    assert_int_equal(status_of("mode").st_mode & S_IXUSR, 0);
+}
+
+static void files_are_not_written_back_into_a_mount(void **state)
+{
+    (void)state;
+    need_fuse();
+    OK(mkdir("host/data", 0755) | mkdir("fixtures", 0700));
+    put("host/data/file", "node", 0);
+    put("fixtures/file", "user", 0);
+    start("ext4");
+    OK(mount("fixtures", "host/data", NULL, MS_BIND, NULL));
+    int status = disk_mount_stop(&disk);
+    OK(umount("host/data"));
+    assert_int_not_equal(status, 0);
+    assert_string_equal(get("fixtures/file"), "user");
+    assert_int_equal(status_of("fixtures").st_mode, S_IFDIR | 0700);
+}
+
 int main(void)
 {
     char built[PATH_MAX];
@@ -379,6 +417,8 @@ int main(void)
         TEST(a_sync_of_everything_waits_for_delayed_writes),
         TEST(a_directory_that_is_in_use_is_refused),
         TEST(a_full_host_fails_the_server),
+        TEST(a_file_with_a_hard_link_elsewhere_is_not_changed),
+        TEST(files_are_not_written_back_into_a_mount),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

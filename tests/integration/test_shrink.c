@@ -67,6 +67,12 @@ static void a_simulated_failure_shrinks_to_its_cause(void **state)
                   "FAIL     linear");
     expect_script("cat one/shrunk.yaml", PASS, " -- --bug half-quorum\n");
 
+    /* An edited result is kept, and an unedited one is replaced. */
+    expect_script("cp -r one edited && sed -i '1i # mine' edited/shrunk.yaml && cp one/shrunk.yaml "
+                  "edited/shrunk-2.yaml && sever shrink edited && grep mine edited/shrunk.yaml",
+                  PASS, "sever sim edited/shrunk-2.yaml");
+    expect_script("flock one/replay.yaml sever shrink one", CANNOT_RUN, "another sever command");
+
     /* A search gives the same result, although it runs another number of jobs. */
     json_t *verdict =
         read_json("sever sim noisy.yaml --search 5 --json --out two -- --bug half-quorum", FAIL);

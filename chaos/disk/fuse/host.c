@@ -1,5 +1,8 @@
 /* Keeps the durable contents in the working directory, in a subdirectory with one file for each
- * inode. Hard links carry files in and out, so nothing is copied and sparse files stay sparse. */
+ * inode. Hard links carry files in and out, so nothing is copied and sparse files stay sparse.
+ *
+ * Nothing outside the directory may change. A file that also has a name elsewhere is therefore
+ * replaced by a copy first, and a path that leads into a mount or through a link is refused. */
 #include "chaos/disk/fuse/server.h"
 
 #include <dirent.h>
@@ -8,9 +11,12 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "proxy/base/array.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/kernel.h"
 
 #define STORE ".sever-disk"
 enum { OPEN_MAX = 256 };
@@ -23,6 +29,7 @@ static char **imported; /* These paths are in the order of their import. */
 static size_t imported_count;
 static int failure;               /* An error of the host must not pass for an injected one. */
 static struct hash_table numbers; /* It maps the host's inode numbers to the disk's. */
+static struct hash_table names;   /* It counts the imported names of each file of the disk. */
 
 /* The result is valid until the next call. */
 static const char *stored_path(uint64_t number)
@@ -35,7 +42,8 @@ static const char *stored_path(uint64_t number)
 static int report(const char *action, const char *path)
 {
     failure = -errno;
-    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path, strerror(-failure));
+    fprintf(stderr, "sever-disk: cannot %s %s: %s\n", action, path,
+            file_tree_describe_error(failure));
     return failure;
 }
 
@@ -57,6 +65,65 @@ static int open_stored(uint64_t number)
     return open_files[slot].fd;
 }
 
+/* Sets errno if it returns false. `flags` is as for file_tree_open. */
+static bool is_inside(const char *path, int flags)
+{
+    int fd = file_tree_open(AT_FDCWD, path, flags);
+    if (fd < 0)
+        errno = -fd;
+    return fd >= 0 && close(fd) == 0;
+}
+
+static bool copy_sparsely(int from, int to, off_t size)
+{
+    for (off_t at = 0; (at = lseek(from, at, SEEK_DATA)) >= 0;) {
+        off_t end = lseek(from, at, SEEK_HOLE);
+        if (end < 0 || lseek(to, at, SEEK_SET) < 0 ||
+            sendfile(to, from, &at, (size_t)(end - at)) < 0)
+            return false;
+    }
+    return errno == ENXIO && ftruncate(to, size) == 0;
+}
+
+/* Replaces a stored file by a copy if it has hard links besides its imported names. Such a link can
+ * appear at any time, for example when a step makes a backup. Sets errno if it returns false. */
+static bool make_private(uint64_t number)
+{
+    struct stat status;
+    size_t slot = number % OPEN_MAX;
+    if (open_files[slot].number == number ? fstat(open_files[slot].fd, &status)
+                                          : lstat(stored_path(number), &status))
+        return errno == ENOENT;
+    if (status.st_nlink == 1 ||
+        (int64_t)status.st_nlink <= 1 + *hash_table_at(&names, (int64_t)number, 0))
+        return true;
+    close_slot(slot);
+    int from = open(stored_path(number), O_RDONLY | O_NOFOLLOW);
+    int to = from < 0 ? -1 : open(STORE "/copy", O_WRONLY | O_CREAT | O_EXCL, 0600);
+    bool done = to >= 0 && copy_sparsely(from, to, status.st_size) &&
+                !rename(STORE "/copy", stored_path(number));
+    int cause = errno;
+    unlink(STORE "/copy");
+    kernel_close(&from);
+    kernel_close(&to);
+    errno = cause;
+    return done;
+}
+
+/* Makes every stored file private, and gives an ordinary user the permission to change it. */
+static int claim_files(const struct disk *disk)
+{
+    for (size_t i = 0; i < disk->file_count; i++) {
+        if (!disk->files[i] || !S_ISREG(disk->files[i]->mode))
+            continue;
+        if (!make_private(i))
+            return report("copy", stored_path(i));
+        if (access(stored_path(i), R_OK | W_OK))
+            chmod(stored_path(i), disk->files[i]->mode | 0600);
+    }
+    return 0;
+}
+
 static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t offset)
 {
     int fd = open_stored(number);
@@ -67,7 +134,7 @@ static int read_stored(uint64_t number, void *bytes, size_t length, uint64_t off
 
 static int write_stored(uint64_t number, const void *bytes, size_t length, uint64_t offset)
 {
-    int fd = open_stored(number);
+    int fd = make_private(number) ? open_stored(number) : -1;
     errno = fd < 0 ? errno : ENOSPC;
     bool done = fd >= 0 && pwrite(fd, bytes, length, (off_t)offset) == (ssize_t)length;
     return done ? 0 : report("write", stored_path(number));
@@ -75,7 +142,7 @@ static int write_stored(uint64_t number, const void *bytes, size_t length, uint6
 
 static int resize_stored(uint64_t number, uint64_t size)
 {
-    int fd = open_stored(number);
+    int fd = make_private(number) ? open_stored(number) : -1;
     return fd >= 0 && !ftruncate(fd, (off_t)size) ? 0 : report("resize", stored_path(number));
 }
 
@@ -98,15 +165,18 @@ static int import_name(struct disk *disk, struct disk_file *directory, const cha
     struct disk_file *file;
     text_append(&path, "%s/%s", parent, name);
     ARRAY_APPEND(imported, imported_count, path.data);
-    if (lstat(path.data, &status))
-        return report("read", path.data);
+    if (!is_inside(path.data, 0) || lstat(path.data, &status))
+        return report("import", path.data);
     int64_t *number = hash_table_at(&numbers, (int64_t)status.st_ino, 0);
-    if (*number && !S_ISDIR(status.st_mode))
+    if (*number && !S_ISDIR(status.st_mode)) {
+        ++*hash_table_at(&names, *number, 0);
         return disk_link(disk, directory, name, disk->files[*number]);
+    }
     int code = disk_make(disk, directory, name, status.st_mode, &file);
     if (code)
         return code;
     *number = S_ISDIR(status.st_mode) ? 0 : (int64_t)file->number;
+    *hash_table_at(&names, (int64_t)file->number, 0) = 1;
     return import_file(disk, file, path.data);
 }
 
@@ -127,8 +197,8 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
     file->target = target[0] ? memory_copy_text(target) : NULL;
     disk_adopt(file, S_ISREG(file->mode) ? (uint64_t)status.st_size : 0);
     /* An ordinary user needs these permissions here, whatever the mount shows. */
-    if (!file->target && access(path, R_OK | W_OK))
-        chmod(path, file->mode | (S_ISDIR(file->mode) ? 0700 : 0600));
+    if (S_ISDIR(file->mode) && access(path, R_OK | W_OK))
+        chmod(path, file->mode | 0700);
     if (!S_ISDIR(file->mode))
         return S_ISREG(file->mode) && link(path, stored_path(file->number)) ? report("link", path)
                                                                             : 0;
@@ -160,7 +230,7 @@ struct disk *host_import(const struct disk_options *options)
     struct disk *disk = disk_create(options, &medium);
     int code = import_file(disk, disk->root, ".");
     hash_table_free(&numbers);
-    if (code || disk_sync(disk, NULL)) {
+    if (code || claim_files(disk) || disk_sync(disk, NULL)) {
         disk_free(disk);
         rmdir(STORE);
         return NULL;
@@ -182,7 +252,9 @@ static bool export_leaf(const struct disk_file *file, const char *path)
 
 static bool export_file(const struct disk_file *file, const char *path)
 {
-    if (S_ISDIR(file->mode) ? mkdir(path, 0700) && errno != EEXIST : !export_leaf(file, path))
+    if (S_ISDIR(file->mode)
+            ? (mkdir(path, 0700) && errno != EEXIST) || !is_inside(path, O_DIRECTORY)
+            : !export_leaf(file, path))
         return !report("create", path);
     bool complete = true;
     for (size_t i = 0; i < file->entry_count; i++) {
@@ -207,11 +279,13 @@ int host_export(struct disk *disk)
 {
     /* Files that others have added to the directory in the meantime stay. */
     while (imported_count) {
-        remove(imported[--imported_count]);
+        if (is_inside(imported[--imported_count], 0))
+            remove(imported[imported_count]);
         free(imported[imported_count]);
     }
     free(imported);
-    if (!export_file(disk->root, "."))
+    hash_table_free(&names); /* Any link that remains is not ours. */
+    if (claim_files(disk) || !export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);
     rmdir(STORE);

@@ -164,6 +164,20 @@ static void slugs(void **state)
     }
 }
 
+static void only_one_command_owns_a_directory(void **state)
+{
+    (void)state;
+    for (int fresh = 0; fresh < 2; fresh++) {
+        const char *path = fresh ? "sever-results/short-1" : "given";
+        assert_int_equal(make(fresh ? NULL : path), 0);
+        int owner = dup(folder);
+        assert_int_equal(make(path), -EEXIST);
+        assert_non_null(strstr(error.message, "another sever command"));
+        close(owner);
+        assert_int_equal(make(path), 0);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -173,6 +187,7 @@ int main(void)
         TEST(where_none_can_be_made_it_says_what_to_do),
         TEST(what_is_discarded_goes_with_the_folder_above),
         TEST(what_others_can_write_is_refused),
+        TEST(only_one_command_owns_a_directory),
     };
     return cmocka_run_group_tests_name("chaos/run folder", tests, make_work, remove_work);
 }
