@@ -74,16 +74,16 @@ static void a_crash_fails_only_if_it_is_expected_not_to_happen(void **state)
 static void each_scripted_fault_needs_its_own_evidence(void **state)
 {
     (void)state;
-#define THEN(step) "timeline: [{at: 1s, kill: n1, for: 4s},\n " step "]\n"
+#define THEN(step) "timeline: [{at: 1s, kill: n1, for: 1s},\n " step "]\n"
 #define SPARSE RAFTKV "workload: {kind: register, clients: 3, rate: 6, timeout: 50ms}\n"
     EXPECT(REPORT_UNKNOWN, "the effect of the fault on line",
-           FIXED THEN("{at: 6s, kill: all}") "expect: [linearizable]");
+           FIXED THEN("{at: 3s, kill: all}") "expect: [linearizable]");
     EXPECT(REPORT_PASS, "PASS",
-           FIXED THEN("{at: 6s, kill: all, for: 100ms}") "expect: [linearizable]");
+           FIXED THEN("{at: 3s, kill: all, for: 100ms}") "expect: [linearizable]");
     EXPECT(REPORT_UNKNOWN, "no operation was sent during the fault on line",
-           SPARSE THEN("{at: 6s, pause: n2, for: 1ms}") "expect: [availability at least 10%]");
+           SPARSE THEN("{at: 3s, pause: n2, for: 1ms}") "expect: [availability at least 10%]");
     EXPECT(REPORT_PASS, "PASS",
-           SPARSE THEN("{at: 6s, pause: n2, for: 1s}") "expect: [availability at least 10%]");
+           SPARSE THEN("{at: 3s, pause: n2, for: 1s}") "expect: [availability at least 10%]");
 }
 
 static void a_violation_outranks_an_aborted_run(void **state)
