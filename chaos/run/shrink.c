@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/minimizer.h"
@@ -176,10 +177,9 @@ static json_t *simulate(struct shrink *shrink, const struct text *text)
     return report_verdict_json(&report);
 }
 
-static json_t *run_attempt(void *context, uint64_t number)
+/* Frees the candidate's steps. */
+static json_t *run_candidate(struct shrink *shrink, struct experiment candidate)
 {
-    struct shrink *shrink = context;
-    struct experiment candidate = minimizer_experiment(&shrink->minimizer, number);
     struct run_options options = shrink->run.options;
     struct text text = {0}, out = {0};
     int code = write_candidate(shrink, &candidate, &text);
@@ -192,6 +192,12 @@ static json_t *run_attempt(void *context, uint64_t number)
     options.text = text_get(&text);
     options.out = text_get(&out);
     children_become_run(&options);
+}
+
+static json_t *run_attempt(void *context, uint64_t number)
+{
+    struct shrink *shrink = context;
+    return run_candidate(shrink, minimizer_experiment(&shrink->minimizer, number));
 }
 
 static bool take_attempt(void *context, struct run_result *result)
@@ -225,6 +231,58 @@ static bool run_batch(void *context)
     if (shrink->scratch)
         directory_discard(shrink->scratch_fd, shrink->scratch_absolute, true);
     return !signals_count() && monotonic_now_ns() < shrink->cancel_ns;
+}
+
+/* ---- the control run ------------------------------------------------------------------------- */
+
+static uint64_t next_control(void *context, uint64_t number, size_t running)
+{
+    const struct shrink *shrink = context;
+    (void)running;
+    return number ? 0 : children_timeout_ns(shrink->best, &shrink->run.options);
+}
+
+/* The `run` steps stay, because they may prepare something that the command needs. */
+static json_t *run_control(void *context, uint64_t number)
+{
+    struct shrink *shrink = context;
+    struct experiment control = *shrink->best;
+    control.steps = memory_allocate_zeroed(control.step_count + 1, sizeof(*control.steps));
+    control.step_count = 0;
+    for (size_t i = 0; i < shrink->best->step_count; i++)
+        if (step_type_of(shrink->best->steps[i].action)->family == STEP_COMMAND)
+            control.steps[control.step_count++] = shrink->best->steps[i];
+    (void)number;
+    return run_candidate(shrink, control);
+}
+
+static bool take_control(void *context, struct run_result *result)
+{
+    struct shrink *shrink = context;
+    const json_t *expectations = json_object_get(result->verdict, "expectations");
+    for (size_t i = 0; !result->cancelled && i < json_array_size(expectations); i++)
+        if (check_cause_parse(string_of(json_array_get(expectations, i), "cause")) ==
+            CAUSE_BROKEN_TEST)
+            error_set(&shrink->error, -EINVAL,
+                      "there is nothing to shrink, because the test fails even without faults: %s",
+                      run_result_obstacle(result->verdict));
+    return true;
+}
+
+/* A command that always fails would otherwise be blamed on whichever fault is left at the end. */
+static int check_command_works(struct shrink *shrink)
+{
+    if (expectation_type_of(shrink->best->expectations->kind)->input != INPUT_COMMAND)
+        return 0;
+    children_run(&(struct planner){.context = shrink,
+                                   .next = next_control,
+                                   .work = run_control,
+                                   .take = take_control,
+                                   .jobs = 1,
+                                   .cancel_ns = shrink->cancel_ns,
+                                   .kill_ns = shrink->kill_ns});
+    directory_discard(shrink->scratch_fd, shrink->scratch_absolute, true);
+    return shrink->error.code;
 }
 
 /* ---- the beginning and the end --------------------------------------------------------------- */
@@ -321,6 +379,8 @@ static json_t *perform(struct shrink *shrink)
     uint64_t time_ns = shrink->setup.time_ns;
     json_t *summary = json_pack("{s:o}", "before", describe(shrink->best));
     allow_time(shrink, time_ns / 2);
+    if (check_command_works(shrink) < 0)
+        return summary;
     if (!minimizer->simulated && !minimizer_try_single_faults(minimizer)) {
         allow_time(shrink, monotonic_now_ns() - shrink->began_ns + time_ns / 4);
         minimizer_measure(minimizer);

@@ -152,6 +152,20 @@ static void a_real_candidate_that_failed_by_luck_is_not_the_result(void **state)
     expect_script("grep restart luck/shrunk.yaml", PASS, "restart");
 }
 
+static void a_command_that_always_fails_is_not_shrunk(void **state)
+{
+    (void)state;
+    write_experiment(
+        "always.yaml",
+        "name: always\ncluster: {nodes: 1, ports: {client: 6379}, ready: {within: 30s},\n"
+        "  command: 'raftkv --id n1 --bind {address} --data {dir}'}\n",
+        "workload: {command: [bash, -c,\n"
+        "  'exec 3<>/dev/tcp/{address}/6379; echo PING >&3; read -u 3; exit 1']}\n"
+        "timeline: [{at: 0s, delay: {link: 'n1<->*', by: 1ms}}]\n");
+    expect_script("sever run always.yaml --out always", FAIL, "FAIL     command succeeds");
+    expect_script("sever shrink always", CANNOT_RUN, "fails even without faults");
+}
+
 static void a_search_without_an_election_suggests_longer_faults(void **state)
 {
     (void)state;
@@ -170,6 +184,7 @@ int main(void)
         cmocka_unit_test(a_failure_that_has_gone_is_reported),
         cmocka_unit_test(an_interrupted_real_shrink_keeps_its_best_result),
         cmocka_unit_test(a_real_candidate_that_failed_by_luck_is_not_the_result),
+        cmocka_unit_test(a_command_that_always_fails_is_not_shrunk),
         cmocka_unit_test(a_search_without_an_election_suggests_longer_faults),
     };
     return cmocka_run_group_tests_name("shrink", tests, sever_set_up_in_memory, sever_tear_down);
