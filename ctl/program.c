@@ -155,9 +155,9 @@ int program_check_clock(const char *command, const char *library, bool vdso, str
     int code = 0;
     if (reason) {
         bool script = strcmp(text_get(&first), text_get(&path)) != 0;
-        code = error_set(error, -ENOEXEC, "%.120s%s%.120s%s%s; --anyway runs it with the real time",
-                         text_get(&first), script ? " is run by " : "",
-                         script ? text_get(&path) : "", script ? ", which " : " ", reason);
+        code = error_set(error, -ENOEXEC, "%.120s%s%.120s%s%s", text_get(&first),
+                         script ? " is run by " : "", script ? text_get(&path) : "",
+                         script ? ", which " : " ", reason);
     }
     text_free(&path);
     text_free(&first);

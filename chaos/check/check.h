@@ -116,8 +116,9 @@ struct check_crash {
 /* What a search of the nodes' logs has found. */
 struct check_log_search {
     size_t lines, matches;
-    struct text first; /* the place and the text of the first match */
-    struct text gap;   /* It says why some lines could not be searched. */
+    struct text first;   /* the place and the text of the first match */
+    struct text excerpt; /* These lines lead up to the first match. */
+    struct text gap;     /* It says why some lines could not be searched. */
 };
 /* The machine did not let Sever or a node run during this time. */
 struct check_stall {

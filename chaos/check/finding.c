@@ -125,9 +125,9 @@ static size_t check_order(const struct history_part *part, bool strings,
         offset = strings ? kv_explain(&part->strings, &registers, &result, &finding->explanation)
                          : check_linearizable_explain(&part->history, &result, settings->origin_ns,
                                                       settings->width, &finding->explanation);
-    const char *reason = offset < finding->explanation.length
-                             ? text_get(&finding->explanation) + offset
-                             : result.reason;
+    finding->reason_at = offset < finding->explanation.length ? offset : 0;
+    const char *reason =
+        finding->reason_at ? text_get(&finding->explanation) + offset : result.reason;
     text_append_bytes(&finding->reason, reason, strcspn(reason, "\n"));
 
     kv_registers_free(&registers);

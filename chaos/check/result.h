@@ -48,7 +48,8 @@ struct check_result {
     char summary[CHECK_SUMMARY_MAX];     /* For example, "no node exited unexpectedly". */
     size_t evidence[CHECK_EVIDENCE_MAX]; /* These operations of the history show the failure. */
     size_t evidence_count;
-    bool explained; /* The evidence belongs together and is what the explanation describes. */
+    bool explained;   /* The evidence belongs together and is what the explanation describes. */
+    size_t reason_at; /* The explanation has the reason at this offset, unless it is 0. */
     struct check_log_place log_place;
 
     /* The checkers of whole histories also say what they have checked. */

@@ -52,16 +52,16 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     if (code == 0 && process.status != 0) {
         struct text tail = {0};
         cluster_append_log_tail(cluster, node->init_log, &tail);
-        code = error_set(error, -ECHILD, "init of %s failed, %s (its log: %s)%s",
-                         cluster_node_name(cluster, i),
-                         process_describe_status(process.status, status, sizeof(status)),
-                         node->init_log, text_get(&tail));
+        code = error_set(error, -ECHILD, "init of %s failed, %s", cluster_node_name(cluster, i),
+                         process_describe_status(process.status, status, sizeof(status)));
+        error_append_details(error, " (its log: %s)%s", node->init_log, text_get(&tail));
         text_free(&tail);
     } else if (code == -ETIMEDOUT) {
         error_set(error, code,
                   "init of %s did not finish in time: allow more time, for example with ready: "
-                  "{within: 60s} (its log: %s)",
-                  cluster_node_name(cluster, i), node->init_log);
+                  "{within: 60s}",
+                  cluster_node_name(cluster, i));
+        error_append_details(error, " (its log: %s)", node->init_log);
     }
     return code;
 }
@@ -95,8 +95,8 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
         }
         struct text tail = {0};
         cluster_append_log_tail(cluster, log, &tail);
-        error_set(error, -ETIMEDOUT, "'once' did not succeed in time: %s (its log: %s)%s", status,
-                  log, text_get(&tail));
+        error_set(error, -ETIMEDOUT, "'once' did not succeed in time: %s", status);
+        error_append_details(error, " (its log: %s)%s", log, text_get(&tail));
         text_free(&tail);
         return -ETIMEDOUT;
     }
@@ -209,11 +209,13 @@ static int blame_node(struct real_cluster *cluster, size_t i, struct error *erro
                     "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
                     "of '%s')",
                     cluster_node_address(cluster, i), cluster->pods ? "pods" : "adopt");
-    else
+    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
+    text_clear(&why);
+    if (!cluster->adopted)
         text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
                     cluster->programs ? "; see also clients.log in the same directory" : "");
     cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
-    error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
+    error_append_details(error, "%s", text_get(&why));
     text_free(&info);
     text_free(&why);
     return -ETIMEDOUT;
@@ -238,8 +240,9 @@ static int blame_ports(const struct real_cluster *cluster, size_t node, struct e
 {
     struct text tail = {0};
     cluster_append_log_tail(cluster, cluster->nodes[node].log_path, &tail);
-    error_set(error, -ETIMEDOUT, "%s has not opened all of its ports (its log: %s)%s",
-              cluster_node_name(cluster, node), cluster->nodes[node].log_path, text_get(&tail));
+    error_set(error, -ETIMEDOUT, "%s has not opened all of its ports",
+              cluster_node_name(cluster, node));
+    error_append_details(error, " (its log: %s)%s", cluster->nodes[node].log_path, text_get(&tail));
     text_free(&tail);
     return -ETIMEDOUT;
 }

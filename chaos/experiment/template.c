@@ -292,7 +292,8 @@ int reader_check_template(const struct reader *reader, const struct document_nod
     struct error cause = {0};
     if (!check(reader, template, peers, NULL, &cause))
         return 0;
-    if (!peers && strstr(cause.message, "{peers}") && !reader->experiment->cluster.peer_template)
+    if (!peers && !reader->experiment->cluster.peer_template &&
+        check(reader, template, true, NULL, NULL) == 0)
         return reader_refuse(
             reader, node,
             "{peers} needs the key 'peers' in the cluster (or --peers): the template for one "

@@ -4,6 +4,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"
@@ -96,6 +97,10 @@ static json_t *encode_roles(const struct report *report)
                             json_integer((json_int_t)change->at_ns - (json_int_t)report->start_ns));
         json_object_set_new(item, "node", node_name(report, change->node));
         json_object_set_new(item, "role", clean_string(change->role));
+        if (report->experiment->cluster.leader_line)
+            json_object_set_new(
+                item, "leads",
+                json_boolean(verdict_is_leader(&report->experiment->cluster, change->role)));
         json_object_set_new(item, "term", clean_string(change->term));
         json_object_set_new(item, "leader", clean_string(change->leader));
         json_array_append_new(list, item);
@@ -222,6 +227,8 @@ json_t *report_verdict_json(const struct report *report)
                         json_integer((json_int_t)report_count_unproved(report)));
     json_object_set_new(verdict, "obstacle",
                         report->run_error[0] ? clean_string(report->run_error) : json_null());
+    if (report->run_error_summary[0])
+        json_object_set_new(verdict, "obstacle_summary", clean_string(report->run_error_summary));
     json_object_set_new(verdict, "operations",
                         json_integer(report->history ? (json_int_t)report->history->count : 0));
     json_object_set_new(
@@ -277,6 +284,9 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(journal, "periods", encode_periods(report));
     json_object_set_new(journal, "cuts", encode_cuts(report));
     json_object_set_new(journal, "explanation", clean_string(text_get(&report->explanation)));
+    json_object_set_new(
+        journal, "reason",
+        clean_string(report->reason_at ? text_get(&report->explanation) + report->reason_at : ""));
     json_object_set_new(journal, "verdict", report_verdict_json(report));
     return journal;
 }

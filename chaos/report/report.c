@@ -38,8 +38,12 @@ void report_free(struct report *report)
 
 void report_set_run_error(struct report *report, const struct error *error)
 {
-    if (!report->run_error[0])
-        error_text(error, report->run_error, sizeof(report->run_error));
+    if (report->run_error[0])
+        return;
+    struct error brief = error_without_details(error);
+    error_text(error, report->run_error, sizeof(report->run_error));
+    if (error->details_at)
+        error_text(&brief, report->run_error_summary, sizeof(report->run_error_summary));
 }
 
 void report_set_broken_test(struct report *report, const struct error *error)
@@ -310,12 +314,12 @@ static uint64_t milliseconds(const struct report *report)
 /* What comes of one run takes its time together: each case has its share, and their sum is all. */
 struct cases {
     const struct report *report;
-    size_t count, written;
+    size_t count, written, failures, errors;
     struct text *out;
 };
 
-static void append_case(struct cases *cases, const char *name, const char *tag, const char *message,
-                        const char *body)
+static void append_case(struct cases *cases, const char *name, enum check_verdict verdict,
+                        const char *message, const char *body)
 {
     const struct report *report = cases->report;
     struct text *out = cases->out;
@@ -330,12 +334,15 @@ static void append_case(struct cases *cases, const char *name, const char *tag, 
     text_append(out, "\" name=\"");
     html_append_text(out, name);
     text_append(out, "\" time=\"%.3f\"", (double)time_ms / 1000);
-    if (!tag) {
+    if (verdict == CHECK_PASS) {
         text_append(out, ">\n    <system-out>");
         html_append_text(out, message);
         text_append(out, "</system-out>\n  </testcase>\n");
         return;
     }
+    cases->failures += verdict == CHECK_FAIL;
+    cases->errors += verdict == CHECK_UNKNOWN;
+    const char *tag = verdict == CHECK_FAIL ? "failure" : "error";
     text_append(out, ">\n    <%s message=\"", tag);
     html_append_text(out, message);
     text_append(out, "\">");
@@ -350,16 +357,15 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
     const struct report *report = cases->report;
     const char *name = report->experiment->expectations[at].text;
     if (!report->results) {
-        append_case(cases, name, "error", report->run_error, again);
+        append_case(cases, name, CHECK_UNKNOWN, report->run_error, again);
         return;
     }
-    static const char *const tags[] = {NULL, "failure", "error"};
     const struct check_result *result = &report->results[at];
     struct text body = {0};
     text_append(&body, "%s%s%s%s", text_get(&result->log),
                 result->explained ? text_get(&report->explanation) : "",
                 result->explained ? "\n" : "", again);
-    append_case(cases, name, tags[result->verdict], result->summary, text_get(&body));
+    append_case(cases, name, result->verdict, result->summary, text_get(&body));
     text_free(&body);
 }
 
@@ -378,13 +384,13 @@ static void append_other_causes(struct cases *cases)
         struct text name = {0};
         text_append(&name, "seed %lld: %s", seed, cause);
         bool failed = strcmp(verdict, report_outcome_name(REPORT_FAIL)) == 0;
-        append_case(cases, text_get(&name), failed ? "failure" : "error",
+        append_case(cases, text_get(&name), failed ? CHECK_FAIL : CHECK_UNKNOWN,
                     *summary ? summary : cause, "");
         text_free(&name);
     }
 }
 
-static void append_cases(const struct report *report, struct text *out)
+static struct cases append_cases(const struct report *report, struct text *out)
 {
     struct text again = {0}, unproved = {0};
     text_append(&again, "again: ");
@@ -397,32 +403,26 @@ static void append_cases(const struct report *report, struct text *out)
     for (size_t i = 0; i < count; i++)
         append_expectation(&cases, i, text_get(&again));
     if (unproved.length)
-        append_case(&cases, "every fault took effect", "error", "a fault had no effect",
+        append_case(&cases, "every fault took effect", CHECK_UNKNOWN, "a fault had no effect",
                     text_get(&unproved));
     if (stopped)
-        append_case(&cases, "the run got through", "error", report->run_error, text_get(&again));
+        append_case(&cases, "the run got through", CHECK_UNKNOWN, report->run_error,
+                    text_get(&again));
     append_other_causes(&cases);
     text_free(&unproved);
     text_free(&again);
-}
-
-static size_t count_text(const struct text *text, const char *what)
-{
-    size_t count = 0;
-    for (const char *at = text_get(text); (at = strstr(at, what)); at++)
-        count++;
-    return count;
+    return cases;
 }
 
 void report_append_junit(const struct report *report, struct text *out)
 {
     struct text cases = {0};
-    append_cases(report, &cases);
+    struct cases counts = append_cases(report, &cases);
     text_append(out, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"");
     html_append_text(out, report->experiment->name);
     text_append(out, "\" tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" time=\"%.3f\">\n",
-                count_text(&cases, "<testcase "), count_text(&cases, "<failure "),
-                count_text(&cases, "<error "), (double)milliseconds(report) / 1000);
+                counts.written, counts.failures, counts.errors,
+                (double)milliseconds(report) / 1000);
     text_append(out, "%s", text_get(&cases));
     if (report->search_summary.length) {
         text_append(out, "  <system-out>");

@@ -65,6 +65,7 @@ struct report { /* all borrowed but what report_free says */
     struct check_result *results; /* per expectation, owned; NULL until they are checked */
     size_t result_count;
     struct text explanation; /* of a failure, by a checker that explains; owned */
+    size_t reason_at;        /* If it ends with a reason after a drawing, the reason begins here. */
     struct text clients;     /* what programs that are no clients of ours said last; owned */
     struct text warnings;    /* one per line; they don't change the verdict; owned */
     /* This owned text says why the power losses may not have reached the data. An expectation about
@@ -73,8 +74,9 @@ struct report { /* all borrowed but what report_free says */
     bool data_is_elsewhere;
     /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
     uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
-    bool test_is_broken;  /* A client, a probe or the command does not work. */
-    char run_error[1024]; /* why the run could not be done; "" when it could */
+    bool test_is_broken;          /* A client, a probe or the command does not work. */
+    char run_error[1024];         /* why the run could not be done; "" when it could */
+    char run_error_summary[1024]; /* This is the run error without its details, if it has any. */
 };
 void report_free(struct report *report);
 

@@ -46,17 +46,18 @@ enum suite_result suite_run_result(const struct suite_test *test, const struct s
     return is_expected ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
 }
 
-static bool is_untested(const struct suite_test *test, const struct suite_run *run)
+static bool is_excusable(const struct suite_test *test, const struct suite_run *run)
 {
     return test->random_faults && is_complete(run) && run_result_is_excusable(run->result.verdict);
 }
 
-static size_t count_untested(const struct suite_test *test)
+/* Seeds are excused only if there are others. */
+static size_t count_excused(const struct suite_test *test)
 {
     size_t count = 0;
     for (size_t i = 0; i < test->run_count; i++)
-        count += is_untested(test, &test->runs[i]);
-    return count;
+        count += is_excusable(test, &test->runs[i]);
+    return count < test->run_count ? count : 0;
 }
 
 /* As in a search, the seeds that tested too little count only if there are no others, and an
@@ -64,11 +65,11 @@ static size_t count_untested(const struct suite_test *test)
 static enum suite_result test_result(const struct suite_test *test)
 {
     enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
-    bool has_others = count_untested(test) < test->run_count, shows_defect = false;
+    bool excuses = count_excused(test) > 0, shows_defect = false;
     for (size_t i = 0; i < test->run_count; i++) {
         enum suite_result result = suite_run_result(test, &test->runs[i]);
         shows_defect |= result == SUITE_EXPECTED_FAIL;
-        if (result > worst && !(has_others && is_untested(test, &test->runs[i])))
+        if (result > worst && !(excuses && is_excusable(test, &test->runs[i])))
             worst = result;
     }
     if (worst == SUITE_UNKNOWN && shows_defect)
@@ -127,9 +128,10 @@ static void append_details(const struct suite_test *test, const char *indent, st
 {
     enum suite_result result = test_result(test);
     const struct suite_run *first = NULL;
-    size_t count = 0;
+    size_t count = 0, excused = count_excused(test);
     for (size_t i = 0; i < test->run_count; i++)
-        if (suite_run_result(test, &test->runs[i]) == result && count++ == 0)
+        if (suite_run_result(test, &test->runs[i]) == result &&
+            !(excused && is_excusable(test, &test->runs[i])) && count++ == 0)
             first = &test->runs[i];
     if (test->reason)
         plain_append_line(out, "%s%s", indent, test->reason);
@@ -141,9 +143,10 @@ static void append_details(const struct suite_test *test, const char *indent, st
         plain_append_line(out,
                           "%sthe file expects '%s' to fail, but another expectation failed instead",
                           indent, test->expected_failure);
-    if (result == SUITE_PASS && count_untested(test))
-        plain_append_line(out, "%s%zu of %zu seeds did not exercise every expectation", indent,
-                          count_untested(test), test->run_count);
+    if (excused)
+        plain_append_line(out,
+                          "%s%zu of %zu seeds did not exercise every expectation, and were excused",
+                          indent, excused, test->run_count);
     if (!first || result == SUITE_PASS)
         return;
     if (test->run_count > 1)
@@ -215,9 +218,10 @@ void suite_append_json(const struct suite *suite, struct text *out)
             if (is_complete(&test->runs[k]))
                 json_array_append(runs, test->runs[k].result.verdict);
         json_array_append_new(
-            tests, json_pack("{s:o, s:o, s:s, s:o, s:o}", "test", encode_text(test->label), "file",
-                             encode_text(test->file), "result", results[test_result(test)].name,
-                             "reason", encode_text(test->reason), "runs", runs));
+            tests, json_pack("{s:o, s:o, s:s, s:o, s:I, s:o}", "test", encode_text(test->label),
+                             "file", encode_text(test->file), "result",
+                             results[test_result(test)].name, "reason", encode_text(test->reason),
+                             "excused", (json_int_t)count_excused(test), "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", report_outcome_name(suite_decide(suite)),

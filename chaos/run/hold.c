@@ -13,7 +13,7 @@
 bool hold_has_failed(const struct report *report)
 {
     struct report trial = *report;
-    trial.explanation = (struct text){0};
+    trial.explanation = trial.warnings = (struct text){0};
     check_clients(&trial);
     check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
@@ -21,6 +21,7 @@ bool hold_has_failed(const struct report *report)
         check_result_free(&trial.results[i]);
     free(trial.results);
     text_free(&trial.explanation);
+    text_free(&trial.warnings);
     return failed;
 }
 

@@ -3,17 +3,17 @@
 #include "chaos/run/node_logs.h"
 
 #include <errno.h>
-#include <regex.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/check/log_search.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "proxy/base/safe_path.h"
 
-enum { TAIL_LINES = 10, COMMAND_LINES = 25, SHOWN_BYTES = 200, READ_BYTES = 32 * 1024 };
+enum { COMMAND_LINES = 25, READ_BYTES = 32 * 1024 };
 
 struct log {
     struct text name; /* relative to the run's directory */
@@ -73,22 +73,6 @@ static void free_log(struct log *log)
     text_free(&log->gap);
 }
 
-static void append_lines_before(const struct log *log, size_t end, size_t most, struct text *out)
-{
-    const char *content = text_get(&log->content);
-    size_t at = end;
-    for (size_t lines = 0; at > 0 && lines < most;) {
-        at--;
-        lines += at == 0 || content[at - 1] == '\n';
-    }
-    while (at < end) {
-        size_t length = strcspn(content + at, "\n");
-        text_append(out, "    %.*s%s\n", length > SHOWN_BYTES ? SHOWN_BYTES : (int)length,
-                    content + at, length > SHOWN_BYTES ? "..." : "");
-        at += length + 1;
-    }
-}
-
 void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
                            struct text *out)
 {
@@ -102,7 +86,7 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
             end = (size_t)marks->marks[i - 2].length;
     if (end > 0)
         text_append(out, "  The last lines of %s at that time were:\n", text_get(&log.name));
-    append_lines_before(&log, end, TAIL_LINES, out);
+    log_search_quote(text_get(&log.content), end, LOG_SEARCH_QUOTED_LINES, out);
     free_log(&log);
 }
 
@@ -114,52 +98,23 @@ void node_logs_append_command_tail(const struct report *report, struct text *out
     replace_nul_bytes(&log);
     if (log.content.length)
         text_append(out, "  The last lines of " CLUSTER_LOAD_LOG " were:\n");
-    append_lines_before(&log, log.content.length, COMMAND_LINES, out);
+    log_search_quote(text_get(&log.content), log.content.length, COMMAND_LINES, out);
     free_log(&log);
 }
 
-static void search_log(struct log *log, const regex_t *regex, struct check_log_search *search,
-                       struct text *excerpt)
-{
-    for (size_t at = 0, number = 1; at < log->content.length; number++) {
-        char *line = log->content.data + at;
-        size_t length = strcspn(line, "\n");
-        at += length + (line[length] == '\n');
-        length -= length > 0 && line[length - 1] == '\r';
-        char after = line[length];
-        line[length] = '\0';
-        bool matches = regexec(regex, line, 0, NULL, 0) == 0;
-        line[length] = after;
-        search->lines++;
-        if (!matches || search->matches++ > 0)
-            continue;
-        text_append(&search->first, "%s:%zu: %.*s", text_get(&log->name), number,
-                    length > SHOWN_BYTES ? SHOWN_BYTES : (int)length, line);
-        text_append(excerpt, "  The last lines of %s up to the first match were:\n",
-                    text_get(&log->name));
-        append_lines_before(log, at, TAIL_LINES, excerpt);
-    }
-    if (search->gap.length == 0)
-        text_append(&search->gap, "%s", text_get(&log->gap));
-}
-
 void node_logs_search(const struct report *report, const char *pattern,
-                      struct check_log_search *search, struct text *excerpt)
+                      struct check_log_search *search)
 {
     const struct experiment_cluster *cluster = &report->experiment->cluster;
-    regex_t regex;
-    if (regcomp(&regex, pattern, REG_EXTENDED | REG_NOSUB) != 0) {
-        text_append(&search->gap, "the regular expression could not be compiled");
-        return;
-    }
     for (size_t node = 0; node < cluster->node_count; node++) {
         const struct experiment_launch *launch =
             cluster->launches ? &cluster->launches[node] : NULL;
         for (size_t i = 0; i <= (launch ? launch->also_count : 0); i++) {
             struct log log = read_log(report, node, i ? launch->also[i - 1].name : NULL);
-            search_log(&log, &regex, search, excerpt);
+            log_search_add(search, pattern, text_get(&log.name), &log.content);
+            if (search->gap.length == 0)
+                text_append(&search->gap, "%s", text_get(&log.gap));
             free_log(&log);
         }
     }
-    regfree(&regex);
 }

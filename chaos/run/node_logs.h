@@ -5,10 +5,9 @@
 #include "chaos/report/report.h"
 
 /* Searches the logs of all nodes, and of the processes beside them, for a valid extended regular
- * expression. Appends the lines that lead up to the first match to *excerpt. The caller frees the
- * texts in *search. */
+ * expression. The caller frees *search with log_search_free. */
 void node_logs_search(const struct report *report, const char *pattern,
-                      struct check_log_search *search, struct text *excerpt);
+                      struct check_log_search *search);
 /* Appends the last lines that the node had logged at the given time. */
 void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
                            struct text *out);

@@ -112,13 +112,11 @@ static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
 static void print_waiting(void *context, const struct error *error)
 {
     struct run *run = context;
-    char reason[ERROR_MESSAGE_MAX];
+    struct error brief = error_without_details(error);
+    const char *reason = brief.message;
     uint64_t now_ns = monotonic_now_ns();
-    const char *log = strstr(error->message, " (its log: ");
-    int length = log ? (int)(log - error->message) : (int)strlen(error->message);
-    snprintf(reason, sizeof(reason), "%.*s", length, error->message);
     bool same = strcmp(reason, run->waiting) == 0;
-    if (length == 0 || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
+    if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
     event_log_say(&run->account.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
                   same ? "still " : "", reason);

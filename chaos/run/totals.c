@@ -77,12 +77,12 @@ static bool differ_only_in_numbers(const char *a, const char *b)
 }
 
 static json_t *find_cause(const struct totals *totals, enum report_outcome outcome,
-                          const char *name)
+                          const char *kind, const char *name)
 {
     for (size_t i = 0; i < json_array_size(totals->causes); i++) {
         json_t *cause = json_array_get(totals->causes, i);
         const char *known = string_of(cause, "cause");
-        if (has_verdict(cause, outcome) &&
+        if (has_verdict(cause, outcome) && strcmp(string_of(cause, "kind"), kind) == 0 &&
             (outcome == REPORT_CANNOT_RUN ? differ_only_in_numbers(known, name)
                                           : strcmp(known, name) == 0))
             return cause;
@@ -91,12 +91,13 @@ static json_t *find_cause(const struct totals *totals, enum report_outcome outco
 }
 
 static bool add_cause(struct totals *totals, const json_t *verdict, enum report_outcome outcome,
-                      const char *name, const char *summary)
+                      const char *kind, const char *name, const char *summary)
 {
-    json_t *cause = find_cause(totals, outcome, name);
+    json_t *cause = find_cause(totals, outcome, kind, name);
     if (!cause) {
-        cause = json_pack("{s:s, s:s, s:s, s:i, s:[]}", "verdict", report_outcome_name(outcome),
-                          "cause", name, "summary", summary, "count", 0, "seeds");
+        cause =
+            json_pack("{s:s, s:s, s:s, s:s, s:i, s:[]}", "verdict", report_outcome_name(outcome),
+                      "cause", name, "kind", kind, "summary", summary, "count", 0, "seeds");
         json_array_append_new(totals->causes, cause);
     }
     increase(cause, "count", 1);
@@ -105,31 +106,40 @@ static bool add_cause(struct totals *totals, const json_t *verdict, enum report_
                0;
 }
 
+static bool has_cause(const json_t *verdict, enum check_cause cause)
+{
+    const json_t *expectations = json_object_get(verdict, "expectations");
+    for (size_t i = 0; i < json_array_size(expectations); i++)
+        if (check_cause_parse(string_of(json_array_get(expectations, i), "cause")) == cause)
+            return true;
+    return false;
+}
+
 static bool add_obstacle(struct totals *totals, const json_t *verdict)
 {
-    const char *obstacle = run_result_obstacle(verdict);
-    const char *log = strstr(obstacle, " (its log: ");
-    char *name = memory_must(strndup(obstacle, log ? (size_t)(log - obstacle) : strlen(obstacle)));
-    const char *cause = name;
+    const char *summary = string_of(verdict, "obstacle_summary");
+    const char *cause = *summary ? summary : run_result_obstacle(verdict);
+    const char *kind =
+        check_cause_name(has_cause(verdict, CAUSE_BROKEN_TEST) ? CAUSE_BROKEN_TEST : CAUSE_ABORTED);
     if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
-        !find_cause(totals, REPORT_CANNOT_RUN, cause))
+        !find_cause(totals, REPORT_CANNOT_RUN, kind, cause))
         cause = "other reasons";
-    bool is_example = add_cause(totals, verdict, REPORT_CANNOT_RUN, cause, "");
-    free(name);
-    return is_example;
+    return add_cause(totals, verdict, REPORT_CANNOT_RUN, kind, cause, "");
 }
 
 static bool add_expectations(struct totals *totals, json_t *verdict, enum report_outcome outcome)
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     bool is_example = false;
-    if (outcome == REPORT_UNKNOWN && !totals->undecided && !run_result_is_excusable(verdict))
+    if (run_result_is_excusable(verdict))
+        totals->excusable++;
+    else if (outcome == REPORT_UNKNOWN && !totals->undecided)
         totals->undecided = json_incref(verdict);
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
         if (has_verdict(item, outcome))
-            is_example |= add_cause(totals, verdict, outcome, string_of(item, "expectation"),
-                                    string_of(item, "summary"));
+            is_example |= add_cause(totals, verdict, outcome, string_of(item, "cause"),
+                                    string_of(item, "expectation"), string_of(item, "summary"));
     }
     return is_example;
 }
@@ -155,14 +165,20 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
     return outcome != REPORT_PASS && add_expectations(totals, verdict, outcome);
 }
 
+/* A seed that has passed has tested every expectation. Without one, nothing is excused. */
+static uint64_t count_excused(const struct totals *totals)
+{
+    return totals->random_faults && totals->counts[REPORT_PASS] ? totals->excusable : 0;
+}
+
 json_t *totals_choose(const struct totals *totals, enum report_outcome *outcome)
 {
-    bool excused = totals->random_faults && totals->counts[REPORT_PASS];
+    bool skips_excusable = totals->undecided || count_excused(totals) > 0;
     *outcome = totals->counts[REPORT_FAIL]         ? REPORT_FAIL
                : totals->counts[REPORT_CANNOT_RUN] ? REPORT_CANNOT_RUN
                                                    : REPORT_UNKNOWN;
     json_t *verdict =
-        *outcome == REPORT_UNKNOWN && excused ? totals->undecided : totals->first[*outcome];
+        *outcome == REPORT_UNKNOWN && skips_excusable ? totals->undecided : totals->first[*outcome];
     if (verdict)
         return verdict;
     *outcome = REPORT_PASS;
@@ -228,6 +244,10 @@ void totals_append_summary(const struct totals *totals, struct text *out)
     if (totals->faults_without_effect)
         text_append(out, "; %" PRIu64 " had no effect", totals->faults_without_effect);
     text_append(out, "\n");
+    if (count_excused(totals))
+        text_append(
+            out, "excused: %" PRIu64 " seed%s, whose random faults left an expectation untested\n",
+            count_excused(totals), plural(count_excused(totals)));
     for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
             if (has_verdict(json_array_get(totals->causes, i), outcome))
@@ -239,7 +259,8 @@ json_t *totals_json(const struct totals *totals)
     json_t *verdicts = json_object();
     for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
         increase(verdicts, report_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack("{s:o, s:I, s:I, s:o, s:I, s:o}", "verdicts", verdicts, "operations",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o}", "verdicts", verdicts, "excused",
+                     (json_int_t)count_excused(totals), "operations",
                      (json_int_t)totals->operations, "leader_changes",
                      (json_int_t)totals->leader_changes, "faults",
                      totals->faults ? json_incref(totals->faults) : json_object(),

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/log_search.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
@@ -88,6 +89,7 @@ static void explain(struct report *report, bool linearizable, const struct check
     if (linearizable && !strings)
         text_append(&report->explanation, "  Each row shows a client, a node and an operation, "
                                           "with a bar from request to response.\n");
+    report->reason_at = finding->reason_at ? report->explanation.length + finding->reason_at : 0;
     text_append(&report->explanation, "%s%s", text_get(&finding->explanation),
                 strings ? "  Line numbers refer to history.jsonl.\n" : "");
     if (linearizable && report->experiment->cluster.system == EXPERIMENT_CLIENT)
@@ -95,18 +97,21 @@ static void explain(struct report *report, bool linearizable, const struct check
 }
 
 /* An expectation that would notice lost data passes undeservedly if none could be lost. */
-static void doubt_pass(struct report *report, enum experiment_expectation_kind kind,
-                       struct check_result *result)
+static void doubt_passes(struct report *report)
 {
     const char *doubt = text_get(&report->power_doubt);
-    if (!*doubt || result->cause > CAUSE_DRAWN_FAULTS ||
-        expectation_type_of(kind)->concerns_data == EXPECTATION_NO)
-        return;
-    if (report->data_is_elsewhere) {
-        check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", doubt);
-    } else if (!strstr(text_get(&report->warnings), doubt)) {
-        text_append(&report->warnings, "%s\n", doubt);
+    bool warns = false;
+    for (size_t i = 0; *doubt && i < report->result_count; i++) {
+        struct check_result *result = &report->results[i];
+        if (expectation_type_of(report->experiment->expectations[i].kind)->concerns_data ==
+            EXPECTATION_NO)
+            continue;
+        if (report->data_is_elsewhere && result->cause <= CAUSE_DRAWN_FAULTS)
+            check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", doubt);
+        warns |= result->verdict == CHECK_PASS;
     }
+    if (warns)
+        text_append(&report->warnings, "%s\n", doubt);
 }
 
 static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
@@ -116,9 +121,8 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     const struct check_run run = {&report->experiment->workload, report->history, &timeline};
     struct check_result *result = &report->results[index];
     struct check_log_search search = {0};
-    struct text matches = {0};
     if (expectation_type_of(expectation->kind)->input == INPUT_LOGS) {
-        node_logs_search(report, expectation->pattern, &search, &matches);
+        node_logs_search(report, expectation->pattern, &search);
         timeline.log_search = &search;
     }
     if (expectation->of_probes)
@@ -126,8 +130,8 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     else
         check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
                        settings, result);
-    result->log = matches;
-    doubt_pass(report, expectation->kind, result);
+    if (search.matches)
+        text_append(&result->log, "%s", text_get(&search.excerpt));
     /* A crash is the node's own, and may be the reason why nothing succeeded. */
     if (report->test_is_broken && result->verdict == CHECK_FAIL &&
         expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
@@ -141,8 +145,7 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     if (expectation_type_of(expectation->kind)->input == INPUT_COMMAND && report->command &&
         !report->command->succeeded)
         node_logs_append_command_tail(report, &result->log);
-    text_free(&search.first);
-    text_free(&search.gap);
+    log_search_free(&search);
 }
 
 static void check_expectations(void *argument, const struct check_settings *settings)
@@ -164,6 +167,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     report->result_count = experiment->expectation_count;
     for (size_t i = 0; i < experiment->expectation_count; i++)
         evaluate(report, i, timeline, settings);
+    doubt_passes(report);
     free(crashes);
     free(roles);
 }

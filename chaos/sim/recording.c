@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
 
@@ -92,6 +93,13 @@ static void on_step(void *context, const struct sim_world *world)
 }
 
 /* Of TCP's own packets only those that dial are shown: a link that stays cut has no others. */
+static void on_log(void *context, size_t node, uint64_t at_ns, const char *line)
+{
+    struct recording *recording = context;
+    (void)at_ns;
+    text_append(&recording->logs[node], "%s\n", line);
+}
+
 static void on_packet(void *context, const struct sim_packet *packet, enum sim_fate fate)
 {
     struct recording *recording = context;
@@ -132,6 +140,8 @@ int recording_make(struct recording *recording, const struct sim_setup *setup, s
     const struct sim_result *result = &recording->result;
     struct sim_setup watched = *setup;
     *recording = (struct recording){.experiment = experiment};
+    watched.log = expectation_any_examines(experiment, INPUT_LOGS) ? on_log : NULL;
+    watched.context = recording;
     watched.stop = &recording->full;
     watched.watch = (struct sim_watch){recording, on_node, on_step, on_packet};
     choose_keys(recording);
@@ -157,6 +167,7 @@ void recording_free(struct recording *recording)
         for (size_t i = 0; i < recording->frames[node].count; i++)
             free(frames[i].own);
         free(frames);
+        text_free(&recording->logs[node]);
     }
     struct recording_faults *faults = recording->faults.items;
     for (size_t i = 0; i < recording->faults.count; i++)

@@ -50,13 +50,14 @@ struct recording {
     char keys[RECORDING_KEYS_MAX][HISTORY_KEY_MAX];
     size_t key_count;
     struct recording_track frames[EXPERIMENT_NODES_MAX], messages, faults;
-    uint64_t longest_ns; /* that a message was under way */
+    uint64_t longest_ns;                    /* that a message was under way */
+    struct text logs[EXPERIMENT_NODES_MAX]; /* They are kept only if an expectation needs them. */
     size_t notes;
     atomic_bool full;
 };
 
-/* The setup's `stop` and `watch` are not used. Fails when the clients never began, and with -E2BIG
- * at the limits above. Free it in any case. */
+/* The setup's `stop`, `log` and `watch` are not used. Fails when the clients never began, and with
+ * -E2BIG at the limits above. Free it in any case. */
 int recording_make(struct recording *recording, const struct sim_setup *setup, struct error *error);
 void recording_free(struct recording *recording);
 

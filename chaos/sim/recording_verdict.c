@@ -4,9 +4,11 @@
  * pending operation is unknown. Only violations that nothing later can undo are checked this way.
  * Availability, recovery and the final read of a set stay open until the run ends. */
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "chaos/check/finding.h"
+#include "chaos/check/log_search.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/txn.h"
@@ -72,12 +74,20 @@ static void check_so_far(const struct moment *moment,
             past[timeline.count - 1].end_ns = moment->at_ns;
         }
     }
+    struct check_log_search search = {0};
+    timeline.log_search = &search;
+    for (size_t node = 0; type->input == INPUT_LOGS && node < timeline.node_count; node++) {
+        char name[RULESET_NAME_MAX + sizeof("/log")];
+        snprintf(name, sizeof(name), "%s/log", timeline.nodes[node]);
+        log_search_add(&search, expectation->pattern, name, &recording->logs[node]);
+    }
     const struct check_run run = {&recording->experiment->workload, &moment->history, &timeline};
     const struct check_settings settings = {limits, 80, .origin_ns = recording->result.start_ns};
     enum check_run_state state = moment->over ? CHECK_RUN_COMPLETE : CHECK_RUN_ONGOING;
     if (aborted && (moment->over || type->survives_abort == EXPECTATION_NO))
         state = CHECK_RUN_ABORTED;
     check_evaluate(expectation, &run, state, &settings, finding);
+    log_search_free(&search);
     free(past);
 }
 

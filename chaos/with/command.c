@@ -115,11 +115,9 @@ int with_command_prepare_clock(struct with_command *command, struct wire_client 
     command->tracer = launch.tracer;
     if (!failed)
         return 0;
-    char *advice = strstr(session.error.message, "; --anyway"); /* Only severctl has this option. */
-    if (advice)
-        *advice = '\0';
-    return error_set_at(error, -ENOEXEC, "--clock", "%.400s%s", session.error.message,
-                        advice ? "; run another program, or remove this option" : "");
+    return error_set_at(
+        error, -ENOEXEC, "--clock", "%.400s%s", session.error.message,
+        session.error.code == -ENOEXEC ? "; run another program, or remove this option" : "");
 }
 
 int with_command_start(struct with_command *command, char **arguments, pid_t node,

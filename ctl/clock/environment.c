@@ -120,6 +120,12 @@ int clock_environment_prepare(struct session *session, json_t *clock, const char
     return code;
 }
 
+static void suggest_anyway(struct session *session, int code)
+{
+    if (code && session->error.code == -ENOEXEC)
+        error_append_details(&session->error, "; --anyway runs it with the real time");
+}
+
 int clock_environment_set(struct session *session, const char *node, const char *program,
                           bool anyway, struct clock_launch *launch)
 {
@@ -129,6 +135,7 @@ int clock_environment_set(struct session *session, const char *node, const char 
         return code;
     code = clock_environment_prepare(session, clock, program, anyway, clock_tracer_is_forced(),
                                      launch);
+    suggest_anyway(session, code);
     json_decref(clock);
     return code;
 }
@@ -142,6 +149,7 @@ int clock_environment_offer(struct session *session, const char *node, const cha
         return code;
     bool shifted = format_clock_is_shifted(clock);
     code = clock_environment_prepare(session, clock, program, anyway || !shifted, true, launch);
+    suggest_anyway(session, code);
     json_decref(clock);
     if (code && (anyway || !shifted)) {
         session->error = (struct error){0};

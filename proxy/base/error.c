@@ -2,6 +2,7 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <string.h>
 
 void error_fill(struct error *error, int code, const char *place, const char *format, ...)
 {
@@ -10,6 +11,7 @@ void error_fill(struct error *error, int code, const char *place, const char *fo
     va_list args;
     va_start(args, format);
     error->code = code;
+    error->details_at = 0;
     snprintf(error->place, sizeof(error->place), "%s", place);
     vsnprintf(error->message, sizeof(error->message), format, args);
     va_end(args);
@@ -42,4 +44,26 @@ const char *error_text(const struct error *error, char *buffer, size_t size)
     else
         snprintf(buffer, size, "%s", error->message);
     return buffer;
+}
+
+void error_append_details(struct error *error, const char *format, ...)
+{
+    if (!error)
+        return;
+    size_t length = strlen(error->message);
+    if (!error->details_at)
+        error->details_at = length;
+    va_list args;
+    va_start(args, format);
+    vsnprintf(error->message + length, sizeof(error->message) - length, format, args);
+    va_end(args);
+}
+
+struct error error_without_details(const struct error *error)
+{
+    struct error brief = *error;
+    if (brief.details_at < sizeof(brief.message) && brief.details_at > 0)
+        brief.message[brief.details_at] = '\0';
+    brief.details_at = 0;
+    return brief;
 }

@@ -12,6 +12,7 @@ struct error {
     int code;                        /* negative errno, 0 when there is no error */
     char place[ERROR_PLACE_MAX];     /* a file:line:column, a JSON path, an option, or "" */
     char message[ERROR_MESSAGE_MAX]; /* one sentence for the user, without a newline */
+    size_t details_at; /* The details begin at this offset of the message. It is 0 without any. */
 };
 
 /* Fills *error (which may be NULL) and yields `code`, so that callers can write `return
@@ -38,5 +39,12 @@ void error_prefix_place(struct error *error, const char *outer);
 /* Formats "place: message", or only the message if there is no place. Returns the buffer, which is
  * always NUL-terminated. */
 const char *error_text(const struct error *error, char *buffer, size_t size);
+
+/* Appends details that vary between occurrences of the same error, such as the lines of a log.
+ * `error` may be NULL. */
+void error_append_details(struct error *error, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Returns a copy of the error without its details. */
+struct error error_without_details(const struct error *error);
 
 #endif

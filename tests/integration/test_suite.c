@@ -130,20 +130,22 @@ static void a_run_that_takes_too_long_cannot_run(void **state)
 static void random_faults_need_not_test_everything_in_every_seed(void **state)
 {
     (void)state;
-    expect_script("cat >a.yaml <<END\n"
-                  "duration: 8s\n"
-                  "cluster:\n"
-                  "  nodes: 3\n"
-                  "  command: raftkv --id {name} --bind {address} -p {port.client}\n"
-                  "    --peer-port {port.peer} --peers {peers} --data {dir}\n"
-                  "  ports: {client: 6379, peer: 16379}\n"
-                  "  peers: '{name}={address}:{port.peer}'\n"
-                  "  leader: 'role:leader'\n"
-                  "nemesis: {quiet: 2s}\n"
-                  "expect: [new leader within 1s]\n"
-                  "END\n"
-                  "sever test a.yaml --sim --seeds 10",
-                  PASS, "PASS\nof 10 seeds did not exercise every expectation\nverdict: pass");
+    expect_script(
+        "cat >a.yaml <<END\n"
+        "duration: 8s\n"
+        "cluster:\n"
+        "  nodes: 3\n"
+        "  command: raftkv --id {name} --bind {address} -p {port.client}\n"
+        "    --peer-port {port.peer} --peers {peers} --data {dir}\n"
+        "  ports: {client: 6379, peer: 16379}\n"
+        "  peers: '{name}={address}:{port.peer}'\n"
+        "  leader: 'role:leader'\n"
+        "nemesis: {quiet: 2s}\n"
+        "expect: [new leader within 1s]\n"
+        "END\n"
+        "sever test a.yaml --sim --seeds 10",
+        PASS,
+        "PASS\nof 10 seeds did not exercise every expectation, and were excused\nverdict: pass");
 }
 
 static void the_again_line_repeats_the_values(void **state)

@@ -220,15 +220,17 @@ bool coverage_convergence_was_read(struct coverage *coverage)
     for (size_t node = 0; node < timeline->node_count; node++) {
         if (!was_cut_off(timeline, node) || !is_live_member_at_end(timeline, node))
             continue;
-        size_t reads = 0;
+        size_t sent = 0, reads = 0;
         for (size_t i = 0; i < checker->history->count; i++) {
             const struct history_operation *operation = &checker->history->operations[i];
-            reads += operation->invoke_ns >= from_ns && checker_is_answered(operation) &&
-                     checker_reads(checker, operation) &&
-                     strcmp(operation->node, timeline->nodes[node]) == 0;
+            if (operation->invoke_ns < from_ns || !checker_reads(checker, operation) ||
+                strcmp(operation->node, timeline->nodes[node]) != 0)
+                continue;
+            sent++;
+            reads += checker_is_answered(operation);
         }
         if (reads == 0)
-            return coverage_missing(coverage, CAUSE_NO_SERVICE,
+            return coverage_missing(coverage, sent ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
                                     "%s, which had been cut off, answered no read later than %.3g "
                                     "s after the faults; make the 'duration' longer",
                                     timeline->nodes[node],

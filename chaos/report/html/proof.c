@@ -55,15 +55,27 @@ static void append_operations(const struct html_report *html,
     append_legend(&zoomed);
 }
 
+/* Returns the reason with which the explanation ends, or NULL. Older journals only label it. */
+static const char *find_reason(const json_t *journal, const char *explanation)
+{
+    static const char label[] = "  why: ";
+    if (!json_object_get(journal, "reason")) {
+        const char *found = strstr(explanation, label);
+        return found ? found + strlen(label) : NULL;
+    }
+    size_t length = strlen(json_text_at(journal, "reason")), total = strlen(explanation);
+    return length > 0 && length <= total ? explanation + total - length : NULL;
+}
+
 /* The reason, where a check ends with a sentence; before it is a picture for terminals, which the
  * operations replace. Other checks explain in text. */
 static void append_explanation(const struct html_report *html, const char *explanation, bool drawn)
 {
-    static const char before[] = "  why: ";
-    const char *why = strstr(explanation, before);
+    const char *why = find_reason(html->journal, explanation);
     size_t length = why ? (size_t)(why - explanation) : strlen(explanation);
     if (why) {
-        why += strlen(before);
+        while (length > 0 && explanation[length - 1] != '\n')
+            length--;
         text_append(html->out, "<p>");
         html_append_bytes(html->out, why,
                           strlen(why) - (strlen(why) && why[strlen(why) - 1] == '\n'));

@@ -42,8 +42,13 @@ static bool is_outsider(const json_t *node)
     return strcmp(json_text_at(node, "member"), "no") == 0;
 }
 
-static bool is_leader(const char *role)
+/* The journal lacks "leads" if it is older, or if the experiment has no `leader` line. */
+static bool is_leader(const json_t *change)
 {
+    const json_t *leads = json_object_get(change, "leads");
+    if (leads)
+        return json_is_true(leads);
+    const char *role = json_text_at(change, "role");
     return strcmp(role, "leader") == 0 || strcmp(role, "master") == 0 ||
            strcmp(role, "primary") == 0;
 }
@@ -57,7 +62,7 @@ static void collect_leads(struct past *past)
     json_array_foreach(roles, i, change)
     {
         const char *node = json_text_at(change, "node");
-        bool leads = is_leader(json_text_at(change, "role"));
+        bool leads = is_leader(change);
         if (leads == json_is_true(json_object_get(leaders, node)))
             continue;
         json_object_set_new(leaders, node, json_boolean(leads));

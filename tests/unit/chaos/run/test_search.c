@@ -16,20 +16,31 @@ enum { FIRST = 5 };
 static struct account account;
 
 /* Each letter is a seed: it passes (.), fails expectation a or b, fails a slowly (A), is not tested
- * (n), is unknown (u), can't run (c), is killed (k) or hangs (h). All further seeds pass. */
+ * (n), stops serving (d), is unknown (u), can't run (c), is killed (k) or hangs (h). All further
+ * seeds pass. */
 static json_t *describe(char letter, uint64_t seed)
 {
-    bool a = letter == 'a' || letter == 'A', b = letter == 'b', unknown = strchr("nu", letter);
+    bool a = letter == 'a' || letter == 'A', b = letter == 'b', unknown = strchr("ndu", letter);
     const char *verdict = a || b ? "fail" : unknown ? "unknown" : "pass";
-    return json_pack(
+    json_t *result = json_pack(
         "{s:s, s:o, s:i, s:[{s:s, s:s, s:s}, {s:s, s:s, s:s}], s:{s:{s:i}, s:i}}", "verdict",
         letter == 'c' ? "cannot run" : verdict, "obstacle",
         letter == 'c' ? json_sprintf("n%d is not ready (its log: %c)", (int)seed, 'a' + (int)seed)
                       : json_null(),
         "operations", letter == 'c' ? 0 : 10, "expectations", "expectation", "a", "verdict",
-        b ? "pass" : verdict, "summary", letter == 'n' ? "not tested: no read" : "seen",
+        b ? "pass" : verdict, "summary", strchr("nd", letter) ? "not tested: no read" : "seen",
         "expectation", "b", "verdict", b ? "fail" : "pass", "summary", "seen", "details", "faults",
         "kill", 2, "leader_changes", 1);
+    enum check_cause cause = letter == 'n'   ? CAUSE_DRAWN_FAULTS
+                             : letter == 'd' ? CAUSE_NO_SERVICE
+                                             : CAUSE_CHECKER_LIMIT;
+    if (unknown)
+        json_object_set_new(json_array_get(json_object_get(result, "expectations"), 0), "cause",
+                            json_string(check_cause_name(cause)));
+    if (letter == 'c')
+        json_object_set_new(result, "obstacle_summary",
+                            json_sprintf("n%d is not ready", (int)seed));
+    return result;
 }
 
 static json_t *simulate(void *context, uint64_t seed)
@@ -180,6 +191,30 @@ static void many_reasons_for_not_running_do_not_hide_a_failure(void **state)
     totals_free(&totals);
 }
 
+static void a_seed_without_service_is_kept_and_never_excused(void **state)
+{
+    (void)state;
+    static const char script[] = ".nnnnd";
+    struct totals totals = {.random_faults = true};
+    struct text summary = {0};
+    enum report_outcome outcome;
+    for (uint64_t seed = 0; script[seed]; seed++) {
+        json_t *verdict = describe(script[seed], seed);
+        bool kept = totals_add(&totals, seed, seed ? REPORT_UNKNOWN : REPORT_PASS, verdict);
+        assert_int_equal(kept, seed != 0 && seed != 4);
+        totals_choose(&totals, &outcome);
+        assert_int_equal(outcome, script[seed] == 'd' ? REPORT_UNKNOWN : REPORT_PASS);
+        json_decref(verdict);
+    }
+    json_t *json = totals_json(&totals);
+    totals_append_summary(&totals, &summary);
+    assert_int_equal(json_integer_value(json_object_get(json, "excused")), 4);
+    assert_non_null(strstr(text_get(&summary), "excused: 4 seeds"));
+    json_decref(json);
+    text_free(&summary);
+    totals_free(&totals);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -189,6 +224,7 @@ int main(void)
         cmocka_unit_test(the_time_or_a_failure_or_a_broken_setup_ends_a_search),
         cmocka_unit_test(the_worst_seed_decides_the_outcome),
         cmocka_unit_test(many_reasons_for_not_running_do_not_hide_a_failure),
+        cmocka_unit_test(a_seed_without_service_is_kept_and_never_excused),
     };
     return cmocka_run_group_tests_name("search", tests, NULL, NULL);
 }

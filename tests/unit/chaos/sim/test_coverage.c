@@ -11,9 +11,9 @@
 #define STOPS "expect: [minority stops within 1s]\n"
 #define RECOVERS "expect: [recovers within 1500ms]\n"
 
-/* Checks the first expectation, as `sever sim` does. */
-static void assert_verdict(const struct played *played, enum check_verdict expected,
-                           const char *words)
+/* Checks the first expectation, as `sever sim` does, and returns its cause. */
+static enum check_cause assert_verdict(const struct played *played, enum check_verdict expected,
+                                       const char *words)
 {
     const struct experiment *experiment = &played->experiment;
     const struct experiment_expectation *expectation = &experiment->expectations[0];
@@ -29,8 +29,10 @@ static void assert_verdict(const struct played *played, enum check_verdict expec
     if (finding.verdict != expected || !strstr(finding.summary, words))
         fail_msg("expected %s with '%s', got %s: %s", check_verdict_name(expected), words,
                  check_verdict_name(finding.verdict), finding.summary);
+    enum check_cause cause = finding.cause;
     check_result_free(&finding);
     free(roles);
+    return cause;
 }
 
 static void assert_run(const char *text, enum check_verdict expected, const char *words)
@@ -541,6 +543,29 @@ static void the_last_members_must_be_read(void **state)
     assert_run(REPLACED("2"), CHECK_PASS, "answered before the fault");
 }
 
+static void only_random_faults_on_a_serving_system_are_excusable(void **state)
+{
+    (void)state;
+#define BRIEF "timeline: [{at: 1s, isolate: n1, for: 200ms}]\n" STOPS
+    static const struct {
+        const char *text;
+        enum kind hanging;
+        enum check_cause cause;
+    } cases[] = {
+        {RAFTKV REGISTER BRIEF, 0, CAUSE_EXPERIMENT},
+        {RAFTKV REGISTER BRIEF "replay: true\n", 0, CAUSE_DRAWN_FAULTS},
+        {RAFTKV REGISTER BRIEF "replay: true\n", ALL, CAUSE_NO_SERVICE},
+        {RAFTKV REGISTER BRIEF "replay: true\n", WRITES, CAUSE_NO_SERVICE},
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct played played;
+        play(cases[i].text, 1, &played);
+        time_out(&played, (struct selection){NULL, cases[i].hanging, 2, 1000});
+        assert_int_equal(assert_verdict(&played, CHECK_UNKNOWN, "not tested"), cases[i].cause);
+        forget(&played);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -568,6 +593,7 @@ int main(void)
         cmocka_unit_test(readers_need_a_workload_that_can_read),
         cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
         cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),
+        cmocka_unit_test(only_random_faults_on_a_serving_system_are_excusable),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
 }

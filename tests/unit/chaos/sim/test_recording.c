@@ -184,6 +184,17 @@ static void a_crash_loses_what_was_not_synced(void **state)
     assert_in_range(value_at(2100, 1, "counter"), 1, value_at(1599, 1, "counter") - 1);
 }
 
+static void a_recording_is_checked_by_all_checkers(void **state)
+{
+    (void)state;
+    record(RAFTKV REGISTER CUT("leader") "expect: [transactions fit causal, logs never match "
+                                         "'leader', logs never match 'panic']\n",
+           NULL);
+    assert_non_null(strstr(word(finding_at(9000, 0), "summary"), "transactions satisfy"));
+    assert_string_equal(word(finding_at(9000, 1), "verdict"), "fail");
+    assert_string_equal(word(finding_at(9000, 2), "verdict"), "pass");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -194,6 +205,7 @@ int main(void)
         cmocka_unit_test(a_sound_run_fails_at_no_moment),
         cmocka_unit_test(a_set_is_shown_by_its_size),
         cmocka_unit_test_teardown(a_crash_loses_what_was_not_synced, tear_down),
+        cmocka_unit_test_teardown(a_recording_is_checked_by_all_checkers, tear_down),
     };
     return cmocka_run_group_tests_name("chaos/sim/recording", tests, NULL, NULL);
 }

@@ -257,9 +257,9 @@ static void who_could_reach_whom_is_told_link_by_link(void **state)
                         json_pack("[{s:f, s:[]}, {s:f, s:[s]}, {s:f, s:[s, s]}]", "time_ns", 0.0,
                                   "links", "time_ns", 2.2e9, "links", "n1->n2", "time_ns", 2.6e9,
                                   "links", "n1->n2", "n2->n1"));
-    json_array_append_new(
-        json_object_get(journal, "roles"),
-        json_pack("{s:f, s:s, s:s}", "time_ns", 2.4e9, "node", "n2", "role", "leader"));
+    json_array_append_new(json_object_get(journal, "roles"),
+                          json_pack("{s:f, s:s, s:s, s:b}", "time_ns", 2.4e9, "node", "n2", "role",
+                                    "active", "leads", 1));
     assert_int_equal(write_report(journal, "", &html, &error), 0);
     assert_int_equal(count_in_stage(&html, "0.000", "class=\"link\""), 1);
     assert_int_equal(count_in_stage(&html, "0.000", "stroke-width=\"4\""), 0);
