@@ -4,11 +4,11 @@
 #include <assert.h>
 
 /* Nodes on one side are joined by a chain of links that are open both ways. */
-uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t count)
+uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t count)
 {
     size_t inside[CHECK_NO_MEMBER + 1] = {0}, outside[CHECK_NO_MEMBER + 1] = {0};
     for (size_t i = 0; i < count; i++)
-        (group[i] ? inside : outside)[membership[i]]++;
+        (node_set_has(group, i) ? inside : outside)[membership[i]]++;
     if (inside[CHECK_MEMBER] > outside[CHECK_MEMBER] + outside[CHECK_MAYBE_MEMBER])
         return CHECK_SIDE_MAJORITY;
     return inside[CHECK_MEMBER] + inside[CHECK_MAYBE_MEMBER] <= outside[CHECK_MEMBER]
@@ -16,29 +16,30 @@ uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t
                : CHECK_SIDE_NONE;
 }
 
-void check_sides(const bool *cut, const bool *alive, const uint8_t *membership, size_t count,
+void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side)
 {
-    bool unvisited[RULESET_NODES_MAX];
+    node_set unvisited = 0;
     assert(count <= RULESET_NODES_MAX);
     for (size_t i = 0; i < count; i++) {
-        unvisited[i] = alive[i] && membership[i] != CHECK_NO_MEMBER;
+        node_set_put(&unvisited, i, node_set_has(alive, i) && membership[i] != CHECK_NO_MEMBER);
         side[i] = CHECK_SIDE_NONE;
     }
     for (size_t first = 0; first < count; first++) {
-        if (!unvisited[first])
+        if (!node_set_has(unvisited, first))
             continue;
-        bool component[RULESET_NODES_MAX] = {0};
+        node_set component = 0;
         uint8_t found[RULESET_NODES_MAX] = {(uint8_t)first};
         size_t size = 1;
-        unvisited[first] = false;
+        unvisited &= ~node_set_of(first);
         for (size_t k = 0; k < size; k++) {
             size_t here = found[k];
-            component[here] = true;
+            component |= node_set_of(here);
             for (size_t other = 0; other < count; other++) {
-                if (!unvisited[other] || cut[here * count + other] || cut[other * count + here])
+                if (!node_set_has(unvisited, other) || cut[here * count + other] ||
+                    cut[other * count + here])
                     continue;
-                unvisited[other] = false;
+                unvisited &= ~node_set_of(other);
                 found[size++] = (uint8_t)other;
             }
         }

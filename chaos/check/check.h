@@ -10,6 +10,7 @@
 #include "chaos/check/invariants.h"
 #include "chaos/check/result.h"
 #include "chaos/experiment/expect/expectation.h"
+#include "chaos/experiment/node_set.h"
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 
@@ -84,17 +85,17 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     /* per node of the experiment, in order: its side when partitioned (a side is a set of live
      * nodes that can all reach each other both ways), CHECK_SIDE_NONE when not, or node is down */
     uint8_t side[RULESET_NODES_MAX];
-    bool alive[RULESET_NODES_MAX];
+    node_set alive;
     uint8_t membership[RULESET_NODES_MAX]; /* an enum check_membership */
     /* The partitions alone leave the node without a majority, whichever nodes are alive. */
-    bool cut_off[RULESET_NODES_MAX];
+    node_set cut_off;
     /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
      * never restarted does not make a period faulty, because Sever injected nothing there. */
     uint8_t exit[RULESET_NODES_MAX];
     /* faulty for no other reason than that nodes which were started again do not answer yet */
     bool only_restarting;
-    bool restarting[RULESET_NODES_MAX]; /* those nodes; they are not alive */
-    bool degraded; /* a link fault or a clock offset is active, or a node is being stopped */
+    node_set restarting; /* those nodes; they are not alive */
+    bool degraded;       /* a link fault or a clock offset is active, or a node is being stopped */
     /* Nothing is degraded, and a majority of the nodes is alive and fully connected. Every link
      * between them and another live node is cut in both directions. */
     bool undisturbed;
@@ -212,12 +213,12 @@ void check_echoes(const struct history *history, struct check_result *result);
 
 /* Returns CHECK_SIDE_MAJORITY if the group is a majority of every possible membership,
  * CHECK_SIDE_MINORITY if it is a majority of none, and otherwise CHECK_SIDE_NONE. */
-uint8_t check_side_of_group(const bool *group, const uint8_t *membership, size_t count);
+uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t count);
 /* Sides of a link matrix: node i's side when cut[i * count + j] says that i->j is cut. A component
  * is a set of live nodes that reach one another both ways over open links, directly or by way of
  * others, and its side is that of check_side_of_group. Nodes that are not alive or are certainly no
  * members belong to no component, and get CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
-void check_sides(const bool *cut, const bool *alive, const uint8_t *membership, size_t count,
+void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side);
 
 #endif

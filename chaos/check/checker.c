@@ -34,7 +34,7 @@ size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, s
     size_t end = begin;
     for (size_t i = begin; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
-        bool away = i > begin && period->partitioned && !period->alive[node];
+        bool away = i > begin && period->partitioned && !node_set_has(period->alive, node);
         if (period->side[node] == CHECK_SIDE_MINORITY)
             end = i + 1;
         else if (!away)

@@ -37,7 +37,7 @@ static bool blame_silence(struct checker *checker, size_t node)
     uint64_t within_ns = checker->expectation->within_ns, silent_ns = 0;
     for (size_t i = 0; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
-        bool is_owed = period->only_restarting && period->restarting[node];
+        bool is_owed = period->only_restarting && node_set_has(period->restarting, node);
         silent_ns = is_owed ? silent_ns + period->end_ns - period->begin_ns : 0;
         if (within_ns ? silent_ns <= within_ns
                       : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
@@ -72,12 +72,13 @@ void checker_come_back(struct checker *checker)
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
                                                                                      : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
-        if (!last->alive[node] && last->membership[node] != CHECK_NO_MEMBER &&
+        if (!node_set_has(last->alive, node) && last->membership[node] != CHECK_NO_MEMBER &&
             checker->result->cause != CAUSE_NO_SERVICE)
             checker_untested(checker,
-                             last->restarting[node] ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
+                             node_set_has(last->restarting, node) ? CAUSE_NO_SERVICE
+                                                                  : CAUSE_DRAWN_FAULTS,
                              "%s %s", timeline->nodes[node],
-                             last->restarting[node]
+                             node_set_has(last->restarting, node)
                                  ? "was still starting when the run ended; end all faults earlier"
                              : last->exit[node] == CHECK_EXIT_DISK
                                  ? "exited after a disk fault, which is allowed, and stayed down"

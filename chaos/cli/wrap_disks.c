@@ -21,7 +21,7 @@
 enum { REQUEST_PATIENCE_MS = 1000, REQUEST_MAX = 16384 };
 
 struct request {
-    bool nodes[EXPERIMENT_NODES_MAX];
+    node_set nodes;
     struct disk_fault fault;
     uint64_t until_ns; /* This is 0 without --for. */
 };
@@ -77,7 +77,8 @@ static int select_nodes(const struct real_cluster *cluster, const char *word,
     for (size_t i = 0; i < cluster_node_count(cluster); i++) {
         if (strcmp(word, "all") != 0 && strcmp(word, cluster_node_name(cluster, i)) != 0)
             continue;
-        found = request->nodes[i] = true;
+        found = true;
+        request->nodes |= node_set_of(i);
         if (disk_fault_damages(request->fault.kind) &&
             cluster_node_state(cluster, i) != CLUSTER_DOWN)
             return error_set(error, -EBUSY, "%s is running: first run severctl power-off %s",
@@ -137,7 +138,8 @@ static json_t *respond(struct wrap_disks *disks, struct real_cluster *cluster, j
         struct cluster_outcome outcome = {0};
         if (!names)
             describe(disks, cluster, i, &outcome.evidence);
-        else if (request.nodes[i] && apply(disks, cluster, i, &request, &outcome, &error) == 0)
+        else if (node_set_has(request.nodes, i) &&
+                 apply(disks, cluster, i, &request, &outcome, &error) == 0)
             command_print_line(stdout, "%s", text_get(&outcome.evidence));
         char *line = plain_copy(text_get(&outcome.evidence), PLAIN_LINE);
         if (*line)

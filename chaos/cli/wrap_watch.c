@@ -175,7 +175,7 @@ static void survey_when_due(const struct real_cluster *cluster, struct survey *s
 struct leaders {
     const struct experiment_cluster *section;
     atomic_bool leads[EXPERIMENT_NODES_MAX];
-    bool reported[EXPERIMENT_NODES_MAX];
+    node_set reported;
 };
 
 static void note_role(void *context, const struct observer_change *change)
@@ -192,9 +192,9 @@ static void report_leaders(struct real_cluster *cluster, struct leaders *leaders
         if (is_down)
             atomic_store(&leaders->leads[i], false);
         bool leads = !is_down && atomic_load(&leaders->leads[i]);
-        if (!is_down && leads != leaders->reported[i])
+        if (!is_down && leads != node_set_has(leaders->reported, i))
             wrap_report_process(cluster, i, leads, "", NULL);
-        leaders->reported[i] = leads;
+        node_set_put(&leaders->reported, i, leads);
     }
 }
 

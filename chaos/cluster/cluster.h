@@ -128,8 +128,8 @@ json_t *cluster_severd_status(const struct real_cluster *cluster);
  * that the node's command has started, even if it has left its process group or its parent. They
  * return -ECHILD if a node had just ended by itself, and -EBUSY if it still responds after a kill
  * or a pause. */
-int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step,
-                   const bool *nodes, struct error *error);
+int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step, node_set nodes,
+                   struct error *error);
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                     struct cluster_outcome *outcome, struct error *error);
 /* Starts a node again, and first kills it if it runs. The node must not be an adopted one. It is

@@ -195,7 +195,7 @@ static bool has_read_damage(void *context, size_t node, size_t damage)
     return cluster_has_read_damage(cluster_of(context), node, damage);
 }
 
-static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
     return cluster_signal(cluster_of(context), step, nodes, error);

@@ -312,14 +312,14 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 
 /* Finding the processes takes much longer than killing them, so all are found first. The reapers
  * then kill whatever was forked in between. */
-void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
+void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
 {
     struct proc_tree tree;
     pid_t *roots = NULL;
     size_t count = 0;
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct cluster_node *node = &cluster->nodes[i];
-        if (!nodes[i] || !node->process.running)
+        if (!node_set_has(nodes, i) || !node->process.running)
             continue;
         if (!node->disk.has_lost_power) /* The search takes time, so later power losses omit it. */
             cluster_find_outside_file(cluster, i, node->disk.serving_ns, &node->disk.outside);
@@ -335,7 +335,7 @@ void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes)
     proc_tree_free(&tree);
     free(roots);
     for (size_t i = 0; i < cluster->node_count; i++) {
-        if (nodes[i] && nodes_started.begin(cluster, i, EXPERIMENT_KILL, NULL) == 0)
+        if (node_set_has(nodes, i) && nodes_started.begin(cluster, i, EXPERIMENT_KILL, NULL) == 0)
             cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
     }
 }

@@ -33,7 +33,7 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
                                 struct text *doubt);
 
 /* Sends SIGKILL to every process of these nodes at the same moment. */
-void cluster_begin_power_off(struct real_cluster *cluster, const bool *nodes);
+void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes);
 /* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
                                const struct disk_fault *fault, struct cluster_outcome *outcome,

@@ -120,8 +120,8 @@ static int signal_node(struct real_cluster *cluster, const struct experiment_ste
     return 0;
 }
 
-int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step,
-                   const bool *nodes, struct error *error)
+int cluster_signal(struct real_cluster *cluster, const struct experiment_step *step, node_set nodes,
+                   struct error *error)
 {
     int code = 0;
     if (step->action == EXPERIMENT_POWER_OFF) {
@@ -129,7 +129,7 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
         return 0;
     }
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
-        code = nodes[i] ? signal_node(cluster, step, i, error) : 0;
+        code = node_set_has(nodes, i) ? signal_node(cluster, step, i, error) : 0;
     return code;
 }
 

@@ -65,7 +65,7 @@ static int check_pod(const struct real_cluster *cluster, size_t node, struct err
                *host = adopted_text(cluster, node, "host");
     const char *problem =
         kube_text(kube_named(kube_at(cluster->adopted->status, "hosts"), host), "problem");
-    if (cluster->adopted->nodes[node].is_changing || cluster->pods->killed.sent >> node & 1)
+    if (cluster->adopted->nodes[node].is_changing || node_set_has(cluster->pods->killed.sent, node))
         return 0;
     if (pod_is_replaced(cluster, node))
         return error_set(error, -EREMOTE,

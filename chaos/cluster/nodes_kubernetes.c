@@ -95,7 +95,7 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
                  struct error *error)
 {
     struct pods *pods = cluster->pods;
-    uint64_t bit = UINT64_C(1) << i;
+    node_set bit = node_set_of(i);
     char what[CLUSTER_EXIT_TEXT_MAX];
     if (cluster_node_state(cluster, i) != CLUSTER_DOWN && has_ended(cluster, i, what, sizeof(what)))
         return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
@@ -117,7 +117,7 @@ static int send_list(struct real_cluster *cluster, const char *key, struct pod_l
         return 0;
     json_t *names = json_array();
     for (size_t i = 0; i < cluster->node_count; i++)
-        if (list->wanted >> i & 1)
+        if (node_set_has(list->wanted, i))
             json_array_append_new(names, json_string(cluster_node_name(cluster, i)));
     list->sent = list->wanted;
     return gateway_set(cluster->pods->gateway, key, names, error);
@@ -135,7 +135,7 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     if (code == 0)
         code = send_list(cluster, "paused", &pods->paused, error);
     if (code == 0 && action == EXPERIMENT_RESTART) {
-        pods->killed.wanted &= ~(UINT64_C(1) << i);
+        pods->killed.wanted &= ~node_set_of(i);
         code = send_list(cluster, "killed", &pods->killed, error);
     }
     if (code == 0)

@@ -17,7 +17,7 @@ struct pod {
 };
 
 struct pod_list {
-    uint64_t wanted, sent; /* Each has one bit for each node. */
+    node_set wanted, sent; /* Each has one bit for each node. */
 };
 
 struct pods {

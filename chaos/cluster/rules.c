@@ -92,7 +92,7 @@ static void expand_partition(const struct real_cluster *cluster, struct cluster_
         json_decref(to);
     }
     for (size_t node = 0; node < cluster->node_count; node++)
-        if (rule->unreachable >> node & 1)
+        if (node_set_has(rule->unreachable, node))
             cut_clients_from(cluster, cluster_node_name(cluster, node), &rule->partition);
 }
 

@@ -166,7 +166,7 @@ static int end_given_up(const struct workload_setup *setup, struct visit *visit,
 
 struct election {
     size_t leaders, node; /* who show the line; the last of them */
-    bool answered[EXPERIMENT_NODES_MAX];
+    node_set answered;
     char named[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX]; /* HOST:PORT, by this node's sentinel */
 };
 
@@ -179,7 +179,7 @@ static void note_reported(const struct workload_setup *setup, size_t node,
         election->leaders++;
         election->node = node;
     }
-    election->answered[node] = true;
+    election->answered |= node_set_of(node);
     resp_info_field(text_get(status), status->length, "sentinel_master", election->named[node],
                     sizeof(election->named[node]));
 }
@@ -209,7 +209,7 @@ static int decide(const struct workload_setup *setup, const struct election *ele
                          election->leaders);
     size_t accounts = 0;
     for (size_t i = 0; setup->sentinel_port && i < setup->node_count; i++) {
-        if (!election->answered[i])
+        if (!node_set_has(election->answered, i))
             continue;
         accounts++;
         if (!means(setup, election->named[i], election->node))

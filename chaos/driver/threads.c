@@ -371,7 +371,7 @@ static void watch_node(struct client_thread *self)
 static void *client_main(void *context)
 {
     struct client_thread *self = context;
-    if (self->workload->parameters.skipped_nodes >> self->node & 1) {
+    if (node_set_has(self->workload->parameters.skipped_nodes, self->node)) {
         eventfd_write(self->workload->there_fd, 1);
         return NULL;
     }

@@ -91,7 +91,7 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
     struct experiment_selector members[EXPERIMENT_NODES_MAX] = {0};
     struct experiment_group group = {.members = members};
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
-        if (!(nemesis->spared >> i & 1))
+        if (!node_set_has(nemesis->spared, i))
             memcpy(members[group.count++].name, experiment->cluster.nodes[i], RULESET_NAME_MAX);
     for (unsigned kind = 0; kind < NEMESIS_KINDS; kind++) {
         char text[RULESET_NAME_MAX];
@@ -172,8 +172,8 @@ static int read_spared(const struct reader *reader, const struct document_node *
         return reader_refuse(reader, node, "unknown node '%s': write majority or one of %s", name,
                              reader_node_list(reader, list));
     for (size_t i = 0; i < cluster->node_count; i++)
-        nemesis->spared |= (uint64_t)(strcmp(cluster->nodes[i], name) == 0) << i;
-    if (nemesis->spared == (UINT64_C(1) << cluster->node_count) - 1)
+        nemesis->spared |= (strcmp(cluster->nodes[i], name) == 0) ? node_set_of(i) : 0;
+    if (nemesis->spared == node_set_all(cluster->node_count))
         return reader_refuse(reader, node, "every node is spared: leave at least one for faults");
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "chaos/experiment/node_set.h"
 #include "proxy/base/error.h"
 
 struct document;
@@ -49,7 +50,7 @@ struct experiment_nemesis {
     uint64_t interval_ns;  /* the typical time between two faults */
     uint64_t quiet_ns;     /* the time without faults at the end of the run */
     bool spares_majority;
-    uint64_t spared; /* Bit i is set if node i is left alone. */
+    node_set spared; /* These nodes get no faults. */
     unsigned line, column;
 };
 

@@ -10,18 +10,18 @@
 enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 
 static int read_nodes(const struct reader *reader, const struct document_node *value,
-                      uint64_t *skipped)
+                      node_set *skipped)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     bool list = value->kind == DOCUMENT_LIST;
     int result = list ? reader_check_list(reader, value, "nodes", 1, EXPERIMENT_NODES_MAX) : 0;
-    *skipped = UINT64_MAX;
+    *skipped = ~(node_set)0;
     for (size_t i = 0; !result && i < (list ? value->count : 1); i++) {
         char name[RULESET_NAME_MAX];
         result = reader_node_name(reader, list ? value->items[i] : value, "nodes", name);
         for (size_t node = 0; !result && node < cluster->node_count; node++)
             if (strcmp(cluster->nodes[node], name) == 0)
-                *skipped &= ~(UINT64_C(1) << node);
+                *skipped &= ~node_set_of(node);
     }
     return result;
 }

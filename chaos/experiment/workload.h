@@ -5,6 +5,7 @@
 
 #include "chaos/experiment/client.h"
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/node_set.h"
 #include "proxy/fault/ruleset.h"
 
 #define EXPERIMENT_WORKLOAD_LIST(WORKLOAD)                                                         \
@@ -65,7 +66,7 @@ struct experiment_workload {
     char probe[RULESET_NAME_MAX];
     uint64_t interval_ns;
     unsigned probes_in_flight; /* At most this many wait for one node at the same time. */
-    uint64_t skipped_nodes;    /* one bit for each node that the probe leaves out */
+    node_set skipped_nodes;    /* one bit for each node that the probe leaves out */
 };
 
 /* A probe is a small workload of its own. Its request is the `ready` of its client. */

@@ -83,13 +83,13 @@ static void signal_node(struct maelstrom *test, size_t index, enum experiment_ac
         maelstrom_node_start(test, index);
 }
 
-static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
     if (step->action == EXPERIMENT_STOP || step->command.count)
         return error_set(error, -EOPNOTSUPP, "this cluster does not support the step");
     for (size_t i = 0; i < test_of(context)->node_count; i++)
-        if (nodes[i])
+        if (node_set_has(nodes, i))
             signal_node(context, i, step->action);
     return 0;
 }

@@ -37,12 +37,12 @@ struct history_operation maelstrom_history_operation(const struct maelstrom *tes
 
 void maelstrom_need_last_reads(struct maelstrom *test)
 {
-    bool read[MAELSTROM_NODES_MAX] = {0};
+    node_set read = 0;
     for (size_t i = 0; i < test->operation_count; i++)
-        read[test->operations[i].node] |=
-            test->operations[i].last && test->operations[i].outcome == HISTORY_OK;
+        if (test->operations[i].last && test->operations[i].outcome == HISTORY_OK)
+            read |= node_set_of(test->operations[i].node);
     for (size_t i = 0; i < test->node_count && i < test->options->concurrency; i++)
-        if (!read[i] &&
+        if (!node_set_has(read, i) &&
             maelstrom_conclude(test, CHECK_UNKNOWN, "not tested: no final read on %s succeeded",
                                maelstrom_node_name(test, i)))
             maelstrom_blame(test, test->clients[i].operation);

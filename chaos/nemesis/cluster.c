@@ -46,19 +46,19 @@ static uint64_t read_number(const struct text *info, const char *field)
     return strtoull(digits, NULL, 10);
 }
 
-static uint64_t read_names(const struct experiment_cluster *cluster, const struct text *info,
+static node_set read_names(const struct experiment_cluster *cluster, const struct text *info,
                            const char *field)
 {
     char names[EXPERIMENT_NODES_MAX * RULESET_NAME_MAX];
-    uint64_t nodes = 0;
+    node_set nodes = 0;
     resp_info_field(text_get(info), info->length, field, names, sizeof(names));
     for (char *name = names, *end; *name; name = end) {
         end = name + strcspn(name, ",");
         if (*end)
             *end++ = '\0';
-        nodes |= UINT64_C(1) << cluster_find_node(cluster, name);
+        nodes |= node_set_of(cluster_find_node(cluster, name));
     }
-    return nodes & ((UINT64_C(1) << cluster->node_count) - 1);
+    return nodes & node_set_all(cluster->node_count);
 }
 
 void cluster_info_membership(const struct experiment_cluster *cluster, const struct text *info,
@@ -88,11 +88,11 @@ int cluster_format_request(const struct experiment_cluster *cluster,
     return code;
 }
 
-void cluster_append_names(const struct experiment_cluster *cluster, uint64_t nodes,
+void cluster_append_names(const struct experiment_cluster *cluster, node_set nodes,
                           struct text *out)
 {
     for (size_t i = 0, count = 0; i < cluster->node_count; i++)
-        if (nodes >> i & 1)
+        if (node_set_has(nodes, i))
             text_append(out, "%s%s", count++ ? "," : "", cluster->nodes[i]);
 }
 

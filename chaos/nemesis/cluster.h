@@ -4,7 +4,7 @@
  * supplies the evidence: chaos/cluster does so for real nodes, chaos/sim for simulated ones, and
  * chaos/maelstrom for its own. The nemesis does not know which implementation it has.
  *
- * Nodes are numbered as in the experiment, and a set of nodes is an array with one bool for each.
+ * Nodes are numbered as in the experiment.
  * Functions that can fail return 0, or a negative errno with a message in *error.
  *
  * An implementation states what it supports by the functions that it provides. Only `now` and
@@ -16,6 +16,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/experiment/node_set.h"
 #include "chaos/experiment/placeholders.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/proof.h"
@@ -40,8 +41,8 @@ struct cluster_rule {
     char name[RULESET_NAME_MAX];
     struct ruleset_partition partition; /* It has no links if the rule consists of faults. */
     bool cuts_clients;                  /* A node's clients lose the same links as the node. */
-    uint64_t unreachable; /* All clients lose their links to these nodes, one bit for each. */
-    struct ruleset_fault *faults; /* There is one for each link that the step selected. */
+    node_set unreachable;               /* All clients lose their links to these nodes. */
+    struct ruleset_fault *faults;       /* There is one for each link that the step selected. */
     size_t fault_count;
     bool is_ending; /* This is the last measurement, so counters that lag must be updated. */
     /* The implementation keeps its counters here, from the moment at which it adds the rule. The
@@ -78,9 +79,9 @@ struct cluster_exit {
     char what[CLUSTER_EXIT_TEXT_MAX]; /* For example, "ended by itself, exit status 3". */
 };
 
-/* What one node knows about the membership. The sets have one bit for each node. */
+/* What one node knows about the membership. */
 struct cluster_membership {
-    uint64_t voters, learners; /* of the latest one in its log. A spare has no voters. */
+    node_set voters, learners; /* of the latest one in its log. A spare has no voters. */
     uint64_t index;            /* of that log entry, or 0 for the founders */
     uint64_t commit_index, snapshot_index;
 };
@@ -139,7 +140,7 @@ struct cluster_operations {
      * kills a node that is not down, and uses step->command from then on if there is one. A node
      * that is already down can lose power, too. Its seed is step->disk.seed plus its number. With
      * step->wipes, a restart empties the directory, and uses the joining command from then on. */
-    int (*signal)(void *context, const struct experiment_step *step, const bool *nodes,
+    int (*signal)(void *context, const struct experiment_step *step, node_set nodes,
                   struct error *error);
     /* Returns 0 and fills *outcome once the step is complete on this node, and -EAGAIN until then.
      * The nemesis first sends all signals that are due, and sends no other to a node until this one
@@ -193,7 +194,7 @@ int cluster_format_request(const struct experiment_cluster *cluster,
                            const struct template_place *places, enum experiment_action action,
                            size_t subject, struct text *out, struct error *error);
 /* Appends the names of a set of nodes, with commas between them. */
-void cluster_append_names(const struct experiment_cluster *cluster, uint64_t nodes,
+void cluster_append_names(const struct experiment_cluster *cluster, node_set nodes,
                           struct text *out);
 
 #endif

@@ -49,7 +49,6 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     const struct nemesis_record *record = &nemesis->records[fault];
     struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
     struct text text = {0};
-    size_t node_count = 0;
     text_append(&text, "end of %s", record->step->text);
     step->at_ns = at_ns;
     step->action = step_type_of(record->step->action)->ended_by->action;
@@ -59,8 +58,7 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     if (step_ends_by_name(step->action)) {
         memcpy(step->name, record->step->name, sizeof(step->name));
     } else {
-        for (size_t i = 0; i < nemesis->state.count; i++)
-            node_count += record->nodes[i];
+        size_t node_count = node_set_count(record->nodes);
         step->group_count = 1;
         step->groups = memory_allocate_zeroed(1, sizeof(*step->groups));
         step->groups->members = memory_allocate_zeroed(node_count, sizeof(*step->groups->members));
@@ -147,8 +145,8 @@ static bool ends_overdue_nodes(struct search *search, size_t index)
         return false;
     node_set nodes = nemesis_preview(nemesis, &nemesis->records[index], SELECT_NO_LEADER);
     for (size_t i = 0, fault; i < nemesis->state.count; i++) {
-        if (select_has(nodes, i) && !(find_node_fault(nemesis, i, end->action, &fault) &&
-                                      is_overdue(search, fault, end->at_ns)))
+        if (node_set_has(nodes, i) && !(find_node_fault(nemesis, i, end->action, &fault) &&
+                                        is_overdue(search, fault, end->at_ns)))
             return false;
     }
     for (size_t i = nemesis->played; i < index; i++) {

@@ -35,8 +35,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     for (size_t i = 0; i < experiment->step_count; i++)
         nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
     nemesis->state.count = experiment->cluster.node_count;
-    for (size_t i = 0; i < nemesis->state.count; i++)
-        nemesis->state.alive[i] = true;
+    nemesis->state.alive = node_set_all(nemesis->state.count);
     nemesis_begin_membership(nemesis);
     nemesis_state_changed(nemesis, setup->start_ns);
     nemesis->generator = generator_create(nemesis);
@@ -131,24 +130,25 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
     }
     periods_state_sides(&nemesis->state, nemesis->side);
     for (size_t i = 0; i < nemesis->state.count; i++)
-        nemesis->state.quit[i] &= nemesis->side[i] == CHECK_SIDE_MINORITY;
+        if (nemesis->side[i] != CHECK_SIDE_MINORITY)
+            nemesis->state.quit &= ~node_set_of(i);
 }
 
 /* ---- nodes that end by themselves ------------------------------------------------------------ */
 
 static bool is_down_by_a_step(const struct check_period *period, size_t node)
 {
-    return !period->alive[node] && !period->restarting[node] &&
+    return !node_set_has(period->alive, node) && !node_set_has(period->restarting, node) &&
            period->exit[node] == CHECK_EXIT_NONE;
 }
 
 /* A node's own exit and the restart after it do not count, or each exit would excuse the next. */
 static bool faults_differ(const struct check_period *a, const struct check_period *b)
 {
-    bool differ = a->degraded != b->degraded || a->partitioned != b->partitioned;
+    bool differ =
+        a->degraded != b->degraded || a->partitioned != b->partitioned || a->cut_off != b->cut_off;
     for (size_t i = 0; i < RULESET_NODES_MAX; i++)
-        differ |= a->side[i] != b->side[i] || a->cut_off[i] != b->cut_off[i] ||
-                  a->membership[i] != b->membership[i] ||
+        differ |= a->side[i] != b->side[i] || a->membership[i] != b->membership[i] ||
                   is_down_by_a_step(a, i) != is_down_by_a_step(b, i);
     return differ;
 }
@@ -186,7 +186,7 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
                            bool disk_failed)
 {
     size_t node = exit->node, record = nemesis->nodes[node].process_record;
-    if (nemesis->state.restarting[node]) {
+    if (node_set_has(nemesis->state.restarting, node)) {
         /* Refusing to start is a correct response to a failed disk. */
         if (!disk_failed)
             nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, exit->what);
@@ -261,14 +261,15 @@ static void note_restarted(struct nemesis *nemesis, size_t node)
 {
     const struct cluster_operations *cluster = nemesis->cluster;
     size_t record = nemesis->nodes[node].process_record;
-    if (!nemesis->state.restarting[node] || !is_running(nemesis, node) ||
+    if (!node_set_has(nemesis->state.restarting, node) || !is_running(nemesis, node) ||
         (cluster->responds && !cluster->responds(nemesis->context, node)))
         return;
-    nemesis->state.restarting[node] = false;
-    nemesis->state.alive[node] = true;
+    nemesis->state.restarting &= ~node_set_of(node);
+    nemesis->state.alive |= node_set_of(node);
     nemesis_state_changed(nemesis, nemesis_now(nemesis));
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        if (nemesis->state.restarting[i] && nemesis->nodes[i].process_record == record)
+        if (node_set_has(nemesis->state.restarting, i) &&
+            nemesis->nodes[i].process_record == record)
             return;
     }
     if (nemesis->records[record].proof == NEMESIS_PENDING)
@@ -280,8 +281,8 @@ static void check_clock(struct nemesis *nemesis, size_t node)
 {
     size_t record = nemesis->nodes[node].clock_record;
     struct text evidence = {0};
-    if (nemesis->state.shifted[node] && nemesis->records[record].proof == NEMESIS_PROVED &&
-        is_running(nemesis, node) &&
+    if (node_set_has(nemesis->state.shifted, node) &&
+        nemesis->records[record].proof == NEMESIS_PROVED && is_running(nemesis, node) &&
         !nemesis->cluster->uses_clock(nemesis->context, node, nemesis->records[record].step, false,
                                       &evidence))
         nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, text_get(&evidence));
@@ -350,7 +351,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
         nemesis_note_clock(nemesis, i, &(struct clock_rule){0});
         if (code == 0 && nemesis->nodes[i].disk)
             code = nemesis_set_disk(nemesis, 0, i, &(struct disk_fault){0}, error);
-        if (nemesis->state.restarting[i])
+        if (node_set_has(nemesis->state.restarting, i))
             nemesis_set_proof(nemesis, nemesis->nodes[i].process_record, NEMESIS_UNPROVED,
                               "the node did not respond before the run ended");
     }

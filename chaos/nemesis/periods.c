@@ -27,26 +27,27 @@ void periods_state_sides(const struct periods_state *state, uint8_t *side)
     for (size_t i = 0; i < state->count; i++) {
         if (state->membership[i] != CHECK_MEMBER)
             side[i] = CHECK_SIDE_NONE;
-        else if (state->quit[i] && !state->alive[i])
+        else if (node_set_has(state->quit, i) && !node_set_has(state->alive, i))
             side[i] = CHECK_SIDE_MINORITY;
     }
 }
 
 void periods_state_exit(struct periods_state *state, size_t node, uint8_t side, bool excused)
 {
-    state->alive[node] = state->restarting[node] = false;
-    state->quit[node] = side == CHECK_SIDE_MINORITY;
+    state->alive &= ~node_set_of(node);
+    state->restarting &= ~node_set_of(node);
+    node_set_put(&state->quit, node, side == CHECK_SIDE_MINORITY);
     state->exit[node] = excused ? CHECK_EXIT_SHUTDOWN : CHECK_EXIT_UNEXPECTED;
 }
 
-static void find_cut_off(const struct periods_state *state, bool *cut_off)
+static node_set find_cut_off(const struct periods_state *state)
 {
-    bool all[RULESET_NODES_MAX];
     uint8_t side[RULESET_NODES_MAX];
-    memset(all, true, sizeof(all));
-    check_sides(state->cut, all, state->membership, state->count, side);
+    node_set cut_off = 0;
+    check_sides(state->cut, node_set_all(state->count), state->membership, state->count, side);
     for (size_t i = 0; i < state->count; i++)
-        cut_off[i] = side[i] == CHECK_SIDE_MINORITY;
+        node_set_put(&cut_off, i, side[i] == CHECK_SIDE_MINORITY);
+    return cut_off;
 }
 
 static bool is_undisturbed(const struct periods_state *state, const struct check_period *period)
@@ -59,9 +60,10 @@ static bool is_undisturbed(const struct periods_state *state, const struct check
     for (size_t i = 0; i < count; i++) {
         for (size_t k = 0; side[i] == CHECK_SIDE_MAJORITY && k < count; k++) {
             bool outside = side[k] == CHECK_SIDE_MINORITY ||
-                           period->side[k] == CHECK_SIDE_MINORITY || period->cut_off[k];
+                           period->side[k] == CHECK_SIDE_MINORITY ||
+                           node_set_has(period->cut_off, k);
             if (k != i && state->membership[k] != CHECK_NO_MEMBER &&
-                (state->alive[k] || state->restarting[k]) &&
+                (node_set_has(state->alive, k) || node_set_has(state->restarting, k)) &&
                 (state->cut[i * count + k] != outside || state->cut[k * count + i] != outside))
                 return false;
         }
@@ -76,23 +78,23 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     period.changing = state->changing;
     period.degraded = state->faults > 0 || state->changing;
     period.faulty = period.partitioned || period.degraded;
-    bool restarting = false, otherwise = period.faulty;
+    period.alive = state->alive;
+    period.restarting = state->restarting & ~state->alive;
+    bool restarting = period.restarting != 0, otherwise = period.faulty;
     for (size_t i = 0; i < state->count; i++) {
-        period.alive[i] = state->alive[i];
-        period.restarting[i] = state->restarting[i] && !state->alive[i];
-        restarting |= period.restarting[i];
         period.exit[i] = state->exit[i];
         period.membership[i] = state->membership[i];
-        period.degraded |= state->shifted[i];
-        bool down =
-            !state->alive[i] && !state->restarting[i] && state->membership[i] != CHECK_NO_MEMBER;
-        otherwise |= (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || state->shifted[i];
+        period.degraded |= node_set_has(state->shifted, i);
+        bool down = !node_set_has(state->alive, i) && !node_set_has(state->restarting, i) &&
+                    state->membership[i] != CHECK_NO_MEMBER;
+        otherwise |=
+            (down && state->exit[i] != CHECK_EXIT_SHUTDOWN) || node_set_has(state->shifted, i);
     }
     period.faulty = otherwise || restarting;
     period.only_restarting = restarting && !otherwise;
     periods_state_sides(state, period.side);
     if (period.partitioned)
-        find_cut_off(state, period.cut_off);
+        period.cut_off = find_cut_off(state);
     period.undisturbed = is_undisturbed(state, &period);
     return period;
 }
@@ -101,13 +103,11 @@ static bool looks_the_same(const struct check_period *a, const struct check_peri
 {
     return a->faulty == b->faulty && a->only_restarting == b->only_restarting &&
            a->changing == b->changing && a->degraded == b->degraded &&
-           a->undisturbed == b->undisturbed &&
-           memcmp(a->restarting, b->restarting, sizeof(a->restarting)) == 0 &&
+           a->undisturbed == b->undisturbed && a->restarting == b->restarting &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
-           memcmp(a->alive, b->alive, sizeof(a->alive)) == 0 &&
+           a->alive == b->alive &&
            memcmp(a->membership, b->membership, sizeof(a->membership)) == 0 &&
-           memcmp(a->cut_off, b->cut_off, sizeof(a->cut_off)) == 0 &&
-           memcmp(a->exit, b->exit, sizeof(a->exit)) == 0;
+           a->cut_off == b->cut_off && memcmp(a->exit, b->exit, sizeof(a->exit)) == 0;
 }
 
 /* When the timeline restarts a node that had shut down, the restart ends the fault, and recovery

@@ -11,10 +11,10 @@
 struct periods_state {
     size_t count;                                    /* of nodes */
     bool cut[RULESET_NODES_MAX * RULESET_NODES_MAX]; /* [from * count + to] */
-    bool alive[RULESET_NODES_MAX];                   /* running, answering, not paused */
-    bool restarting[RULESET_NODES_MAX];              /* started again, does not answer yet */
-    bool shifted[RULESET_NODES_MAX];                 /* its clock is off */
-    bool quit[RULESET_NODES_MAX];                    /* see periods_state_sides */
+    node_set alive;                                  /* running, answering, not paused */
+    node_set restarting;                             /* started again, does not answer yet */
+    node_set shifted;                                /* its clock is off */
+    node_set quit;                                   /* see periods_state_sides */
     uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */
     uint8_t membership[RULESET_NODES_MAX];           /* as in struct check_period */
     unsigned faults;                                 /* delays, losses, rates in force */

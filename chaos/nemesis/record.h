@@ -28,9 +28,9 @@ struct nemesis_record {
     bool is_automatic;             /* The nemesis has added this step to end a fault. */
     size_t fault;                  /* the record of that fault */
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
-    bool nodes[RULESET_NODES_MAX]; /* those of a step that has one group */
-    uint64_t commands;          /* the set of nodes on which the command of a run has not ended */
-    uint64_t subjects;          /* the set of nodes about which a request of the step is open */
+    node_set nodes;                /* those of a step that has one group */
+    node_set commands;          /* the set of nodes on which the command of a run has not ended */
+    node_set subjects;          /* the set of nodes about which a request of the step is open */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
     uint64_t played_ns;         /* when it had finished waiting */
     uint64_t effect_ns;         /* when its last signal so far took effect */

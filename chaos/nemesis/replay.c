@@ -54,16 +54,13 @@ static bool merge_network_end(struct replay *replay, size_t end)
 static bool merge_node_end(struct replay *replay, size_t end)
 {
     struct experiment_step *steps = replay->steps;
-    const bool *nodes = replay->records[end].nodes;
+    node_set nodes = replay->records[end].nodes;
     for (size_t i = end; i-- > 0;) {
-        bool shares = false;
-        for (size_t node = 0; node < RULESET_NODES_MAX; node++)
-            shares |= nodes[node] && replay->records[i].nodes[node];
-        if (!shares || !is_signal(steps[i].action))
+        if (!(nodes & replay->records[i].nodes) || !is_signal(steps[i].action))
             continue;
         if (!step_can_end(steps[end].action, steps[i].action) ||
-            memcmp(nodes, replay->records[i].nodes, sizeof(replay->records[i].nodes)) != 0 ||
-            steps[end].command.count || steps[end].wipes || !may_come_first(replay, end))
+            nodes != replay->records[i].nodes || steps[end].command.count || steps[end].wipes ||
+            !may_come_first(replay, end))
             return false;
         steps[i].for_ns = steps[end].at_ns - steps[i].at_ns;
         return true;

@@ -240,7 +240,7 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
     bool awaits_removal = record->step->wipes && !nemesis->setup.experiment->random_faults &&
                           now_ns < record->began_ns + within_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        if (select_has(nodes, i) &&
+        if (node_set_has(nodes, i) &&
             (nemesis->nodes[i].unconfirmed ||
              (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))
             return -EAGAIN;
@@ -300,9 +300,7 @@ static int wind_down(struct nemesis *nemesis, struct error *error)
     int code = nemesis_look_for_proof(nemesis, error);
     nemesis->next_proof_ns = UINT64_MAX;
     while (code == 0) {
-        bool restarting = false;
-        for (size_t i = 0; i < nemesis->state.count; i++)
-            restarting |= nemesis->state.restarting[i] && nemesis_now(nemesis) < until_ns;
+        bool restarting = nemesis->state.restarting && nemesis_now(nemesis) < until_ns;
         if (!restarting && nemesis->completed == nemesis->played)
             break;
         code =

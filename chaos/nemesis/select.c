@@ -25,11 +25,6 @@ struct resolver {
     node_set taken;    /* the nodes that the step has selected so far */
 };
 
-static size_t first_of(node_set nodes)
-{
-    return select_size(~nodes & (nodes - 1));
-}
-
 /* In steps such as restart, a word means the nodes that it meant before, if it has been used. */
 static node_set recall(const struct experiment_step *step, const struct select_memory *memory,
                        enum experiment_selector_kind kind)
@@ -65,14 +60,14 @@ struct random_stream select_stream(uint64_t seed, size_t index)
 static node_set draw(struct resolver *resolver, node_set candidates, size_t count)
 {
     node_set drawn = 0;
-    if (select_size(candidates) < count)
+    if (node_set_count(candidates) < count)
         return 0;
     while (count-- > 0) {
         node_set left = candidates & ~drawn;
-        for (uint64_t skip = random_below(random_next(resolver->stream), select_size(left)); skip;
-             skip--)
+        for (uint64_t skip = random_below(random_next(resolver->stream), node_set_count(left));
+             skip; skip--)
             left &= left - 1;
-        drawn |= select_bit(first_of(left));
+        drawn |= node_set_of(node_set_first(left));
     }
     return drawn;
 }
@@ -81,13 +76,13 @@ static int pick_named(struct resolver *resolver, const char *name, node_set *nod
 {
     for (size_t i = 0; i < resolver->view->count; i++)
         if (strcmp(resolver->view->nodes[i], name) == 0)
-            *nodes = select_bit(i);
+            *nodes = node_set_of(i);
     return *nodes ? 0 : error_set(resolver->error, -ENOENT, "there is no node %s", name);
 }
 
 static node_set leader_of(const struct select_view *view)
 {
-    return view->leader == SELECT_NO_LEADER ? 0 : select_bit((size_t)view->leader);
+    return view->leader == SELECT_NO_LEADER ? 0 : node_set_of((size_t)view->leader);
 }
 
 static int pick_follower(struct resolver *resolver, size_t group, node_set *nodes)
@@ -107,8 +102,8 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
                        size_t group, node_set *nodes)
 {
-    size_t count = select_size(resolver->members);
-    size_t have = select_size(resolver->selection->groups[group] & resolver->members);
+    size_t count = node_set_count(resolver->members);
+    size_t have = node_set_count(resolver->selection->groups[group] & resolver->members);
     size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
     if (have > wanted && selector->kind == EXPERIMENT_NODE_MINORITY)
         return error_set(resolver->error, -EINVAL,
@@ -164,7 +159,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
     node_set recalled = recall(resolver->step, resolver->before, kind);
     if (recalled) {
         /* A single node stays, so that the action can say what state it is in. */
-        *nodes = select_size(recalled) == 1 ? recalled : recalled & resolver->eligible;
+        *nodes = node_set_count(recalled) == 1 ? recalled : recalled & resolver->eligible;
         return *nodes ? 0 : refuse_empty(resolver, selector);
     }
     if (role && !can_query_roles(resolver->step))
@@ -215,10 +210,10 @@ static int place_kind(struct resolver *resolver, enum experiment_selector_kind k
             node_set shared = nodes & resolver->taken & ~(step->shape ? 0 : selection->groups[g]);
             if (shared && !step_has_link_fault(step->action))
                 return error_set(resolver->error, -EINVAL, "%s would be in two %s",
-                                 resolver->view->nodes[first_of(shared)],
+                                 resolver->view->nodes[node_set_first(shared)],
                                  step->shape ? "places" : "groups");
             if (step->shape)
-                selection->shape.row[m] = (uint8_t)first_of(nodes);
+                selection->shape.row[m] = (uint8_t)node_set_first(nodes);
             selection->groups[g] |= nodes;
             resolver->taken |= nodes;
             meant |= nodes;
@@ -244,7 +239,7 @@ static void fill_shape(struct resolver *resolver)
     shape->node_count = resolver->view->count;
     for (size_t place = resolver->step->groups[0].count; place < shape->node_count; place++) {
         node_set node = draw(resolver, resolver->all & ~resolver->taken, 1);
-        shape->row[place] = (uint8_t)first_of(node);
+        shape->row[place] = (uint8_t)node_set_first(node);
         resolver->taken |= node;
     }
     if (shape->kind != SHAPE_BRIDGE)
@@ -268,7 +263,7 @@ static void find_eligible(struct resolver *resolver)
     const struct select_view *view = resolver->view;
     enum step_candidates candidates = step_type_of(resolver->step->action)->candidates;
     enum step_states states = step_selected_states(resolver->step);
-    resolver->all = resolver->members = ~(node_set)0 >> (RULESET_NODES_MAX - view->count);
+    resolver->all = resolver->members = node_set_all(view->count);
     if (candidates != STEP_AMONG_ALL)
         resolver->members &= candidates == STEP_AMONG_MEMBERS ? ~view->outsiders : view->outsiders;
     resolver->eligible = (states & STEP_RUNNING ? view->running : 0) |
@@ -285,9 +280,9 @@ static int check_groups(const struct resolver *resolver)
         if (!groups[g] && !select_outside(&step->groups[g], 0))
             return error_set(resolver->error, -EINVAL, "group %zu is empty", g + 1);
     if (step_has_link_fault(step->action) && groups[0] == groups[1] &&
-        select_size(groups[0]) == 1 && !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
+        node_set_count(groups[0]) == 1 && !step_uses(step, EXPERIMENT_NODE_OUTSIDE))
         return error_set(resolver->error, -EINVAL, "both ends of the link are %s",
-                         resolver->view->nodes[first_of(groups[0])]);
+                         resolver->view->nodes[node_set_first(groups[0])]);
     return 0;
 }
 

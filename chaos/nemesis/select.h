@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/node_set.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/shapes.h"
 #include "proxy/base/error.h"
@@ -19,25 +20,7 @@
 
 enum { SELECT_NO_LEADER = -1 };
 
-/* Bit i stands for node i. A Maelstrom test can have more nodes than an experiment. */
-typedef unsigned __int128 node_set;
-_Static_assert(RULESET_NODES_MAX == 8 * sizeof(node_set), "a node_set has one bit for each node");
-
-static inline node_set select_bit(size_t node)
-{
-    return (node_set)1 << node;
-}
-
-static inline bool select_has(node_set nodes, size_t node)
-{
-    return (nodes & select_bit(node)) != 0;
-}
-
-static inline size_t select_size(node_set nodes)
-{
-    return (size_t)__builtin_popcountll((uint64_t)nodes) +
-           (size_t)__builtin_popcountll((uint64_t)(nodes >> 64));
-}
+_Static_assert(RULESET_NODES_MAX <= 8 * sizeof(node_set), "a node_set has one bit for each node");
 
 /* The cluster at the moment of a step. A node that is neither running nor paused is down. */
 struct select_view {

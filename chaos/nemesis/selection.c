@@ -19,7 +19,7 @@ static void list_names(const struct experiment_step *step, const struct selectio
 {
     names->count = 0;
     for (size_t i = 0; i < RULESET_NODES_MAX; i++)
-        if (select_has(selection->groups[group], i))
+        if (node_set_has(selection->groups[group], i))
             names->items[names->count++] = nodes[i];
     for (size_t k = 0; select_outside(&step->groups[group], k); k++)
         names->items[names->count++] = select_outside(&step->groups[group], k);
@@ -32,9 +32,9 @@ static int find_group(const struct experiment_step *step, const struct selection
                       size_t node)
 {
     if (step_type_of(step->action)->operand == STEP_TAKES_NODES)
-        return select_has(selection->groups[0], node) ? (int)node + 1 : 0;
+        return node_set_has(selection->groups[0], node) ? (int)node + 1 : 0;
     for (size_t g = 0; g < step->group_count; g++)
-        if (select_has(selection->groups[g], node))
+        if (node_set_has(selection->groups[g], node))
             return (int)g;
     return NO_GROUP;
 }

@@ -18,10 +18,10 @@ static uint64_t find_end(const struct nemesis_record *records, size_t count, siz
     for (size_t i = index + 1; i < count && records[i].done_ns; i++) {
         const struct nemesis_record *later = &records[i];
         enum experiment_action action = later->step->action;
-        bool ends =
-            later->nodes[node] && (step_is_setting(fault->action)
-                                       ? action == fault->action
-                                       : step_ends_fault(later->step) && !step_is_setting(action));
+        bool ends = node_set_has(later->nodes, node) &&
+                    (step_is_setting(fault->action)
+                         ? action == fault->action
+                         : step_ends_fault(later->step) && !step_is_setting(action));
         if (step_changes_network(action))
             ends =
                 later->is_automatic ? later->fault == index : step_is_ended_by(fault, later->step);
@@ -37,7 +37,7 @@ static uint64_t find_end(const struct nemesis_record *records, size_t count, siz
 static uint64_t find_return(const struct periods *periods, size_t node, uint64_t from_ns)
 {
     for (size_t i = 0; i < periods->count; i++)
-        if (periods->items[i].end_ns > from_ns && periods->items[i].alive[node])
+        if (periods->items[i].end_ns > from_ns && node_set_has(periods->items[i].alive, node))
             return periods->items[i].begin_ns > from_ns ? periods->items[i].begin_ns : from_ns;
     return HISTORY_NEVER;
 }
@@ -54,7 +54,7 @@ static struct check_fault find_span(const struct nemesis_record *records, size_t
     }
     fault.stops_nodes = !step_is_setting(step->action);
     for (size_t node = 0; node < RULESET_NODES_MAX; node++) {
-        if (!record->nodes[node])
+        if (!node_set_has(record->nodes, node))
             continue;
         uint64_t end_ns = find_end(records, count, index, node);
         if (fault.stops_nodes)

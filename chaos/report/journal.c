@@ -136,7 +136,7 @@ static json_t *encode_periods(const struct report *report)
         json_object_set_new(item, "partitioned", json_boolean(period->partitioned));
         for (size_t n = 0; n < report->experiment->cluster.node_count; n++) {
             json_t *node = json_object();
-            json_object_set_new(node, "alive", json_boolean(period->alive[n]));
+            json_object_set_new(node, "alive", json_boolean(node_set_has(period->alive, n)));
             json_object_set_new(node, "side", json_string(sides[period->side[n]]));
             if (report->experiment->cluster.membership.is_described)
                 json_object_set_new(node, "member", json_string(members[period->membership[n]]));

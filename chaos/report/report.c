@@ -74,7 +74,8 @@ bool report_step_obstructs(const struct report *report, const struct nemesis_rec
     if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
         return false;
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
-        if (record->nodes[i] && periods->items[periods->count - 1].restarting[i])
+        if (node_set_has(record->nodes, i) &&
+            node_set_has(periods->items[periods->count - 1].restarting, i))
             return true;
     return false;
 }
@@ -213,15 +214,15 @@ static void append_membership(const struct report *report, struct text *out)
     size_t changes = 0;
     if (!cluster->membership.is_described || !periods || periods->count == 0)
         return;
-    uint64_t first = (UINT64_C(1) << (cluster->node_count - cluster->membership.spares)) - 1;
-    uint64_t members = first, uncertain = 0;
+    node_set first = node_set_all(cluster->node_count - cluster->membership.spares);
+    node_set members = first, uncertain = 0;
     for (size_t i = 0; i < periods->count; i++) {
         uncertain = 0;
         for (size_t node = 0; node < cluster->node_count; node++) {
             uint8_t now = periods->items[i].membership[node];
-            bool differs = now == (members >> node & 1 ? CHECK_NO_MEMBER : CHECK_MEMBER);
-            uncertain |= (uint64_t)(now == CHECK_MAYBE_MEMBER) << node;
-            members ^= (uint64_t)differs << node;
+            bool differs = now == (node_set_has(members, node) ? CHECK_NO_MEMBER : CHECK_MEMBER);
+            uncertain |= (now == CHECK_MAYBE_MEMBER) ? node_set_of(node) : 0;
+            members ^= differs ? node_set_of(node) : 0;
             changes += differs;
         }
     }

@@ -57,7 +57,7 @@ static void append_faults(const struct real_cluster *cluster, const struct nemes
         const struct experiment_step *clock = NULL;
         for (size_t i = 0; i < count; i++)
             if (step_type_of(records[i].step->action)->family == STEP_CLOCK && records[i].done_ns &&
-                records[i].nodes[node])
+                node_set_has(records[i].nodes, node))
                 clock = records[i].step;
         if (clock && !step_ends_fault(clock))
             text_append(&faults, "  %s has a wrong clock (%s)\n", name, clock->text);

@@ -24,7 +24,7 @@ static size_t *select_probe(const struct history *all, const char *name, struct 
 /* Returns the periods without the nodes that a probe leaves out. An expectation about the minority
  * keeps them, because it is not tested unless the whole minority is asked. */
 static struct check_period *hide_nodes(const struct experiment_expectation *expectation,
-                                       const struct check_timeline *timeline, uint64_t skipped)
+                                       const struct check_timeline *timeline, node_set skipped)
 {
     struct check_period *periods = memory_allocate_zeroed(timeline->count + 1, sizeof(*periods));
     enum expectation_demand demand = expectation_type_of(expectation->kind)->demand;
@@ -33,12 +33,14 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
     for (size_t i = 0; i < timeline->count; i++) {
         periods[i] = timeline->periods[i];
         for (size_t node = 0; !of_minority && node < timeline->node_count; node++) {
-            if (!(skipped >> node & 1))
+            if (!node_set_has(skipped, node))
                 continue;
-            if (demand == DEMAND_RECOVERY)
-                periods[i].alive[node] = periods[i].restarting[node] = false;
-            else if (periods[i].side[node] == CHECK_SIDE_MINORITY)
+            if (demand == DEMAND_RECOVERY) {
+                periods[i].alive &= ~node_set_of(node);
+                periods[i].restarting &= ~node_set_of(node);
+            } else if (periods[i].side[node] == CHECK_SIDE_MINORITY) {
                 periods[i].side[node] = CHECK_SIDE_NONE;
+            }
         }
     }
     return periods;
@@ -94,7 +96,7 @@ static bool applies(const struct experiment *experiment, size_t probe,
 {
     size_t node = cluster_find_node(&experiment->cluster, expectation->node);
     return expectation->side != EXPERIMENT_SIDE_NODE ||
-           !(experiment->probes[probe].workload.skipped_nodes >> node & 1);
+           !node_set_has(experiment->probes[probe].workload.skipped_nodes, node);
 }
 
 void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,

@@ -98,13 +98,13 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     return false;
 }
 
-static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
     struct sim_world *world = context;
     int code = 0;
     for (size_t i = 0; code == 0 && i < world->node_count; i++) {
-        if (!nodes[i])
+        if (!node_set_has(nodes, i))
             continue;
         if (step->action == EXPERIMENT_PAUSE)
             sim_node_pause(&world->nodes[i]);

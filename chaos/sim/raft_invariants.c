@@ -56,7 +56,7 @@ static const struct tree_membership *membership_of(const struct raft_monitor *mo
 
 static bool is_voter(const struct raft_monitor *monitor, const struct tree_membership *membership)
 {
-    return membership->voters >> monitor->self & 1 &&
+    return node_set_has(membership->voters, monitor->self) &&
            membership->incarnations[monitor->self] == monitor->node->raft->incarnation;
 }
 
@@ -65,8 +65,8 @@ static bool is_majority(const struct raft_monitor *monitor,
                         uint64_t least)
 {
     int balance = 0;
-    for (uint64_t rest = membership->voters; rest; rest &= rest - 1) {
-        size_t i = (size_t)__builtin_ctzll(rest);
+    for (node_set rest = membership->voters; rest; rest &= rest - 1) {
+        size_t i = node_set_first(rest);
         bool agrees = i == monitor->self ? is_voter(monitor, membership) : values[i] >= least;
         balance += agrees ? 1 : -1;
     }
@@ -132,8 +132,8 @@ static void add_membership(struct raft_monitor *monitor, const struct raft_membe
     for (uint8_t i = 0; i < membership->count; i++) {
         const struct raft_member *member = &membership->members[i];
         size_t place = find_place(monitor, member->name);
-        added.members |= UINT64_C(1) << place;
-        added.voters |= (uint64_t)member->voter << place;
+        added.members |= node_set_of(place);
+        added.voters |= member->voter ? node_set_of(place) : 0;
         added.incarnations[place] = member->incarnation;
     }
     ARRAY_APPEND(monitor->tree->memberships, monitor->tree->membership_count, added);
@@ -154,10 +154,10 @@ static void check_overlap(struct raft_monitor *monitor)
 
 static void follow_membership(struct raft_monitor *monitor, const struct raft_status *now)
 {
-    uint64_t known = membership_of(monitor)->members;
+    node_set known = membership_of(monitor)->members;
     monitor->membership = raft_tree_find_membership(monitor->tree, now->last_term, now->last_index);
-    for (uint64_t added = membership_of(monitor)->members & ~known; added; added &= added - 1)
-        monitor->contacted_ns[__builtin_ctzll(added)] = monitor->node->now_ns;
+    for (node_set added = membership_of(monitor)->members & ~known; added; added &= added - 1)
+        monitor->contacted_ns[node_set_first(added)] = monitor->node->now_ns;
 }
 
 /* ---- terms and elections --------------------------------------------------------------------- */
@@ -242,7 +242,7 @@ static void check_role(struct raft_monitor *monitor, const struct raft_status *n
                 "campaigns although it hears the leader of term %" PRIu64, before->term);
     const struct tree_membership *membership = membership_of(monitor);
     if (now->role != RAFT_FOLLOWER &&
-        (membership->members & ~membership->voters) >> monitor->self & 1)
+        node_set_has(membership->members & ~membership->voters, monitor->self))
         VIOLATE(monitor, "passive learners", "campaigns although it is only a learner");
     if (now->leader == RAFT_NONE || (now->leader == before->leader && now->term == before->term))
         return;
@@ -574,7 +574,8 @@ static void note_response(struct raft_monitor *monitor, const struct raft_messag
     const struct tree_membership *membership = membership_of(monitor);
     size_t from = raft_monitor_place(monitor, message->from);
     uint64_t *highest = NULL, value = message->term;
-    if (membership->voters >> from & 1 && membership->incarnations[from] != message->incarnation)
+    if (node_set_has(membership->voters, from) &&
+        membership->incarnations[from] != message->incarnation)
         return;
     if (message->type == RAFT_MESSAGE_PRE_VOTE_REPLY) {
         highest = &monitor->pre_voted[from];

@@ -63,20 +63,20 @@ static bool can_be_in_force(const struct raft_tree *tree, size_t position)
 }
 
 /* Returns how many of the shared voters a majority needs if it has all of its other voters. */
-static int count_needed(uint64_t voters, uint64_t shared)
+static int count_needed(node_set voters, node_set shared)
 {
-    int needed = __builtin_popcountll(voters) / 2 + 1 - __builtin_popcountll(voters & ~shared);
+    int needed = (int)node_set_count(voters) / 2 + 1 - (int)node_set_count(voters & ~shared);
     return needed > 0 ? needed : 0;
 }
 
 static bool majorities_overlap(const struct tree_membership *a, const struct tree_membership *b)
 {
-    uint64_t shared = a->voters & b->voters;
+    node_set shared = a->voters & b->voters;
     for (size_t i = 0; i < TREE_PLACES; i++)
         if (a->incarnations[i] != b->incarnations[i])
-            shared &= ~(UINT64_C(1) << i);
+            shared &= ~node_set_of(i);
     return count_needed(a->voters, shared) + count_needed(b->voters, shared) >
-           __builtin_popcountll(shared);
+           (int)node_set_count(shared);
 }
 
 const struct tree_membership *raft_tree_find_rival(const struct raft_tree *tree, size_t position)

@@ -10,6 +10,7 @@
 #define SEVER_CHAOS_SIM_RAFT_TREE_H
 
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/node_set.h"
 #include "proxy/base/hash_table.h"
 
 /* The last place stands for every name that is no node of the experiment. */
@@ -28,7 +29,7 @@ struct tree_commit {
 
 struct tree_membership {
     uint64_t index, term;     /* These describe its entry, and are 0 for the founders. */
-    uint64_t voters, members; /* These have one bit for each place. */
+    node_set voters, members; /* These have one bit for each place. */
     uint64_t incarnations[TREE_PLACES];
 };
 

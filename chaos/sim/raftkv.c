@@ -470,10 +470,10 @@ static struct sim_view view(const void *context, uint64_t now_ns)
     };
     for (uint8_t i = 0; i < membership->count && !node_awaits_membership(&raftkv->node); i++) {
         const struct raft_member *member = &membership->members[i];
-        uint64_t *set = member->voter ? &seen.voters : &seen.learners;
+        node_set *set = member->voter ? &seen.voters : &seen.learners;
         size_t place = raft_monitor_place(&raftkv->monitor, member->node);
         if (place < TREE_STRANGER)
-            *set |= UINT64_C(1) << place;
+            *set |= node_set_of(place);
     }
     return seen;
 }

@@ -45,7 +45,8 @@ static void print_step(const struct recording *recording, const struct nemesis_r
     sim_json_raw(out, "stops", step_stops_nodes(record->step->action) ? "true" : "false");
     sim_json_open(out, "signalled", '[');
     for (size_t i = 0; i < recording->experiment->cluster.node_count; i++)
-        if (record->nodes[i] && step_type_of(record->step->action)->family == STEP_PROCESS)
+        if (node_set_has(record->nodes, i) &&
+            step_type_of(record->step->action)->family == STEP_PROCESS)
             sim_json_string(out, NULL, recording->experiment->cluster.nodes[i]);
     sim_json_close(out, ']');
     sim_json_close(out, '}');
@@ -145,7 +146,7 @@ static void report_log(const struct sim_view *view, struct text *out)
     sim_json_number(out, "installs", (int64_t)view->installs);
 }
 
-static void report_set(const char *name, uint64_t nodes, struct text *out)
+static void report_set(const char *name, node_set nodes, struct text *out)
 {
     sim_json_open(out, name, '[');
     for (int64_t i = 0; nodes; i++, nodes >>= 1)

@@ -29,9 +29,11 @@ int sim_rules_change(struct sim_network *network, const struct cluster_change *c
     cluster_change_apply(change, &network->ruleset);
     for (size_t node = 0; node < network->node_count && node < EXPERIMENT_NODES_MAX; node++) {
         for (size_t i = 0; i < change->removed_count; i++)
-            network->client_cuts[node] -= (unsigned)(change->removed[i]->unreachable >> node & 1);
+            network->client_cuts[node] -=
+                (unsigned)node_set_has(change->removed[i]->unreachable, node);
         for (size_t i = 0; i < change->added_count; i++)
-            network->client_cuts[node] += (unsigned)(change->added[i]->unreachable >> node & 1);
+            network->client_cuts[node] +=
+                (unsigned)node_set_has(change->added[i]->unreachable, node);
     }
     int code = sim_network_apply(network, &before, error);
     for (size_t i = 0; code == 0 && i < change->added_count; i++) {

@@ -66,7 +66,7 @@ struct sim_view {
     uint64_t term, last_index, commit_index;
     uint64_t snapshot_index;             /* Its snapshot covers the entries up to here. */
     uint64_t installs;                   /* It has received so many snapshots since its start. */
-    uint64_t voters, learners;           /* Its latest membership has one bit for each node. */
+    node_set voters, learners;           /* Its latest membership has one bit for each node. */
     uint64_t membership_index;           /* It is 0 for the founders. */
     uint64_t version;                    /* changes with its keys and values */
     const struct sim_stretch *stretches; /* valid until its next turn */

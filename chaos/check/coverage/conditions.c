@@ -27,7 +27,7 @@ struct fault {
 static bool has_node_down(const struct check_timeline *timeline, const struct check_period *period)
 {
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (!period->alive[node] && period->membership[node] != CHECK_NO_MEMBER)
+        if (!node_set_has(period->alive, node) && period->membership[node] != CHECK_NO_MEMBER)
             return true;
     return false;
 }
@@ -197,7 +197,7 @@ bool coverage_write_was_at_risk(struct coverage *coverage)
 
 static bool is_live_member_at_end(const struct check_timeline *timeline, size_t node)
 {
-    return timeline->count && timeline->periods[timeline->count - 1].alive[node] &&
+    return timeline->count && node_set_has(timeline->periods[timeline->count - 1].alive, node) &&
            timeline->periods[timeline->count - 1].membership[node] == CHECK_MEMBER;
 }
 
@@ -289,7 +289,7 @@ bool coverage_service_was_resumed(struct coverage *coverage)
 bool coverage_share_has_a_sample(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
-    bool asked[EXPERIMENT_NODES_MAX] = {0};
+    node_set asked = 0;
     size_t sent = 0, nodes = 0;
     uint64_t waited_ns = 0;
     for (size_t i = 0; i < checker->history->count; i++) {
@@ -298,8 +298,8 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
         if (node == CHECKER_NO_NODE || !checker_is_in_share(checker, operation))
             continue;
         sent++;
-        nodes += !asked[node];
-        asked[node] = true;
+        nodes += !node_set_has(asked, node);
+        asked |= node_set_of(node);
         if (!checker_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
             waited_ns += operation->settled_ns - operation->invoke_ns;
     }
@@ -380,13 +380,14 @@ bool coverage_leader_was_lost(struct coverage *coverage)
 bool coverage_terms_were_reported(struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    bool reported[EXPERIMENT_NODES_MAX] = {0};
+    node_set reported = 0;
     size_t nodes = 0;
     for (size_t i = 0; i < timeline->role_count; i++)
-        reported[timeline->roles[i].node] |= timeline->roles[i].term > 0;
+        if (timeline->roles[i].term > 0)
+            reported |= node_set_of(timeline->roles[i].node);
     for (size_t node = 0; node < timeline->node_count; node++) {
-        nodes += reported[node];
-        if (!reported[node] && is_live_member_at_end(timeline, node))
+        nodes += node_set_has(reported, node);
+        if (!node_set_has(reported, node) && is_live_member_at_end(timeline, node))
             return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                     "%s never reported a term; make 'role' answer with one on "
                                     "every node, as in \"follower 7\"",
@@ -421,8 +422,8 @@ bool coverage_node_was_restarted(struct coverage *coverage)
     size_t restarts = 0;
     for (size_t i = 1; i < timeline->count; i++)
         for (size_t node = 0; node < timeline->node_count; node++)
-            restarts +=
-                timeline->periods[i - 1].restarting[node] && timeline->periods[i].alive[node];
+            restarts += node_set_has(timeline->periods[i - 1].restarting, node) &&
+                        node_set_has(timeline->periods[i].alive, node);
     if (restarts == 0)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "no node was restarted; add a 'restart' step");

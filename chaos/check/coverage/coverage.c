@@ -138,11 +138,13 @@ static bool allowed_exits_left_no_majority(const struct check_timeline *timeline
     if (timeline->count == 0)
         return false;
     const struct check_period *last = &timeline->periods[timeline->count - 1];
-    bool remains[RULESET_NODES_MAX] = {0}, has_exits = false;
+    node_set remains = 0;
+    bool has_exits = false;
     for (size_t node = 0; node < timeline->node_count; node++) {
-        remains[node] =
-            last->exit[node] != CHECK_EXIT_DISK && last->exit[node] != CHECK_EXIT_SHUTDOWN;
-        has_exits |= !remains[node];
+        node_set_put(&remains, node,
+                     last->exit[node] != CHECK_EXIT_DISK &&
+                         last->exit[node] != CHECK_EXIT_SHUTDOWN);
+        has_exits |= !node_set_has(remains, node);
     }
     return has_exits && check_side_of_group(remains, last->membership, timeline->node_count) !=
                             CHECK_SIDE_MAJORITY;

@@ -35,7 +35,7 @@ static bool leads_at(const struct checker *checker, size_t node, uint64_t at_ns)
 
 static bool is_lost(const struct check_period *period, size_t node)
 {
-    return period->side[node] == CHECK_SIDE_MINORITY || !period->alive[node];
+    return period->side[node] == CHECK_SIDE_MINORITY || !node_set_has(period->alive, node);
 }
 
 /* The next episode from period *at on, of this node; *at is then behind it. */
@@ -109,7 +109,7 @@ static uint64_t find_resignation(const struct checker *checker, struct episode *
     for (size_t i = 0; i < checker->timeline->count; i++) {
         const struct check_period *period = &checker->timeline->periods[i];
         if (period->begin_ns <= episode->begin_ns || period->begin_ns >= episode->end_ns ||
-            period->alive[episode->node])
+            node_set_has(period->alive, episode->node))
             continue;
         episode->end_ns = period->begin_ns;
         if (period->exit[episode->node] != CHECK_EXIT_NONE)
@@ -125,7 +125,7 @@ static bool has_majority(const struct check_timeline *timeline, const struct che
     size_t count = timeline->node_count;
     if (period->partitioned)
         return memchr(period->side, CHECK_SIDE_MAJORITY, count) != NULL;
-    return count == 2 ? period->alive[0] || period->alive[1]
+    return count == 2 ? node_set_has(period->alive, 0) || node_set_has(period->alive, 1)
                       : check_side_of_group(period->alive, period->membership, count) ==
                             CHECK_SIDE_MAJORITY;
 }

@@ -8,7 +8,7 @@ enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
 
 bool owed_is_in_majority(const struct check_period *period, size_t node)
 {
-    return period->undisturbed && period->alive[node] &&
+    return period->undisturbed && node_set_has(period->alive, node) &&
            period->side[node] != CHECK_SIDE_MINORITY && period->membership[node] == CHECK_MEMBER;
 }
 
@@ -26,10 +26,11 @@ bool owed_is_member(const struct check_timeline *timeline, size_t node, uint64_t
 /* A restarted node may complete a majority before Sever has seen it respond. */
 static bool is_in_minority(const struct check_period *period, size_t node)
 {
-    for (size_t i = 0; !period->cut_off[node] && i < EXPERIMENT_NODES_MAX; i++)
-        if (period->restarting[i])
+    for (size_t i = 0; !node_set_has(period->cut_off, node) && i < EXPERIMENT_NODES_MAX; i++)
+        if (node_set_has(period->restarting, i))
             return false;
-    return !period->degraded && period->alive[node] && period->side[node] == CHECK_SIDE_MINORITY;
+    return !period->degraded && node_set_has(period->alive, node) &&
+           period->side[node] == CHECK_SIDE_MINORITY;
 }
 
 static bool have_same_majority(const struct check_timeline *timeline, const struct check_period *a,

@@ -153,7 +153,7 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
             nodes[node].failed >= (nodes[node].ever_acknowledged ? REPLICA_REFUSALS_MIN : 1);
     *live = 0;
     for (size_t node = 0; node < timeline->node_count; node++)
-        if ((calm->last->alive[node] || calm->last->restarting[node]) &&
+        if ((node_set_has(calm->last->alive, node) || node_set_has(calm->last->restarting, node)) &&
             owed_is_member(timeline, node, calm->healed_ns, calm->end_ns))
             services[(*live)++] = (struct service){.node = timeline->nodes[node],
                                                    .writes = !has_replica && nodes[node].sent > 0};

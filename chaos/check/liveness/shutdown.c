@@ -32,7 +32,7 @@ struct findings {
 
 static bool runs_in_minority(const struct check_period *period, size_t node)
 {
-    return period->alive[node] && period->side[node] == CHECK_SIDE_MINORITY;
+    return node_set_has(period->alive, node) && period->side[node] == CHECK_SIDE_MINORITY;
 }
 
 static void add_exit(struct findings *findings, const char *name, uint64_t took_ns)
@@ -75,7 +75,7 @@ static void check_stay(const struct checker *checker, size_t node, size_t first,
         NOTE_FIRST(findings->failure,
                    "%s was still running after %.2f s without a majority (%.3g s allowed)", name,
                    took, allowed);
-    } else if (next && !next->alive[node]) {
+    } else if (next && !node_set_has(next->alive, node)) {
         NOTE_FIRST(findings->untested,
                    "the timeline stopped %s %.2f s after it lost the majority; leave it running "
                    "for %.3g s",
@@ -96,7 +96,7 @@ static void check_absence(const struct checker *checker, size_t node, size_t i,
         NOTE_FIRST(findings->failure, "%s exited although it was on the majority side", name);
     else if (period->exit[node] == CHECK_EXIT_UNEXPECTED)
         NOTE_FIRST(findings->untested, "%s exited unexpectedly; look at its log", name);
-    else if (period->cut_off[node] && !period->restarting[node] &&
+    else if (node_set_has(period->cut_off, node) && !node_set_has(period->restarting, node) &&
              period->exit[node] == CHECK_EXIT_NONE)
         NOTE_FIRST(findings->untested,
                    "%s was already down or paused on the minority side; restart or resume it "
@@ -113,7 +113,7 @@ static void check_node(const struct checker *checker, size_t node, struct findin
             end++;
         if (end > i)
             check_stay(checker, node, i, end, findings);
-        else if (!timeline->periods[i].alive[node])
+        else if (!node_set_has(timeline->periods[i].alive, node))
             check_absence(checker, node, i, findings);
         i = end > i ? end : i + 1;
     }

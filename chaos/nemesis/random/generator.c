@@ -54,7 +54,8 @@ uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64
 
 node_set generator_draw_one(struct generator *generator, node_set nodes)
 {
-    for (uint64_t skip = nodes ? generator_below(generator, select_size(nodes)) : 0; skip; skip--)
+    for (uint64_t skip = nodes ? generator_below(generator, node_set_count(nodes)) : 0; skip;
+         skip--)
         nodes &= nodes - 1;
     return nodes & ~(nodes - 1);
 }
@@ -63,7 +64,7 @@ node_set generator_find_faulty(const struct generator *generator)
 {
     node_set faulty = generator->all & ~generator->healthy;
     for (size_t i = 0; i < generator->node_count; i++)
-        faulty |= generator->nodes[i].faulty_until_ns > generator->now_ns ? select_bit(i) : 0;
+        faulty |= generator->nodes[i].faulty_until_ns > generator->now_ns ? node_set_of(i) : 0;
     return faulty & ~generator->outsiders;
 }
 
@@ -73,12 +74,12 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
     const struct experiment_nemesis *options = generator->options;
     node_set victims = 0, faulty = generator_find_faulty(generator);
     candidates &= ~(options->spared | (count < generator->node_count ? generator->outsiders : 0));
-    for (size_t node = first; candidates && select_size(victims) < count;
+    for (size_t node = first; candidates && node_set_count(victims) < count;
          node = generator_below(generator, generator->node_count)) {
-        size_t harmed = select_size(faulty | victims | select_bit(node));
-        if (!options->spares_majority || 2 * harmed < select_size(generator->voters))
-            victims |= candidates & select_bit(node);
-        candidates &= ~select_bit(node);
+        size_t harmed = node_set_count(faulty | victims | node_set_of(node));
+        if (!options->spares_majority || 2 * harmed < node_set_count(generator->voters))
+            victims |= candidates & node_set_of(node);
+        candidates &= ~node_set_of(node);
     }
     return victims;
 }
@@ -115,7 +116,7 @@ static void add_group(const struct generator *generator, struct experiment_step 
     struct experiment_group group = {0};
     for (size_t i = 0; i < generator->node_count; i++) {
         struct experiment_selector member = {0};
-        if (!select_has(nodes, i))
+        if (!node_set_has(nodes, i))
             continue;
         memcpy(member.name, generator->nemesis->setup.experiment->cluster.nodes[i],
                sizeof(member.name));
@@ -157,7 +158,7 @@ const struct experiment_step *generator_add(struct generator *generator,
     bool changes_members = step_type_of(step.action)->change == STEP_CHANGES_MEMBERS;
     bool impairs_victims = changes_members || !step_sends_request(step.action);
     for (size_t i = 0; impairs_victims && i < generator->node_count; i++)
-        if (select_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
+        if (node_set_has(victims, i) && generator->nodes[i].faulty_until_ns < end_ns)
             generator->nodes[i].faulty_until_ns = end_ns;
     if (changes_members) {
         generator->voters &= ~victims;
@@ -235,7 +236,7 @@ static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
 {
     uint64_t left_ns = generator->end_ns - generator->now_ns, mean_ns = generator->gap_ns;
     uint64_t interval_ns = generator->options->interval_ns;
-    uint64_t hurried_ns = left_ns / (4 * select_size(owed) + 1);
+    uint64_t hurried_ns = left_ns / (4 * (size_t)__builtin_popcount(owed) + 1);
     uint64_t paced_ns = 2 * left_ns / (EXPERIMENT_STEPS_MAX + 1 - generator->nemesis->step_count);
     mean_ns = paced_ns > mean_ns ? paced_ns : mean_ns;
     mean_ns = owed && hurried_ns < mean_ns ? hurried_ns : mean_ns;
@@ -249,7 +250,7 @@ static void inject_on_timer(struct generator *generator)
     if (!owed && lull_play(generator))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
-    bool has_one_kind = select_size(generator->options->kinds) == 1;
+    bool has_one_kind = node_set_count(generator->options->kinds) == 1;
     /* A kind that keeps failing leaves some turns to the others, except in the last third. */
     bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80) ||
                             has_one_kind);
@@ -273,12 +274,13 @@ static void inject_on_timer(struct generator *generator)
      * single kind only has to leave time for a second attempt. */
     uint64_t limit_ns = generator->limit_ns;
     size_t reserved = has_one_kind ? 1 : 2;
-    uint64_t share_ns = generator->now_ns + left_ns / (reserved * select_size(owed) + 1);
+    uint64_t share_ns =
+        generator->now_ns + left_ns / (reserved * (size_t)__builtin_popcount(owed) + 1);
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
     bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !insists &&
                  generator_chance(generator, 90);
     bool aims = leader != SELECT_NO_LEADER &&
-                !select_has(generator->options->spared, (size_t)leader) &&
+                !node_set_has(generator->options->spared, (size_t)leader) &&
                 (insists || generator_chance(generator, 50));
     if (pattern && !waits)
         pattern->inject(generator,
@@ -335,7 +337,7 @@ static bool poll_roles(struct generator *generator)
     for (size_t i = 0; i < generator->node_count; i++) {
         struct generator_node *node = &generator->nodes[i];
         uint64_t term = 0;
-        if (!select_has(generator->healthy, i))
+        if (!node_set_has(generator->healthy, i))
             continue;
         bool leads = nemesis->cluster->leads(nemesis->context, i, &term);
         if (generator->has_started && (leads ? !node->leads : term > node->term))
@@ -367,7 +369,7 @@ static void note_exits(struct generator *generator)
 static uint64_t follow_plans(struct generator *generator, size_t index)
 {
     struct generator_node *node = &generator->nodes[index];
-    node_set one = select_bit(index);
+    node_set one = node_set_of(index);
     if (node->restarts && node->restart_ns <= generator->now_ns) {
         node->restarts = false;
         if (generator->nemesis->state.exit[index] != CHECK_EXIT_NONE)
@@ -402,7 +404,7 @@ struct generator *generator_create(struct nemesis *nemesis)
         generator->pattern_count--;
     generator->random.key = random_key_fold_text(nemesis->setup.seed, "random nemesis");
     generator->node_count = experiment->cluster.node_count;
-    generator->all = ~(node_set)0 >> (RULESET_NODES_MAX - generator->node_count);
+    generator->all = node_set_all(generator->node_count);
     generator->end_ns = experiment->duration_ns - options->quiet_ns;
     generator->gap_ns = generator_duration(generator, interval_ns / 4, interval_ns * 4);
     generator->length_ns = generator_duration(generator, interval_ns * 2, interval_ns * 8);
@@ -433,13 +435,13 @@ static bool begin_turn(struct generator *generator)
     generator->limit_ns = generator->end_ns;
     generator->healthy = generator->voters = generator->outsiders = 0;
     for (size_t i = 0; i < generator->node_count; i++) {
-        if (nemesis->state.alive[i] &&
+        if (node_set_has(nemesis->state.alive, i) &&
             nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)
-            generator->healthy |= select_bit(i);
+            generator->healthy |= node_set_of(i);
         if (nemesis->state.membership[i] == CHECK_MEMBER)
-            generator->voters |= select_bit(i);
+            generator->voters |= node_set_of(i);
         else if (nemesis->state.membership[i] == CHECK_NO_MEMBER)
-            generator->outsiders |= select_bit(i);
+            generator->outsiders |= node_set_of(i);
     }
     for (size_t i = nemesis->played; i < nemesis->record_count; i++) {
         const struct nemesis_record *record = &nemesis->records[i];

@@ -8,13 +8,13 @@
 
 static size_t index_of(node_set one)
 {
-    return select_size(one - 1);
+    return node_set_count(one - 1);
 }
 
 static node_set find_leader(const struct generator *generator)
 {
     int leader = nemesis_find_leader(generator->nemesis);
-    return leader == SELECT_NO_LEADER ? 0 : select_bit((size_t)leader);
+    return leader == SELECT_NO_LEADER ? 0 : node_set_of((size_t)leader);
 }
 
 static node_set draw_some(struct generator *generator, node_set candidates, size_t count)
@@ -34,13 +34,13 @@ static bool request(struct generator *generator, enum experiment_action action, 
                                    .within_ns = is_brief ? interval_ns / 5 : 3 * interval_ns};
     bool changes_members = step_type_of(action)->change == STEP_CHANGES_MEMBERS;
     if (changes_members && step_type_of(action)->candidates == STEP_AMONG_MEMBERS)
-        subjects &= ~(node_set)generator->options->spared;
+        subjects &= ~generator->options->spared;
     if (generator->needs_proof &&
         (!find_leader(generator) || generator->nemesis->membership->is_changing))
         return false; /* The attempts of a required kind are limited. */
     /* A change moves the majority, which the faults that are active were chosen to spare. */
     if (generator->options->spares_majority && changes_members &&
-        (generator_find_faulty(generator) || select_size(subjects) > 1))
+        (generator_find_faulty(generator) || node_set_count(subjects) > 1))
         return false;
     return generator_add(generator, step, subjects, subjects, 0) != NULL;
 }
@@ -71,9 +71,8 @@ static bool add_one(struct generator *generator)
 {
     struct experiment_step wipe = {.action = EXPERIMENT_RESTART, .wipes = true};
     node_set one = generator_draw_one(
-        generator,
-        generator->healthy & ~(node_set)generator->nemesis->membership->committed.voters);
-    node_set wiped = one & generator->outsiders & ~(node_set)generator->options->spared;
+        generator, generator->healthy & ~generator->nemesis->membership->committed.voters);
+    node_set wiped = one & generator->outsiders & ~generator->options->spared;
     if (generator->nemesis->setup.experiment->cluster.membership.can_wipe &&
         !generator->options->spares_majority && !generator->needs_proof &&
         generator_chance(generator, 30))
@@ -108,11 +107,11 @@ void pattern_change_members(struct generator *generator, size_t node)
     node_set members = generator->all & ~generator->outsiders;
     bool is_small = generator->node_count <= 3 || generator_chance(generator, 20);
     size_t least = is_small && !generator->options->spares_majority ? 2 : 3;
-    bool may_remove = select_size(generator->voters) > least;
+    bool may_remove = node_set_count(generator->voters) > least;
     if (((!may_remove || generator_chance(generator, 50)) && add_one(generator)) || !may_remove)
         return;
-    if (select_has(members, node) && generator_chance(generator, 60))
-        members = select_bit(node);
+    if (node_set_has(members, node) && generator_chance(generator, 60))
+        members = node_set_of(node);
     request_one(generator, EXPERIMENT_REMOVE, generator_draw_one(generator, members), false);
 }
 
@@ -121,7 +120,7 @@ static void remove_leader(struct generator *generator, size_t node)
 {
     node_set leader = find_leader(generator);
     (void)node;
-    if (select_size(generator->voters) == 1)
+    if (node_set_count(generator->voters) == 1)
         add_one(generator);
     if (generator_chance(generator, 60))
         cut_off(generator, leader, 1 + generator_below(generator, 2));
@@ -152,7 +151,7 @@ void pattern_keep_few_voters(struct generator *generator, size_t node)
 void pattern_change_twice(struct generator *generator, size_t node)
 {
     node_set leader = find_leader(generator), voters = generator->voters;
-    size_t count = select_size(voters), near_count = (count - 1) / 2;
+    size_t count = node_set_count(voters), near_count = (count - 1) / 2;
     if (count >= 3 && leader & voters && generator_chance(generator, 70)) {
         node_set near = leader | draw_some(generator, voters & ~leader, near_count - 1);
         node_set removed = draw_some(generator, voters & ~near, count - (2 * near_count - 1));
@@ -168,8 +167,8 @@ void pattern_strand_learner(struct generator *generator, size_t node)
 {
     node_set leader = find_leader(generator), voters = generator->voters;
     node_set learner = generator_draw_one(generator, generator->all & ~voters & generator->healthy);
-    if (leader & voters && learner && select_size(voters) >= 2) {
-        node_set near = draw_some(generator, voters & ~leader, select_size(voters) / 2 - 1);
+    if (leader & voters && learner && node_set_count(voters) >= 2) {
+        node_set near = draw_some(generator, voters & ~leader, node_set_count(voters) / 2 - 1);
         if (cut_off(generator, leader | near | learner, 3)) {
             request(generator, EXPERIMENT_ADD, learner, true);
             return;
@@ -184,9 +183,9 @@ static void compete_with_old_leader(struct generator *generator, size_t node)
 {
     node_set old = generator->rival.leader, voters = generator->rival.voters;
     node_set near =
-        draw_some(generator, voters & ~old & ~select_bit(node) & ~generator->rival.removed,
-                  select_size(voters) / 2 - 1);
-    if (select_has(old, node) || !cut_off(generator, old | near, 4))
+        draw_some(generator, voters & ~old & ~node_set_of(node) & ~generator->rival.removed,
+                  node_set_count(voters) / 2 - 1);
+    if (node_set_has(old, node) || !cut_off(generator, old | near, 4))
         return;
     generator_end(generator, generator->rival.cut);
     request(generator, EXPERIMENT_REMOVE, old, true);
@@ -199,7 +198,7 @@ static void compete_with_old_leader(struct generator *generator, size_t node)
 void pattern_interrupt_change(struct generator *generator, size_t node)
 {
     node_set leader = find_leader(generator), voters = generator->voters;
-    bool fits = leader & voters && select_size(voters) >= 4 && select_size(voters) % 2 == 0;
+    bool fits = leader & voters && node_set_count(voters) >= 4 && node_set_count(voters) % 2 == 0;
     const struct experiment_step *cut = fits ? cut_off(generator, leader, 4) : NULL;
     if (!cut) {
         pattern_change_members(generator, node);
@@ -217,15 +216,15 @@ void pattern_interrupt_change(struct generator *generator, size_t node)
 void pattern_snapshot(struct generator *generator, size_t node)
 {
     node_set nodes = generator->healthy & ~generator->outsiders;
-    if (select_has(nodes, node) && generator_chance(generator, 70))
-        nodes = select_bit(node);
+    if (node_set_has(nodes, node) && generator_chance(generator, 70))
+        nodes = node_set_of(node);
     request(generator, EXPERIMENT_SNAPSHOT, nodes, false);
 }
 
 /* Late chunks and late replies make the leader send chunks, or the whole snapshot, again. */
 static void compact_the_others(struct generator *generator, size_t laggard)
 {
-    node_set others = generator->voters & ~select_bit(laggard);
+    node_set others = generator->voters & ~node_set_of(laggard);
     request(generator, EXPERIMENT_SNAPSHOT, others & generator->healthy, false);
     if (generator->options->kinds >> NEMESIS_DELAY & 1 && generator_chance(generator, 70))
         pattern_delay_links(generator, laggard);

@@ -13,7 +13,7 @@ static uint64_t draw_length_ns(struct generator *generator)
 
 static size_t count_minority(const struct generator *generator)
 {
-    return (select_size(generator->all & ~generator->outsiders) - 1) / 2;
+    return (node_set_count(generator->all & ~generator->outsiders) - 1) / 2;
 }
 
 /* Returns one node, a minority, or a majority, in falling order of probability. */
@@ -71,7 +71,7 @@ static void cut_partly(struct generator *generator, size_t node)
         generator_add(generator, step, generator->all, 0, 0);
         return;
     }
-    count -= select_size(generator->outsiders);
+    count -= node_set_count(generator->outsiders);
     bool bridges = shape <= 2 && count >= shape_min_nodes(SHAPE_BRIDGE);
     node_set victims = generator_victims(generator, node, bridges ? count / 2 : 1, generator->all);
     node_set others = generator->all & ~victims,
@@ -169,7 +169,7 @@ static void crash_the_others(struct generator *generator, size_t laggard)
     signal_nodes(generator, EXPERIMENT_KILL, laggard, count_minority(generator),
                  draw_length_ns(generator));
     for (size_t i = 0; i < generator->node_count; i++)
-        if (select_has(generator->healthy, i) && generator_chance(generator, 70))
+        if (node_set_has(generator->healthy, i) && generator_chance(generator, 70))
             crash_briefly(generator, i);
 }
 
@@ -193,7 +193,7 @@ static void depend_on_laggards(struct generator *generator, size_t node)
     const struct experiment_step *step = generator_add(generator, kill, victims, victims, 0);
     if (!step)
         return;
-    struct generator_node *laggard = &generator->nodes[select_size((victims & -victims) - 1)];
+    struct generator_node *laggard = &generator->nodes[node_set_count((victims & -victims) - 1)];
     laggard->plan = crash_the_others;
     laggard->plan_ns = step->at_ns + step->for_ns;
     generator->next_fault_ns = laggard->plan_ns + interval_ns;
@@ -217,9 +217,7 @@ static void shift_clock(struct generator *generator, size_t node)
 {
     struct experiment_step step = {.action = EXPERIMENT_CLOCK, .for_ns = draw_length_ns(generator)};
     int64_t sign = generator_chance(generator, 50) ? 1 : -1;
-    node_set candidates = generator->healthy;
-    for (size_t i = 0; i < generator->node_count; i++)
-        candidates &= generator->nemesis->state.shifted[i] ? ~select_bit(i) : generator->all;
+    node_set candidates = generator->healthy & ~generator->nemesis->state.shifted;
     if (generator_chance(generator, 50))
         step.clock.offset_ns =
             sign * (int64_t)generator_duration(generator, 4 * NS_PER_MS, 256 * NS_PER_S);
@@ -241,7 +239,7 @@ static node_set find_available(const struct generator *generator)
     for (size_t i = 0; i < generator->node_count && nemesis->played; i++)
         if (nemesis->state.exit[i] == CHECK_EXIT_NONE &&
             nemesis->records[nemesis->nodes[i].process_record].owned_step)
-            nodes |= select_bit(i);
+            nodes |= node_set_of(i);
     return nodes;
 }
 
@@ -275,7 +273,7 @@ static void lose_power(struct generator *generator, size_t node)
 
 static void interrupt_recovery(struct generator *generator, size_t node)
 {
-    cut_power(generator, select_bit(node) & find_available(generator),
+    cut_power(generator, node_set_of(node) & find_available(generator),
               generator->options->interval_ns / 2);
 }
 
@@ -284,7 +282,7 @@ static void lose_power_twice(struct generator *generator, size_t node)
 {
     uint64_t interval_ns = generator->options->interval_ns;
     const struct experiment_step *step = cut_power(
-        generator, generator_victims(generator, node, 1, generator->healthy & select_bit(node)),
+        generator, generator_victims(generator, node, 1, generator->healthy & node_set_of(node)),
         interval_ns / 2);
     if (!step)
         return;
@@ -306,7 +304,7 @@ static void lose_power_in_partition(struct generator *generator, size_t node)
     if (!step)
         lose_power(generator, node);
     for (size_t i = 0; step && i < generator->node_count; i++) {
-        if (!select_has(generator->healthy & ~laggards, i) || generator_chance(generator, 25))
+        if (!node_set_has(generator->healthy & ~laggards, i) || generator_chance(generator, 25))
             continue;
         generator->nodes[i].plan = lose_power_briefly;
         generator->nodes[i].plan_ns = step->at_ns + step->for_ns * 9 / 10 / NS_PER_MS * NS_PER_MS;
@@ -320,7 +318,7 @@ static const struct experiment_step *add_disk_fault(struct generator *generator,
         .action = EXPERIMENT_DISK, .for_ns = draw_length_ns(generator), .disk = fault};
     node_set candidates = generator->healthy;
     for (size_t i = 0; i < generator->node_count; i++)
-        candidates &= generator->nemesis->nodes[i].disk ? ~select_bit(i) : generator->all;
+        candidates &= generator->nemesis->nodes[i].disk ? ~node_set_of(i) : generator->all;
     node_set victims = generator_victims(generator, node, draw_count(generator), candidates);
     return generator_add(generator, step, victims, victims, 0);
 }
@@ -360,8 +358,8 @@ static void damage_file(struct generator *generator, size_t node)
 {
     node_set damaged = 0;
     for (size_t i = 0; i < generator->node_count; i++)
-        damaged |= generator->nemesis->nodes[i].is_damaged ? select_bit(i) : 0;
-    bool may_spread = !damaged || select_size(damaged) < count_minority(generator);
+        damaged |= generator->nemesis->nodes[i].is_damaged ? node_set_of(i) : 0;
+    bool may_spread = !damaged || node_set_count(damaged) < count_minority(generator);
     node_set victim = generator_victims(
         generator, node, 1, generator->healthy & (may_spread ? generator->all : damaged));
     struct experiment_step kill = {.action = EXPERIMENT_KILL, .for_ns = draw_length_ns(generator)};

@@ -22,8 +22,9 @@ int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_r
     if (code < 0)
         return code;
     nemesis_note_clock(nemesis, node, rule);
-    nemesis->state.shifted[node] = !clock_rule_is_true(rule);
-    nemesis_state_changed(nemesis, nemesis->state.shifted[node] ? nemesis_now(nemesis) : asked_ns);
+    node_set_put(&nemesis->state.shifted, node, !clock_rule_is_true(rule));
+    nemesis_state_changed(nemesis, node_set_has(nemesis->state.shifted, node) ? nemesis_now(nemesis)
+                                                                              : asked_ns);
     return 0;
 }
 
@@ -51,8 +52,8 @@ static int shift_clocks(struct play *play, struct error *error)
     int code = 0;
     describe_clock(rule, &play->became);
     for (size_t i = 0; code == 0 && i < play->view.count; i++) {
-        bool changes = moves || nemesis->state.shifted[i];
-        if (!play->record->nodes[i])
+        bool changes = moves || node_set_has(nemesis->state.shifted, i);
+        if (!node_set_has(play->record->nodes, i))
             continue;
         code = nemesis_set_clock(nemesis, i, rule, error);
         nemesis->nodes[i].clock_record = play->index;
@@ -78,7 +79,7 @@ static int reset_clocks(struct play *play, struct error *error)
     int code = 0;
     text_append(&play->became, " back to the true time");
     for (size_t i = 0; code == 0 && i < play->view.count; i++)
-        code = play->record->nodes[i]
+        code = node_set_has(play->record->nodes, i)
                    ? nemesis_set_clock(play->nemesis, i, &play->step->clock, error)
                    : 0;
     return code;
@@ -97,7 +98,7 @@ static bool is_supported(const struct nemesis *nemesis)
 static bool find_fault(const struct nemesis *nemesis, size_t node, size_t *record)
 {
     *record = nemesis->nodes[node].clock_record;
-    return nemesis->state.shifted[node];
+    return node_set_has(nemesis->state.shifted, node);
 }
 
 const struct step_player step_player_clock = {

@@ -14,12 +14,12 @@ static int start_commands(struct play *play, struct error *error)
         leader == SELECT_NO_LEADER ? "" : nemesis->setup.experiment->cluster.nodes[leader];
     record->proof = NEMESIS_PENDING;
     for (size_t i = 0; i <= CLUSTER_HOST; i++) {
-        if (i == CLUSTER_HOST ? record->step->group_count > 0 : !record->nodes[i])
+        if (i == CLUSTER_HOST ? record->step->group_count > 0 : !node_set_has(record->nodes, i))
             continue;
         int code = nemesis->cluster->start_command(nemesis->context, record->step, i, name, error);
         if (code < 0)
             return code;
-        record->commands |= (uint64_t)select_bit(i);
+        record->commands |= node_set_of(i);
         nemesis->command_count++;
     }
     return 0;
@@ -32,7 +32,7 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
     struct text evidence = {0};
     int code = nemesis->cluster->poll_command(nemesis->context, record->step, node, &evidence);
     if (code != -EAGAIN) {
-        record->commands &= ~(uint64_t)select_bit(node);
+        record->commands &= ~node_set_of(node);
         nemesis->command_count--;
     }
     if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)
@@ -47,7 +47,7 @@ void nemesis_poll_commands(struct nemesis *nemesis, bool last)
 {
     for (size_t index = 0; nemesis->command_count && index < nemesis->record_count; index++) {
         for (size_t i = 0; nemesis->records[index].commands && i <= CLUSTER_HOST; i++)
-            if (select_has(nemesis->records[index].commands, i))
+            if (node_set_has(nemesis->records[index].commands, i))
                 poll_command(nemesis, index, i);
         if (last && nemesis->records[index].commands &&
             nemesis->records[index].proof == NEMESIS_PENDING)

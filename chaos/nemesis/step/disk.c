@@ -71,9 +71,9 @@ void nemesis_poll_damage(struct nemesis *nemesis, bool last)
         if (record->step->action != EXPERIMENT_DISK || !disk_fault_damages(record->step->disk.kind))
             continue;
         for (size_t i = 0; i < nemesis->state.count; i++) {
-            if (record->nodes[i] && waits)
+            if (node_set_has(record->nodes, i) && waits)
                 was_read |= nemesis->cluster->has_read_damage(nemesis->context, i, counts[i]);
-            counts[i] += record->nodes[i];
+            counts[i] += node_set_has(record->nodes, i);
         }
         if (was_read)
             nemesis_add_evidence(nemesis, k, NEMESIS_PROVED, "the damaged file was read");
@@ -110,7 +110,7 @@ static int change_disks(struct play *play, struct error *error)
     const struct disk_fault *fault = &play->record->named->disk;
     int code = 0;
     for (size_t i = 0; code == 0 && i < play->view.count; i++)
-        if (play->record->nodes[i])
+        if (node_set_has(play->record->nodes, i))
             code = disk_fault_lasts(fault->kind)
                        ? nemesis_set_disk(play->nemesis, play->index, i, fault, error)
                        : damage_disk(play->nemesis, play->index, i, *fault, error);

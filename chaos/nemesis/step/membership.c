@@ -34,7 +34,7 @@ void nemesis_begin_membership(struct nemesis *nemesis)
     if (!cluster->membership.is_described || !nemesis->cluster->membership)
         return;
     nemesis->membership = memory_allocate_zeroed(1, sizeof(*nemesis->membership));
-    nemesis->membership->committed.voters = (UINT64_C(1) << founders) - 1;
+    nemesis->membership->committed.voters = node_set_all(founders);
     for (size_t i = founders; i < cluster->node_count; i++)
         nemesis->state.membership[i] = CHECK_NO_MEMBER;
 }
@@ -60,7 +60,7 @@ static void collect_reports(struct nemesis *nemesis)
 static void update_state(struct nemesis *nemesis)
 {
     struct nemesis_membership *known = nemesis->membership;
-    uint64_t voters = known->committed.voters, uncertain = known->committed.learners;
+    node_set voters = known->committed.voters, uncertain = known->committed.learners;
     uint64_t now_ns = nemesis_now(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++)
         if (known->reports[i].index > known->committed.commit_index)
@@ -72,14 +72,14 @@ static void update_state(struct nemesis *nemesis)
             continue;
         known->calm_ns = now_ns + OWED_MARGIN_NS;
         if (change == STEP_CHANGES_MEMBERS)
-            uncertain |= UINT64_C(1) << request->subject;
+            uncertain |= node_set_of(request->subject);
     }
     bool differs = known->is_changing != (now_ns < known->calm_ns);
     known->is_changing = now_ns < known->calm_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        uint8_t now = select_has(uncertain, i) ? CHECK_MAYBE_MEMBER
-                      : select_has(voters, i)  ? CHECK_MEMBER
-                                               : CHECK_NO_MEMBER;
+        uint8_t now = node_set_has(uncertain, i) ? CHECK_MAYBE_MEMBER
+                      : node_set_has(voters, i)  ? CHECK_MEMBER
+                                                 : CHECK_NO_MEMBER;
         differs |= now != nemesis->state.membership[i];
         nemesis->state.membership[i] = now;
     }
@@ -95,9 +95,9 @@ static bool is_reached(const struct nemesis *nemesis, const struct nemesis_reque
     const struct cluster_membership *committed = &nemesis->membership->committed;
     enum experiment_action action = step_of(nemesis, request)->action;
     if (action == EXPERIMENT_ADD)
-        return select_has(committed->voters, request->subject);
+        return node_set_has(committed->voters, request->subject);
     if (action == EXPERIMENT_REMOVE)
-        return !select_has(committed->voters | committed->learners, request->subject);
+        return !node_set_has(committed->voters | committed->learners, request->subject);
     if (action == EXPERIMENT_TRANSFER)
         return nemesis_find_leader(nemesis) == (int)request->subject;
     return nemesis->membership->reports[request->subject].snapshot_index > request->snapshot_index;
@@ -110,7 +110,7 @@ static void conclude(struct nemesis *nemesis, struct nemesis_request *request, b
     struct nemesis_record *record = &nemesis->records[request->record];
     enum nemesis_proof proof = has_effect ? record->proof : NEMESIS_UNPROVED;
     request->deadline_ns = 0;
-    record->subjects &= ~(UINT64_C(1) << request->subject);
+    record->subjects &= ~node_set_of(request->subject);
     if (proof == NEMESIS_PENDING && !record->subjects)
         proof = NEMESIS_PROVED;
     nemesis_add_evidence(nemesis, request->record, proof, text_get(evidence));
@@ -256,10 +256,9 @@ static int start_requests(struct play *play, struct error *error)
     struct nemesis_record *record = play->record;
     int code = 0;
     record->proof = NEMESIS_PENDING;
-    for (size_t i = 0; i < nemesis->state.count; i++)
-        record->subjects |= (uint64_t)record->nodes[i] << i;
+    record->subjects = record->nodes;
     for (size_t i = 0; code == 0 && i < nemesis->state.count; i++)
-        code = record->nodes[i] ? open_request(nemesis, play->index, i, error) : 0;
+        code = node_set_has(record->nodes, i) ? open_request(nemesis, play->index, i, error) : 0;
     update_state(nemesis);
     return code;
 }

@@ -9,21 +9,21 @@ bool nemesis_has_network(const struct nemesis *nemesis)
 
 /* Returns the nodes that clients on the majority side lose. In a split, they are beside the node
  * that keeps the most links, and beside the last one if several keep as many. */
-static uint64_t find_unreachable(const struct play *play, const struct ruleset_partition *partition)
+static node_set find_unreachable(const struct play *play, const struct ruleset_partition *partition)
 {
     const struct experiment_cluster *cluster = &play->nemesis->setup.experiment->cluster;
-    uint64_t lost[EXPERIMENT_NODES_MAX] = {0};
+    node_set lost[EXPERIMENT_NODES_MAX] = {0};
     size_t best = 0;
     if (play->step->action == EXPERIMENT_ISOLATE)
-        return (uint64_t)play->selection.groups[0];
+        return play->selection.groups[0];
     for (size_t i = 0; i < partition->link_count; i++) {
         size_t from = cluster_find_node(cluster, partition->ends[partition->links[i].from]);
         size_t to = cluster_find_node(cluster, partition->ends[partition->links[i].to]);
-        lost[from] |= UINT64_C(1) << to;
-        lost[to] |= UINT64_C(1) << from;
+        lost[from] |= node_set_of(to);
+        lost[to] |= node_set_of(from);
     }
     for (size_t node = 0; node < cluster->node_count; node++)
-        best = select_size(lost[node]) <= select_size(lost[best]) ? node : best;
+        best = node_set_count(lost[node]) <= node_set_count(lost[best]) ? node : best;
     return lost[best];
 }
 

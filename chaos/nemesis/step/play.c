@@ -64,8 +64,8 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
                                       cluster->node_count, .leader = leader};
     for (size_t i = 0; i < cluster->node_count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
-        play->view.running |= state == CLUSTER_RUNNING ? select_bit(i) : 0;
-        play->view.paused |= state == CLUSTER_PAUSED ? select_bit(i) : 0;
+        play->view.running |= state == CLUSTER_RUNNING ? node_set_of(i) : 0;
+        play->view.paused |= state == CLUSTER_PAUSED ? node_set_of(i) : 0;
     }
     if (nemesis->membership)
         play->view.outsiders = ~nemesis->membership->committed.voters;
@@ -111,8 +111,8 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
         nemesis->memory = memory;
     play.record->played_ns = nemesis_now(nemesis);
     name_step(&play);
-    for (size_t i = 0; play.step->group_count == 1 && !play.step->shape && i < play.view.count; i++)
-        play.record->nodes[i] = select_has(play.selection.groups[0], i);
+    if (play.step->group_count == 1 && !play.step->shape)
+        play.record->nodes = play.selection.groups[0];
     describe(&play);
     code = dispatch(&play, error);
     play.record->became = play.became.data;

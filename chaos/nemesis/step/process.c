@@ -44,15 +44,15 @@ int nemesis_send_signal(struct play *play, struct error *error)
     for (size_t i = 0; i < play->view.count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
         struct nemesis_node *node = &nemesis->nodes[i];
-        if (!play->record->nodes[i])
+        if (!node_set_has(play->record->nodes, i))
             continue;
         if (!(step_type_of(action)->signal.accepts & 1U << state))
             return error_set(error, -EINVAL, "%s is %s, so it can't be %s", play->view.nodes[i],
                              states[state], step_type_of(action)->signal.participle);
-        if (nemesis->state.restarting[i])
+        if (node_set_has(nemesis->state.restarting, i))
             nemesis_set_proof(nemesis, node->process_record, NEMESIS_UNPROVED,
                               "the node was stopped again before it responded");
-        nemesis->state.restarting[i] = false;
+        nemesis->state.restarting &= ~node_set_of(i);
         node->process_record = play->index;
         node->unconfirmed = true;
         node->had_disk_error &= !step_starts_nodes(action);
@@ -78,8 +78,9 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     uint64_t effect_ns = outcome->effect_ns ? outcome->effect_ns : nemesis_now(nemesis);
     record->effect_ns = effect_ns > record->effect_ns ? effect_ns : record->effect_ns;
     nemesis->nodes[node].unconfirmed = false;
-    nemesis->state.alive[node] = step_type_of(action)->signal.result == STEP_NODE_CONTINUES;
-    nemesis->state.restarting[node] = step_starts_nodes(action);
+    node_set_put(&nemesis->state.alive, node,
+                 step_type_of(action)->signal.result == STEP_NODE_CONTINUES);
+    node_set_put(&nemesis->state.restarting, node, step_starts_nodes(action));
     nemesis->state.exit[node] = CHECK_EXIT_NONE;
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (outcome->earliest_ns > nemesis->nodes[node].signalled_ns)
@@ -124,7 +125,8 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
 static int wipe(struct play *play, struct error *error)
 {
     for (size_t i = 0; i < play->view.count; i++) {
-        if (!play->record->nodes[i] || play->nemesis->state.membership[i] == CHECK_NO_MEMBER)
+        if (!node_set_has(play->record->nodes, i) ||
+            play->nemesis->state.membership[i] == CHECK_NO_MEMBER)
             continue;
         if (!play->nemesis->setup.experiment->random_faults)
             return error_set(error, -EINVAL,

@@ -13,13 +13,14 @@ static const char names[NODES][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
 
 static void sides(const char *cuts, const char *live, const char *expected)
 {
-    bool cut[25] = {0}, alive[5] = {0};
+    bool cut[25] = {0};
+    node_set alive = 0;
     uint8_t side[5];
     size_t count = strlen(live);
     for (const char *p = cuts; *p; p += 2) /* "12": cut from 1 to 2 */
         cut[(size_t)(p[0] - '1') * count + (size_t)(p[1] - '1')] = true;
     for (size_t i = 0; i < count; i++)
-        alive[i] = live[i] == '+';
+        node_set_put(&alive, i, live[i] == '+');
     check_sides(cut, alive, (uint8_t[RULESET_NODES_MAX]){0}, count, side);
     for (size_t i = 0; i < count; i++)
         assert_int_equal(side[i], expected[i] == 'M'   ? CHECK_SIDE_MAJORITY
@@ -53,7 +54,7 @@ static void split_timeline(struct check_period *periods, struct check_timeline *
         periods[i].begin_ns = times[i] * NS_PER_S;
         periods[i].end_ns = times[i + 1] * NS_PER_S;
         for (size_t n = 0; n < NODES; n++)
-            periods[i].alive[n] = true;
+            periods[i].alive |= node_set_of(n);
     }
     periods[1].faulty = periods[1].partitioned = true;
     periods[1].side[0] = CHECK_SIDE_MINORITY;
@@ -175,7 +176,7 @@ static void minority_time_runs_on_while_away(void **state)
     periods[0].partitioned = periods[2].partitioned = true;
     periods[0].side[0] = periods[2].side[0] = CHECK_SIDE_MINORITY;
     periods[1].side[0] = CHECK_SIDE_NONE; /* paused from 5 s to 12 s */
-    periods[1].alive[0] = false;
+    periods[1].alive &= ~node_set_of(0);
     at(&history, 1, HISTORY_OK, 12100, 12200);
     expect(&stops, &history, &timeline, CHECK_FAIL,
            "1 operation succeeded without a majority more than 10 s into the partition; the last "
@@ -196,9 +197,11 @@ static void recovery_counts_the_restart(void **state)
     struct history history = {0};
     struct experiment_expectation heals = {.kind = EXPECT_RECOVERS, .within_ns = NS_PER_S};
     split_timeline(periods, &timeline);
-    periods[1].only_restarting = periods[1].restarting[0] = true; /* from 5 s to 12 s */
+    periods[1].only_restarting = true;
+    periods[1].restarting |= node_set_of(0); /* from 5 s to 12 s */
     periods[0].faulty = true;
-    periods[1].alive[0] = periods[1].partitioned = false;
+    periods[1].alive &= ~node_set_of(0);
+    periods[1].partitioned = false;
     for (uint32_t node = 1; node <= 3; node++)
         at(&history, node, HISTORY_OK, node == 1 ? 5900 : 5100, node == 1 ? 12200 : 5200);
     struct check_result result;
@@ -274,7 +277,7 @@ static void recovers(void **state)
     heals.within_ns = NS_PER_S;
     expect(&heals, &history, &timeline, CHECK_FAIL,
            "n1 served again 1.50 s after the last heal (1 s allowed)");
-    periods[2].alive[0] = false;
+    periods[2].alive &= ~node_set_of(0);
     expect(&heals, &history, &timeline, CHECK_PASS,
            "all 2 live nodes served again within 0.30 s, n3 last (1 s allowed)");
     periods[2].faulty = true;

@@ -20,7 +20,7 @@ static struct check_timeline split(struct check_period periods[3])
         periods[i].begin_ns = times[i] * NS_PER_S;
         periods[i].end_ns = times[i + 1] * NS_PER_S;
         for (size_t n = 0; n < NODES; n++)
-            periods[i].alive[n] = true;
+            periods[i].alive |= node_set_of(n);
     }
     periods[1].faulty = periods[1].partitioned = true;
     periods[1].side[0] = CHECK_SIDE_MINORITY;
@@ -97,7 +97,7 @@ static void a_leader_that_stops_running_is_not_blamed_for_leading(void **state)
     struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
     struct check_role role = tells(1, 1000, true, 2);
     periods[1].end_ns = periods[2].begin_ns = 6 * NS_PER_S;
-    periods[2].alive[0] = false;
+    periods[2].alive &= ~node_set_of(0);
     expect(down, &timeline, &role, 1, CHECK_UNKNOWN,
            "not tested: the fault ended, or the node was stopped, before the deadline of 3 s");
     periods[2].exit[0] = CHECK_EXIT_SHUTDOWN;
@@ -120,7 +120,9 @@ static void no_election_is_due_without_a_majority_or_after_one(void **state)
     memset(periods[1].side, CHECK_SIDE_MINORITY, NODES);
     expect(next, &timeline, roles, 1, CHECK_UNKNOWN, excused);
     memset(periods[1].side, CHECK_SIDE_NONE, NODES);
-    periods[1].partitioned = periods[1].alive[0] = periods[1].alive[2] = false;
+    periods[1].partitioned = false;
+    periods[1].alive &= ~node_set_of(0);
+    periods[1].alive &= ~node_set_of(2);
     expect(next, &timeline, roles, 1, CHECK_UNKNOWN, excused);
     timeline.node_count = 2; /* The survivor of a pair has to take over. */
     expect(next, &timeline, roles, 1, CHECK_FAIL,
@@ -137,7 +139,7 @@ static void a_killed_leader_is_lost_too(void **state)
     struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 7000, true, 3)};
     memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
     periods[1].partitioned = false;
-    periods[1].alive[0] = false;
+    periods[1].alive &= ~node_set_of(0);
     expect(next, &timeline, roles, 2, CHECK_PASS,
            "another node led 2.00 s after n1 was lost (3 s allowed)");
     expect(down, &timeline, roles, 2, CHECK_UNKNOWN,
@@ -153,7 +155,8 @@ static void a_leader_is_lost_while_an_engine_stops_it(void **state)
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
     struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 7000, true, 3)};
     memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
-    periods[1].partitioned = periods[2].alive[0] = false;
+    periods[1].partitioned = false;
+    periods[2].alive &= ~node_set_of(0);
     periods[1].changing = true;
     expect(next, &timeline, roles, 2, CHECK_PASS,
            "another node led 2.00 s after n1 was lost (3 s allowed)");

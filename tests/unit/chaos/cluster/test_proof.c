@@ -76,7 +76,7 @@ static struct periods_state healthy(void)
 {
     struct periods_state state = {.count = 3};
     for (size_t i = 0; i < 3; i++)
-        state.alive[i] = true;
+        state.alive |= node_set_of(i);
     return state;
 }
 
@@ -124,7 +124,7 @@ static void what_looks_the_same_is_one_period(void **unused)
     periods_change(&periods, 200, &state);
     state.faults = 2;
     periods_change(&periods, 250, &state);
-    state.shifted[1] = true;
+    state.shifted |= node_set_of(1);
     periods_change(&periods, 260, &state);
     assert_int_equal(periods.count, 2);
     state = healthy();
@@ -160,11 +160,11 @@ static void a_dead_node_is_a_fault_without_side(void **unused)
     (void)unused;
     struct periods periods = {0};
     struct periods_state state = healthy();
-    state.alive[2] = false;
+    state.alive &= ~node_set_of(2);
     periods_change(&periods, 1, &state);
     assert_true(periods.items[0].faulty);
     assert_false(periods.items[0].partitioned);
-    assert_false(periods.items[0].alive[2]);
+    assert_false(node_set_has(periods.items[0].alive, 2));
     cut_off(&state, 0);
     periods_change(&periods, 2, &state);
     /* One of three alone with one dead: nobody has a majority. */
@@ -180,10 +180,10 @@ static void a_node_that_quit_stays_on_the_minority_until_the_heal(void **unused)
     struct periods_state state = healthy();
     uint8_t side[3];
     cut_off(&state, 0);
-    state.alive[0] = false;
+    state.alive &= ~node_set_of(0);
     periods_state_sides(&state, side);
     assert_int_equal(side[0], CHECK_SIDE_NONE); /* killed by us */
-    state.quit[0] = true;
+    state.quit |= node_set_of(0);
     periods_state_sides(&state, side);
     assert_int_equal(side[0], CHECK_SIDE_MINORITY);
     assert_int_equal(side[1], CHECK_SIDE_MAJORITY);
@@ -197,20 +197,21 @@ static void a_node_that_comes_up_again_is_told_from_other_faults(void **unused)
     (void)unused;
     struct periods periods = {0};
     struct periods_state state = healthy();
-    state.alive[1] = false;
+    state.alive &= ~node_set_of(1);
     periods_change(&periods, 100, &state);
-    state.restarting[1] = true;
+    state.restarting |= node_set_of(1);
     periods_change(&periods, 200, &state);
     state.faults = 1;
     periods_change(&periods, 300, &state);
     state.faults = 0;
-    state.restarting[1] = false;
-    state.alive[1] = true;
+    state.restarting &= ~node_set_of(1);
+    state.alive |= node_set_of(1);
     periods_change(&periods, 400, &state);
     assert_int_equal(periods.count, 4);
     assert_true(periods.items[0].faulty && !periods.items[0].only_restarting);
     assert_true(periods.items[1].faulty && periods.items[1].only_restarting);
-    assert_true(periods.items[1].restarting[1] && !periods.items[1].restarting[0]);
+    assert_true(node_set_has(periods.items[1].restarting, 1) &&
+                !node_set_has(periods.items[1].restarting, 0));
     assert_true(periods.items[2].faulty && !periods.items[2].only_restarting);
     assert_false(periods.items[3].faulty || periods.items[3].only_restarting);
     periods_free(&periods);

@@ -333,7 +333,7 @@ static void the_nemesis_plays_faults_on_128_nodes(void **state)
             continue;
         size_t node = cluster_find_node(&rig.test->experiment.cluster, step->groups->members->name);
         for (size_t k = 0; k < 128; k++)
-            assert_int_equal(records[i].nodes[k], k == node);
+            assert_int_equal(node_set_has(records[i].nodes, k), k == node);
         struck_high |= node > 63;
     }
     assert_true(struck_high);

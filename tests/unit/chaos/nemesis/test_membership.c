@@ -33,7 +33,7 @@ static uint64_t now(void *context)
     return (START_MS + ((struct fake *)context)->now_ms) * NS_PER_MS;
 }
 
-static uint64_t next_voters(const struct fake *fake)
+static node_set next_voters(const struct fake *fake)
 {
     bool changes = fake->due_ms && fake->action <= EXPERIMENT_REMOVE;
     return fake->committed.voters ^ (uint64_t)changes << fake->subject;
@@ -113,14 +113,14 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     return 1;
 }
 
-static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
     struct fake *fake = context;
     (void)error;
     fake->wipes += step->wipes;
     for (size_t i = 0; i < NODES; i++)
-        if (nodes[i])
+        if (node_set_has(nodes, i))
             fake->states[i] = step->action == EXPERIMENT_KILL ? CLUSTER_DOWN : CLUSTER_RUNNING;
     return 0;
 }
@@ -310,12 +310,11 @@ static void a_side_holds_for_every_possible_membership(void **state)
     (void)state;
     for (unsigned code = 0; code < 6 * 6 * 6 * 6 * 6; code++) {
         unsigned sets[CHECK_NO_MEMBER + 1] = {0}, inside = 0;
-        bool group[NODES], wins = false, loses = false;
+        bool wins = false, loses = false;
         uint8_t members[NODES];
         for (unsigned i = 0, rest = code; i < NODES; i++, rest /= 6) {
-            group[i] = rest % 2;
             members[i] = (uint8_t)(rest / 2 % 3);
-            inside |= (unsigned)group[i] << i;
+            inside |= (rest % 2) << i;
             sets[members[i]] |= 1U << i;
         }
         for (unsigned some = 0; some < 1U << NODES; some++) {
@@ -325,9 +324,10 @@ static void a_side_holds_for_every_possible_membership(void **state)
             wins |= has_majority;
             loses |= !has_majority;
         }
-        assert_int_equal(check_side_of_group(group, members, NODES), !wins   ? CHECK_SIDE_MINORITY
-                                                                     : loses ? CHECK_SIDE_NONE
-                                                                             : CHECK_SIDE_MAJORITY);
+        assert_int_equal(check_side_of_group(inside, members, NODES), !wins ? CHECK_SIDE_MINORITY
+                                                                      : loses
+                                                                          ? CHECK_SIDE_NONE
+                                                                          : CHECK_SIDE_MAJORITY);
     }
 }
 

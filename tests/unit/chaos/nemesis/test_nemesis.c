@@ -159,14 +159,14 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     return true;
 }
 
-static int send_signal(void *context, const struct experiment_step *step, const bool *nodes,
+static int send_signal(void *context, const struct experiment_step *step, node_set nodes,
                        struct error *error)
 {
     struct fake *fake = context;
     (void)error;
     text_append(begin_call(fake), " %s", step_action_name(step->action));
     for (size_t i = 0; i < NODES; i++) {
-        if (!nodes[i])
+        if (!node_set_has(nodes, i))
             continue;
         text_append(&fake->calls, " n%zu", i + 1);
         fake->signalled_ms[i] = fake->now_ms;

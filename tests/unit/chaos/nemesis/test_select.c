@@ -51,7 +51,7 @@ static const char *play(struct trial *trial, const char *steps)
     struct select_view view = {
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
         .count = cluster->node_count,
-        .running = (select_bit(cluster->node_count) - 1) & ~trial->down & ~trial->paused,
+        .running = (node_set_of(cluster->node_count) - 1) & ~trial->down & ~trial->paused,
         .paused = trial->paused,
         .leader = 2,
     };
@@ -131,7 +131,7 @@ static void seeded_choices_have_their_size_and_vary(void **state)
         play(&trial, "split: leader,minority / majority");
         assert_int_equal(__builtin_popcountll((uint64_t)groups[0]), 2);
         assert_int_equal(groups[0] ^ groups[1], 31);
-        assert_true(select_has(groups[0], 2));
+        assert_true(node_set_has(groups[0], 2));
         companions |= groups[0];
         play(&trial, "split: +2 / n1,leader / follower");
         assert_int_equal(groups[0] ^ groups[1] ^ groups[2], 31);

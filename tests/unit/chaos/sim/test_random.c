@@ -217,7 +217,7 @@ static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void *
              seed, &played);
         assert_compare(played.result.record_count, >, 0);
         for (size_t i = 0; i < played.result.record_count; i++)
-            assert_false(played.result.records[i].nodes[1]);
+            assert_false(node_set_has(played.result.records[i].nodes, 1));
         for (size_t i = 0; i < played.result.periods.count; i++) {
             const struct check_period *period = &played.result.periods.items[i];
             assert_int_not_equal(period->side[1], CHECK_SIDE_MINORITY);
@@ -252,7 +252,7 @@ static void a_node_that_shuts_down_without_a_majority_is_restarted(void **state)
         assert_int_equal(played.code, 0);
         const struct periods *periods = &played.result.periods;
         for (size_t i = 0; i < 3; i++)
-            assert_true(periods->items[periods->count - 1].alive[i]);
+            assert_true(node_set_has(periods->items[periods->count - 1].alive, i));
         exits += played.result.exit_count;
         forget(&played);
     }
@@ -273,7 +273,7 @@ static void no_pattern_cancels_a_restart_or_reaches_into_the_quiet_time(void **s
             assert_false(result->records[i].step->wipes &&
                          result->records[i].step->at_ns >= 3 * NS_PER_S);
         for (size_t i = 0; i < 5; i++)
-            assert_true(result->periods.items[result->periods.count - 1].alive[i]);
+            assert_true(node_set_has(result->periods.items[result->periods.count - 1].alive, i));
         exits += result->exit_count;
         forget(&played);
     }

@@ -93,7 +93,7 @@ static void assert_exits(const struct test_exit *exits, size_t count, enum check
                          const char *summary)
 {
     static const char nodes[][RULESET_NAME_MAX] = {"n1", "n2", "n3", "n4", "n5"};
-    struct periods_state state = {.count = 5, .alive = {true, true, true, true, true}};
+    struct periods_state state = {.count = 5, .alive = node_set_all(5)};
     struct periods periods = {0};
     struct check_result found;
     for (size_t i = 0; i < 25; i++)
