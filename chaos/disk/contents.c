@@ -1,6 +1,7 @@
 /* The contents of files: a page cache above the medium. */
 #include "chaos/disk/internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -18,6 +19,7 @@ struct disk_page {
 static int load(const struct disk *disk, const struct disk_file *file, char *bytes, size_t length,
                 uint64_t offset, uint64_t limit)
 {
+    assert(limit <= file->durable_size);
     size_t stored = offset < limit ? MINIMUM(length, limit - offset) : 0;
     memset(bytes + stored, 0, length - stored);
     if (stored && disk->medium)
@@ -46,6 +48,7 @@ static int store_size(const struct disk *disk, struct disk_file *file, uint64_t 
 static int store(const struct disk *disk, struct disk_file *file, const struct disk_page *page,
                  size_t start, size_t length)
 {
+    assert(start + length <= DISK_PAGE && page->offset + start < file->size);
     uint64_t offset = page->offset + start, end = MINIMUM(offset + length, file->size);
     uint64_t size = end > file->durable_size ? end : file->durable_size;
     int code = disk->medium
@@ -66,6 +69,7 @@ static struct disk_page *find_page(const struct disk_file *file, uint64_t offset
 
 static void add_page(struct disk_file *file, struct disk_page *page)
 {
+    assert(page->offset % DISK_PAGE == 0 && !find_page(file, page->offset));
     size_t count = file->page_index.count;
     hash_table_at(&file->page_index, (int64_t)(page->offset / DISK_PAGE), (int64_t)count);
     ARRAY_APPEND(file->pages, count, page);
@@ -85,6 +89,7 @@ static void drop_pages(struct disk *disk, struct disk_file *file, uint64_t offse
         } else {
             free(disk->spare_page);
             disk->spare_page = pages[i];
+            assert(disk->cached_bytes >= DISK_PAGE);
             disk->cached_bytes -= DISK_PAGE;
         }
     }
@@ -104,6 +109,7 @@ void disk_revert_contents(struct disk *disk, struct disk_file *file)
 
 int disk_write_back(struct disk *disk, struct disk_file *file)
 {
+    assert(file->valid_size <= file->size && file->valid_size <= file->durable_size);
     int code = store_size(disk, file, file->valid_size);
     uint64_t cached_bytes = disk->cached_bytes;
     for (size_t i = 0; !code && i < file->page_index.count; i++)
@@ -144,6 +150,7 @@ int64_t disk_read(struct disk *disk, const struct disk_file *file, void *bytes, 
 static int write_page(struct disk *disk, struct disk_file *file, const char *bytes, size_t length,
                       uint64_t offset)
 {
+    assert(length > 0 && offset % DISK_PAGE + length <= DISK_PAGE);
     size_t start = offset % DISK_PAGE;
     struct disk_page *page = find_page(file, offset);
     if (!page) {

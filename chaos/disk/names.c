@@ -1,6 +1,7 @@
 /* The tree of names, and the lifetime of files. */
 #include "chaos/disk/internal.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -16,6 +17,7 @@ static struct disk_file *create_file(struct disk *disk, uint32_t mode)
 
 static void free_file(struct disk *disk, struct disk_file *file)
 {
+    assert(disk->files[file->number] == file);
     disk_revert_contents(disk, file);
     for (size_t i = 0; i < file->entry_count; i++)
         free(file->entries[i].name);
@@ -46,6 +48,7 @@ void disk_free(struct disk *disk)
     for (size_t i = 0; i < disk->file_count; i++)
         if (disk->files[i])
             free_file(disk, disk->files[i]);
+    assert(disk->cached_bytes == 0);
     free(disk->files);
     free(disk->changed);
     free(disk->spare_page);
@@ -131,6 +134,7 @@ static void set_name(struct disk *disk, struct disk_file *directory, const char 
     if (file)
         file->links++;
     if (old) {
+        assert(old->links > 0);
         old->links--;
         disk_release(disk, old, 0);
     }
@@ -265,5 +269,6 @@ uint64_t disk_revert_names(struct disk *disk)
         if (disk->files[i] && !disk->files[i]->durable_links)
             free_file(disk, disk->files[i]);
     disk_commit_names(disk, NULL); /* This only empties the list of changes. */
+    assert(disk->changed_count == 0);
     return undone;
 }

@@ -7,6 +7,7 @@
  * queue at that time, so that a waiting step does not prolong other faults. A `heal: all` or a
  * `clear: all` that also ends other faults has to stay in its place, so each overdue fault gets an
  * automatic end instead. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -26,6 +27,7 @@ static bool find_node_fault(const struct nemesis *nemesis, size_t node, enum exp
 
 bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *end)
 {
+    assert(end->is_automatic && end->fault < nemesis->played);
     struct experiment_step *step = end->owned_step;
     if (!step->groups) {
         for (size_t i = 0; i < nemesis->rule_count; i++) {
@@ -49,6 +51,7 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     const struct nemesis_record *record = &nemesis->records[fault];
     struct experiment_step *step = memory_allocate_zeroed(1, sizeof(*step));
     struct text text = {0};
+    assert(fault < nemesis->played && step_type_of(record->step->action)->ended_by);
     text_append(&text, "end of %s", record->step->text);
     step->at_ns = at_ns;
     step->action = step_type_of(record->step->action)->ended_by->action;

@@ -7,6 +7,7 @@
  * Every change of the active faults begins a new period. A fault counts from the moment at which
  * the cluster confirms it, and ends at the moment at which its end is requested. A period therefore
  * never claims more of a fault than there was. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,6 +92,7 @@ const struct periods *nemesis_periods(const struct nemesis *nemesis)
 void nemesis_set_proof(struct nemesis *nemesis, size_t index, enum nemesis_proof proof,
                        const char *evidence)
 {
+    assert(index < nemesis->played);
     const struct nemesis_events *events = &nemesis->setup.events;
     struct nemesis_record *record = &nemesis->records[index];
     bool is_new = record->proof != proof;
@@ -119,6 +121,7 @@ void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 {
     if (nemesis->finished)
         return;
+    assert(!(nemesis->state.alive & nemesis->state.restarting));
     nemesis_derive_cuts(nemesis);
     nemesis->state.faults += nemesis->membership && nemesis->membership->is_changing;
     for (size_t i = 0; i < nemesis->state.count; i++)
@@ -205,6 +208,7 @@ void nemesis_note_exits(struct nemesis *nemesis)
     struct cluster_exit exit;
     while (nemesis->cluster->poll_exit && nemesis->cluster->poll_exit(nemesis->context, &exit)) {
         size_t node = exit.node;
+        assert(node < nemesis->state.count);
         bool disk_failed = nemesis_disk_has_failed(nemesis, node);
         struct nemesis_exit found = {exit.at_ns, node,
                                      .excused = disk_failed || is_excused(nemesis, &exit)};

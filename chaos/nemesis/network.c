@@ -1,5 +1,6 @@
 /* The partitions and faults of a run. Steps stage their changes here, and nemesis_commit hands them
  * to the cluster as one change. */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -43,6 +44,7 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
 static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
                    struct error *error)
 {
+    assert(rule->stage != RULE_STAGED);
     struct text evidence = {0};
     uint64_t asked_ns = nemesis_now(nemesis);
     rule->rule.is_ending = last;
@@ -68,6 +70,7 @@ int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error)
 
 struct cluster_rule *nemesis_stage_rule(struct nemesis *nemesis, size_t record)
 {
+    assert(step_changes_network(nemesis->records[record].step->action));
     nemesis->rules =
         memory_resize(nemesis->rules, nemesis->rule_count + 1, sizeof(*nemesis->rules));
     struct nemesis_rule *staged = &nemesis->rules[nemesis->rule_count++];

@@ -8,6 +8,7 @@
  * late moves the origin, which postpones the rest of the timeline, so that its fault keeps its
  * length. The faults that are active by then keep theirs, too, because their ends may overtake the
  * queue (ends.c). */
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,7 @@
 /* Moves a record of the queue to an earlier place in it. */
 static void move_forward(struct nemesis *nemesis, size_t from, size_t to)
 {
+    assert(nemesis->played <= to && to <= from && from < nemesis->record_count);
     struct nemesis_record record = nemesis->records[from];
     memmove(&nemesis->records[to + 1], &nemesis->records[to], (from - to) * sizeof(record));
     nemesis->records[to] = record;
@@ -60,6 +62,7 @@ uint64_t nemesis_timeline_ns(const struct nemesis *nemesis)
 
 static void discard(struct nemesis *nemesis, size_t index)
 {
+    assert(index >= nemesis->played && nemesis->records[index].is_automatic);
     nemesis_free_record(&nemesis->records[index]);
     memmove(&nemesis->records[index], &nemesis->records[index + 1],
             (--nemesis->record_count - index) * sizeof(*nemesis->records));
@@ -99,6 +102,7 @@ static uint64_t postponement(const struct nemesis *nemesis, const struct nemesis
 /* Completes each step that has begun and whose signals are confirmed. */
 static int complete_steps(struct nemesis *nemesis, struct error *error)
 {
+    assert(nemesis->completed <= nemesis->played && nemesis->played <= nemesis->record_count);
     const struct nemesis_events *events = &nemesis->setup.events;
     for (size_t i = nemesis->completed; i < nemesis->played; i++) {
         struct nemesis_record *record = &nemesis->records[i];
@@ -263,6 +267,7 @@ static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
+    assert(!nemesis->finished);
     int code = nemesis_observe(nemesis, error);
     size_t played;
     *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;

@@ -5,6 +5,7 @@
  * draws decides what a seed means, and must not change. */
 #include "chaos/nemesis/select.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
 
@@ -239,6 +240,7 @@ static void fill_shape(struct resolver *resolver)
     shape->node_count = resolver->view->count;
     for (size_t place = resolver->step->groups[0].count; place < shape->node_count; place++) {
         node_set node = draw(resolver, resolver->all & ~resolver->taken, 1);
+        assert(node_set_count(node) == 1);
         shape->row[place] = (uint8_t)node_set_first(node);
         resolver->taken |= node;
     }
@@ -290,6 +292,7 @@ int select_step(const struct experiment_step *step, const struct select_view *vi
                 struct select_memory *memory, struct random_stream *stream,
                 struct selection *selection, struct error *error)
 {
+    assert(view->count <= NODE_SET_MAX && step->group_count <= EXPERIMENT_NODES_MAX);
     struct resolver resolver = {.step = step,
                                 .view = view,
                                 .before = memory,
@@ -310,6 +313,7 @@ int select_step(const struct experiment_step *step, const struct select_view *vi
         return code;
     if (step->shape)
         fill_shape(&resolver);
+    assert(!(resolver.taken & ~resolver.all));
     if (step_uses(step, EXPERIMENT_NODE_ALL))
         resolver.after.rest = resolver.all & ~resolver.taken;
     if (step_type_of(step->action)->memory == STEP_REMEMBERED)

@@ -4,6 +4,7 @@
  * has room. The next event is the earlier of the array's first and the heap's first. */
 #include "chaos/sim/events.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "proxy/base/array.h"
@@ -44,6 +45,7 @@ void sim_events_add(struct sim_events *events, uint64_t at_ns, sim_event_fn *run
 
 static void remove_from_heap(struct sim_events *events)
 {
+    assert(events->late_count > 0);
     struct sim_event last = events->late[--events->late_count];
     size_t at = 0, below;
     while ((below = 2 * at + 1) < events->late_count) {
@@ -84,6 +86,7 @@ bool sim_events_step(struct sim_events *events, uint64_t until_ns)
     }
     struct sim_event event = *first;
     sim_events_remove(events, first);
+    assert(event.at_ns >= events->now_ns);
     events->now_ns = event.at_ns;
     event.run(event.object, event.number);
     return true;

@@ -2,6 +2,7 @@
  * duplicate and reorder packets. The transport decides how long the wire takes. */
 #include "chaos/sim/network.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +50,7 @@ static void free_packet(struct sim_packet *packet)
 {
     struct sim_network *network = packet->link->network;
     if (packet->datagram) {
+        assert(network->datagram_bytes >= sizeof(*packet) + packet->datagram->length);
         network->datagram_bytes -= sizeof(*packet) + packet->datagram->length;
         free(packet->datagram);
         packet->datagram = NULL;
@@ -61,6 +63,7 @@ static void arrive(void *object, uint64_t number)
 {
     struct sim_packet *packet = object;
     (void)number;
+    assert(packet->sent_ns <= packet->link->network->events->now_ns);
     packet->link->network->transport->arrive(packet);
     free_packet(packet);
 }
@@ -88,6 +91,7 @@ static void sink_drop(void *context, struct fault_unit *unit, enum fault_cause c
 
 static void sink_touched(void *context, uint16_t slot)
 {
+    assert(slot < RULESET_FAULTS_MAX);
     ((struct sim_link *)context)->network->touched[slot]++;
 }
 

@@ -9,6 +9,7 @@
  * that sync (see raftkv.c).
  *
  * A node that fails an assertion, or that never finishes its work, crashes like a real process. */
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -155,6 +156,7 @@ static void lose_power(void *object)
 
 static void take_turn(struct sim_node *node)
 {
+    assert(node->state == SIM_RUNNING && node->system);
     struct sim_world *world = node->world;
     struct call call = {.node = node};
     sim_timer_set(&node->soon, SIM_NEVER);
@@ -274,6 +276,7 @@ static bool outlet_reaches(void *context, size_t to)
 
 int sim_node_start(struct sim_node *node, struct error *error)
 {
+    assert(node->state == SIM_DOWN && !node->first_mail);
     struct sim_world *world = node->world;
     uint64_t key = random_key_fold(random_key_fold_text(world->setup->seed, "start"), node->index);
     struct sim_node_setup setup = {
@@ -327,6 +330,7 @@ void sim_node_kill(struct sim_node *node)
 
 void sim_node_stop(struct sim_node *node, uint64_t within_ns)
 {
+    assert(node->state == SIM_RUNNING);
     struct sim_world *world = node->world;
     node->stop_began_ns = sim_now(world);
     if (!world->system->begin_stop) {
@@ -351,6 +355,7 @@ static void create_disk(struct sim_node *node)
 /* A lasting disk fault belongs to the device, so it stays. */
 void sim_node_wipe(struct sim_node *node)
 {
+    assert(node->state == SIM_DOWN);
     void *old = node->disk;
     const struct sim_disk *old_files = node->files;
     create_disk(node);
@@ -363,6 +368,7 @@ void sim_node_wipe(struct sim_node *node)
 
 void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault)
 {
+    assert(node->files);
     node->power_lost_ns = sim_now(node->world);
     node->power_loss = *fault;
     node->power_loss.seed += node->index;
@@ -376,12 +382,14 @@ void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault)
 
 void sim_node_pause(struct sim_node *node)
 {
+    assert(node->state == SIM_RUNNING && !node->first_mail);
     node->state = SIM_PAUSED;
     show(node);
 }
 
 void sim_node_resume(struct sim_node *node)
 {
+    assert(node->state == SIM_PAUSED);
     node->state = SIM_RUNNING;
     show(node);
     for (struct sim_mail *mail = take_mail(node), *next; mail; mail = next) {

@@ -9,6 +9,7 @@
  * before the next step of the experiment's own timeline, and before the quiet time. */
 #include "chaos/nemesis/random/generator.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -129,6 +130,7 @@ const struct experiment_step *generator_add(struct generator *generator,
                                             struct experiment_step step, node_set victims,
                                             node_set first, node_set second)
 {
+    assert(!((victims | first | second) & ~generator->all));
     struct nemesis *nemesis = generator->nemesis;
     bool is_network = step_is_partition(step.action) || step_has_link_fault(step.action);
     bool has_two_groups = is_network && !step.shape;
@@ -398,6 +400,7 @@ struct generator *generator_create(struct nemesis *nemesis)
     uint64_t interval_ns = options->interval_ns;
     generator->nemesis = nemesis;
     generator->options = options;
+    assert(pattern_count <= PATTERNS_MAX);
     generator->pattern_count = pattern_count;
     unsigned unused = nemesis_optional_kinds() & ~options->kinds;
     while (unused >> patterns[generator->pattern_count - 1].kind & 1)

@@ -1,5 +1,6 @@
 /* The step `run`. It is done as soon as its commands have started, so it holds back no other step.
  * Its proof stays pending until all of them have ended. */
+#include <assert.h>
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
@@ -33,6 +34,7 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
     int code = nemesis->cluster->poll_command(nemesis->context, record->step, node, &evidence);
     if (code != -EAGAIN) {
         record->commands &= ~node_set_of(node);
+        assert(nemesis->command_count > 0);
         nemesis->command_count--;
     }
     if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)

@@ -1,5 +1,6 @@
 /* Sets and ends the disk faults of nodes, and settles their proofs. A step is proved if it has had
  * an effect on any of its nodes. A power loss is a signal, and is played in process.c. */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 
@@ -47,6 +48,7 @@ void nemesis_settle_disk(struct nemesis *nemesis, size_t index)
 int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t index,
                      const struct disk_fault *fault, struct error *error)
 {
+    assert(disk_fault_lasts(fault->kind));
     struct text unused = {0};
     uint64_t asked_ns = nemesis_now(nemesis);
     nemesis_settle_disk(nemesis, index);

@@ -9,6 +9,7 @@
  * Like `run`, such a step holds back no other step. Its request goes to the leader, and is repeated
  * until the nodes show its effect or its time is over. All of this happens at fixed times, so that
  * a replay does the same at the same moments. */
+#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -109,6 +110,7 @@ static void conclude(struct nemesis *nemesis, struct nemesis_request *request, b
 {
     struct nemesis_record *record = &nemesis->records[request->record];
     enum nemesis_proof proof = has_effect ? record->proof : NEMESIS_UNPROVED;
+    assert(request->deadline_ns && node_set_has(record->subjects, request->subject));
     request->deadline_ns = 0;
     record->subjects &= ~node_set_of(request->subject);
     if (proof == NEMESIS_PENDING && !record->subjects)

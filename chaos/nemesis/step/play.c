@@ -1,6 +1,7 @@
 /* Selects the nodes of a step and passes it to its player. schedule.c decides when. */
 #include "chaos/nemesis/step/play.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
@@ -87,6 +88,7 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
  * damages the same bytes, whichever other steps it has. */
 static void name_step(struct play *play)
 {
+    assert(!play->record->named);
     struct experiment_step *named =
         selection_name_step(play->step, &play->selection, play->view.nodes);
     struct random_stream stream = select_stream(~play->nemesis->setup.seed, play->record->number);

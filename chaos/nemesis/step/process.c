@@ -1,4 +1,5 @@
 /* Plays the steps that signal the processes of nodes, and waits for their confirmation. */
+#include <assert.h>
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
@@ -77,6 +78,7 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     enum experiment_action action = record->step->action;
     uint64_t effect_ns = outcome->effect_ns ? outcome->effect_ns : nemesis_now(nemesis);
     record->effect_ns = effect_ns > record->effect_ns ? effect_ns : record->effect_ns;
+    assert(nemesis->nodes[node].unconfirmed && node_set_has(record->nodes, node));
     nemesis->nodes[node].unconfirmed = false;
     node_set_put(&nemesis->state.alive, node,
                  step_type_of(action)->signal.result == STEP_NODE_CONTINUES);
