@@ -59,8 +59,8 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     int code =
-        template_expand_words(section, places, node, cluster->nodes[node].directory,
-                              &section->client.command, "cluster.client.command", words, error);
+        placeholders_expand_words(section, places, node, cluster->nodes[node].directory,
+                                  &section->client.command, "cluster.client.command", words, error);
     if (code < 0)
         return code;
     char *program =
@@ -84,15 +84,15 @@ static int add_answerer(const struct real_cluster *cluster, const struct experim
     if (length < 0)
         return error_set(error, -errno, "can't find the path of sever itself: %s", strerror(errno));
     self[length] = '\0';
-    int code = template_encode_variables(section, places, node, cluster->nodes[node].directory,
-                                         &variables, error);
+    int code = placeholders_encode_variables(section, places, node, cluster->nodes[node].directory,
+                                             &variables, error);
     if (code < 0)
         return code;
     char *questions = answer_encode(
         client, variables, workload_type_of(cluster->experiment->workload.kind)->reads_lists);
-    template_add_word(words, memory_copy_text(self));
-    template_add_word(words, memory_copy_text(ANSWER_COMMAND));
-    template_add_word(environment, join(ANSWER_ENVIRONMENT, "=", questions));
+    placeholders_add_word(words, memory_copy_text(self));
+    placeholders_add_word(words, memory_copy_text(ANSWER_COMMAND));
+    placeholders_add_word(environment, join(ANSWER_ENVIRONMENT, "=", questions));
     free(questions);
     return 0;
 }
@@ -100,9 +100,9 @@ static int add_answerer(const struct real_cluster *cluster, const struct experim
 void cluster_add_client_environment(char ***environment)
 {
     if (driver_user())
-        template_add_word(environment, join("SEVER_USER", "=", driver_user()));
+        placeholders_add_word(environment, join("SEVER_USER", "=", driver_user()));
     if (driver_password())
-        template_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
+        placeholders_add_word(environment, join("SEVER_PASSWORD", "=", driver_password()));
     environment_inherit(NULL, environment);
 }
 
@@ -127,9 +127,9 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     char own[PATH_MAX], **words = NULL, **environment = NULL;
-    int code = template_expand_pairs(section, places, node, cluster->nodes[node].directory,
-                                     client->environment, client->environment_count,
-                                     "cluster.client.environment", &environment, error);
+    int code = placeholders_expand_pairs(section, places, node, cluster->nodes[node].directory,
+                                         client->environment, client->environment_count,
+                                         "cluster.client.environment", &environment, error);
     if (code == 0)
         code = client->command.count
                    ? expand_command(cluster, places, node, &words, error)
@@ -244,8 +244,8 @@ void cluster_append_client_words(const struct real_cluster *cluster, struct text
 
 static void free_place(struct programs_place *place)
 {
-    template_free_words(place->arguments);
-    template_free_words(place->environment);
+    placeholders_free_words(place->arguments);
+    placeholders_free_words(place->environment);
     free(place->log_path);
     free(place->own_log_path);
 }

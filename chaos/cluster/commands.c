@@ -39,13 +39,13 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     if (host)
         memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
     for (size_t i = 0; i < words.count; i++)
-        template_add_word(&words.items, step_type_of(step->action)->family == STEP_COMMAND
-                                            ? step_name_leader(step->command.items[i], leader)
-                                            : memory_copy_text(step->command.items[i]));
-    int code = template_expand_words(&cluster->experiment->cluster, places, host ? 0 : node,
-                                     host ? cluster->directory : cluster->nodes[node].directory,
-                                     &words, "command", arguments, error);
-    template_free_words(words.items);
+        placeholders_add_word(&words.items, step_type_of(step->action)->family == STEP_COMMAND
+                                                ? step_name_leader(step->command.items[i], leader)
+                                                : memory_copy_text(step->command.items[i]));
+    int code = placeholders_expand_words(&cluster->experiment->cluster, places, host ? 0 : node,
+                                         host ? cluster->directory : cluster->nodes[node].directory,
+                                         &words, "command", arguments, error);
+    placeholders_free_words(words.items);
     if (code < 0)
         return code;
     char *program = cluster_find_program(cluster, (*arguments)[0], error);
@@ -61,7 +61,7 @@ int commands_check(const struct real_cluster *cluster, const struct experiment_s
 {
     char **arguments = NULL;
     int code = expand(cluster, step, node, cluster_node_name(cluster, 0), &arguments, error);
-    template_free_words(arguments);
+    placeholders_free_words(arguments);
     return code;
 }
 
@@ -72,12 +72,12 @@ int commands_replace(struct real_cluster *cluster, const struct experiment_step 
     char **arguments = NULL;
     int code = expand(cluster, step, i, "", &arguments, error);
     if (code < 0) {
-        template_free_words(arguments);
+        placeholders_free_words(arguments);
         return code;
     }
     for (size_t k = 0; k < cluster->extra_count; k++)
-        template_add_word(&arguments, memory_copy_text(cluster->extra_arguments[k]));
-    template_free_words(node->arguments);
+        placeholders_add_word(&arguments, memory_copy_text(cluster->extra_arguments[k]));
+    placeholders_free_words(node->arguments);
     node->arguments = arguments;
     struct clock_program program = clock_program_inspect_path(arguments[0]);
     node->clock.insist = node->clock.page && (program.is_static || program.is_go);
@@ -119,7 +119,7 @@ int commands_start(struct real_cluster *cluster, const struct experiment_step *s
         code = host ? start_on_host(cluster, arguments, command, error)
                     : cluster_launch_beside(cluster, &cluster->nodes[node], arguments,
                                             command->log_path, true, &command->process, error);
-    template_free_words(arguments);
+    placeholders_free_words(arguments);
     return code;
 }
 

@@ -35,7 +35,7 @@ void environment_put_first(const char *variable, const char *value, char ***word
         free(*place);
         *place = memory_copy_text(text_get(&word));
     } else {
-        template_add_word(words, memory_copy_text(text_get(&word)));
+        placeholders_add_word(words, memory_copy_text(text_get(&word)));
     }
     text_free(&word);
 }
@@ -43,7 +43,7 @@ void environment_put_first(const char *variable, const char *value, char ***word
 static void add(char ***words, const char *word)
 {
     if (!environment_has(*words, word))
-        template_add_word(words, memory_copy_text(word));
+        placeholders_add_word(words, memory_copy_text(word));
 }
 
 static void add_value(char ***words, const char *key, const char *value)

@@ -86,8 +86,9 @@ static int make_file(struct real_cluster *cluster, size_t i, const char *name, s
     text_append(&to, "%s/%s", node->directory, slash ? slash + 1 : name);
     int code = read_template(text_get(&from), &content, error);
     if (code == 0) {
-        code = template_expand_file(&cluster->experiment->cluster, cluster->places, i,
-                                    node->directory, name, text_get(&content), &expanded, error);
+        code =
+            placeholders_expand_file(&cluster->experiment->cluster, cluster->places, i,
+                                     node->directory, name, text_get(&content), &expanded, error);
         if (code < 0)
             error_prefix_place(error, text_get(&from));
     }
@@ -109,8 +110,8 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    struct error *error)
 {
     const struct cluster_node *node = &cluster->nodes[i];
-    int code = template_expand_words(&cluster->experiment->cluster, cluster->places, i,
-                                     node->directory, words, what, arguments, error);
+    int code = placeholders_expand_words(&cluster->experiment->cluster, cluster->places, i,
+                                         node->directory, words, what, arguments, error);
     if (code < 0)
         return code;
     char *program = cluster_find_program(cluster, (*arguments)[0], error);
@@ -158,11 +159,11 @@ void cluster_launch_free(struct cluster_node *node)
 {
     cluster_launch_kill_also(node);
     for (size_t k = 0; k < node->also_count; k++) {
-        template_free_words(node->also[k].arguments);
+        placeholders_free_words(node->also[k].arguments);
         free(node->also[k].log_path);
     }
     free(node->also);
-    template_free_words(node->init);
+    placeholders_free_words(node->init);
     free(node->init_log);
 }
 

@@ -47,7 +47,7 @@ static void add_variable(char ***environment, const char *prefix, const char *na
         text_append(&word, "%c",
                     isalnum((unsigned char)*name) ? toupper((unsigned char)*name) : '_');
     text_append(&word, "=%s", value);
-    template_add_word(environment, word.data);
+    placeholders_add_word(environment, word.data);
 }
 
 static char **make_environment(const struct real_cluster *cluster,
@@ -78,8 +78,8 @@ static int expand(const struct real_cluster *cluster, const struct template_plac
 {
     static const char what[] = "workload.command";
     int code =
-        template_expand_words(&cluster->experiment->cluster, places, 0, cluster->directory,
-                              &cluster->experiment->workload.command, what, arguments, error);
+        placeholders_expand_words(&cluster->experiment->cluster, places, 0, cluster->directory,
+                                  &cluster->experiment->workload.command, what, arguments, error);
     if (code < 0)
         return code;
     char *program = cluster_find_client_program(cluster, (*arguments)[0], what, error);
@@ -108,8 +108,8 @@ int cluster_start_load(struct real_cluster *cluster, struct error *error)
         .privileged = cluster->experiment->cluster.privileged};
     if (code == 0)
         code = process_start(&setup, &cluster->load, error);
-    template_free_words(arguments);
-    template_free_words(environment);
+    placeholders_free_words(arguments);
+    placeholders_free_words(environment);
     text_free(&log);
     return code;
 }

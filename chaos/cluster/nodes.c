@@ -89,7 +89,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
                                          wanted && (program.is_static || program.is_go)};
     environment_put_first("LD_PRELOAD", library, words);
     environment_put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION, words);
-    template_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
+    placeholders_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
 }
 
 int cluster_make_directories(struct real_cluster *cluster, size_t i, struct error *error)
@@ -115,12 +115,12 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     struct cluster_node *node = &cluster->nodes[i];
     int code = cluster_make_directories(cluster, i, error);
     if (code == 0)
-        code = template_expand_words(described, cluster->places, i, node->directory,
-                                     &described->launches[i].command, "cluster.command",
-                                     &node->arguments, error);
+        code = placeholders_expand_words(described, cluster->places, i, node->directory,
+                                         &described->launches[i].command, "cluster.command",
+                                         &node->arguments, error);
     if (code == 0)
-        code = template_expand_environment(described, cluster->places, i, node->directory,
-                                           &node->environment, error);
+        code = placeholders_expand_environment(described, cluster->places, i, node->directory,
+                                               &node->environment, error);
     if (code < 0)
         return code;
     char *program = cluster_find_program(cluster, node->arguments[0], error);
@@ -131,7 +131,7 @@ static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct
     free(node->arguments[0]);
     node->arguments[0] = program;
     for (size_t k = 0; k < cluster->extra_count; k++)
-        template_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
+        placeholders_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
     add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
     environment_inherit(cluster->user ? described->user : NULL, &node->environment);
     return cluster_launch_prepare(cluster, i, error);
@@ -158,8 +158,8 @@ void cluster_free_nodes(struct real_cluster *cluster)
         struct cluster_node *node = &cluster->nodes[i];
         process_kill(&node->process);
         cluster_launch_free(node);
-        template_free_words(node->arguments);
-        template_free_words(node->environment);
+        placeholders_free_words(node->arguments);
+        placeholders_free_words(node->environment);
         free(node->clock.page);
         free(node->listeners);
         free(node->directory);

@@ -112,7 +112,7 @@ static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struc
                                               &log, error);
     if (code == 0)
         code = run_once(cluster, arguments, log, deadline_ns, error);
-    template_free_words(arguments);
+    placeholders_free_words(arguments);
     free(log);
     return code;
 }

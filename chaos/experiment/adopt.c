@@ -142,7 +142,7 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
-int reader_read_adopt(const struct reader *reader, const struct document_node *cluster)
+int experiment_read_adopt(const struct reader *reader, const struct document_node *cluster)
 {
     const struct document_node *pods = document_get(cluster, "kubernetes");
     const struct document_node *node = pods ?: document_get(cluster, "adopt");
@@ -166,7 +166,7 @@ static bool names_prefix(const struct document_node *node)
 }
 
 /* To find out later would be too late: the look whether a queue is empty takes its messages out. */
-int reader_check_own_keys(const struct reader *reader, const struct document_node *cluster)
+int experiment_check_own_keys(const struct reader *reader, const struct document_node *cluster)
 {
     const struct experiment *experiment = reader->experiment;
     const struct document_node *client = document_get(cluster, "client");

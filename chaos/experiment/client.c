@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/type.h"
-#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 
 enum { CLIENT_WORDS_MAX = 256, ENVIRONMENT_MAX = 128, HEADERS_MAX = 32 };
@@ -100,7 +100,7 @@ static int read_text(const struct reader *reader, const struct document_node *no
     if (strlen(node->text) > READER_ARGUMENT_MAX)
         return reader_refuse(reader, node, "%s is longer than %d bytes", what, READER_ARGUMENT_MAX);
     *text = memory_copy_text(node->text);
-    int result = reader_check_template_with(reader, node, node->text, more);
+    int result = experiment_check_template_with(reader, node, node->text, more);
     return result ? result : check_operation(reader, node, more);
 }
 
@@ -142,7 +142,7 @@ static int read_command(const struct reader *reader, const struct document_node 
 {
     struct experiment_words *words = &reader->experiment->cluster.client.command;
     struct document scratch = {0};
-    int result = typing_split_command(reader, &node, &scratch);
+    int result = shorthand_split_command(reader, &node, &scratch);
     if (!result)
         result = reader_check_list(reader, node, "command", 1, CLIENT_WORDS_MAX);
     if (!result)
@@ -242,8 +242,8 @@ static int check_http_keys(const struct reader *reader, const struct document_no
     return reader_check_map(reader, node, "an HTTP request", keys, METHODS + 2, 0);
 }
 
-int reader_read_request(const struct reader *reader, const struct document_node *node,
-                        struct experiment_request *request)
+int experiment_read_request(const struct reader *reader, const struct document_node *node,
+                            struct experiment_request *request)
 {
     const char *const *none = variables[EXPERIMENT_REQUEST_READY];
     return node->kind == DOCUMENT_MAP
@@ -251,8 +251,8 @@ int reader_read_request(const struct reader *reader, const struct document_node 
                : read_template(reader, node, "a shell command", none, &request->command);
 }
 
-int reader_check_regex(const struct reader *reader, const struct document_node *node,
-                       const char *text)
+int experiment_check_regex(const struct reader *reader, const struct document_node *node,
+                           const char *text)
 {
     char why[100];
     regex_t compiled;
@@ -272,7 +272,7 @@ static int read_pattern(const struct reader *reader, const struct document_node 
     const char *text;
     int result = reader_line(reader, node, patterns[which], READER_ARGUMENT_MAX, &text);
     if (!result)
-        result = reader_check_regex(reader, node, text);
+        result = experiment_check_regex(reader, node, text);
     if (result)
         return result;
     reader->experiment->cluster.client.patterns[which] = memory_copy_text(text);
@@ -285,11 +285,12 @@ static bool request_uses(const struct reader *reader, unsigned request_kind, con
         &reader->experiment->cluster.client.requests[request_kind];
     const char *const *more = variables[request_kind];
     if (request->command)
-        return reader_template_uses(reader, request->command, true, more, name);
-    bool uses = reader_template_uses(reader, request->url, false, more, name) ||
-                (request->body && reader_template_uses(reader, request->body, false, more, name));
+        return experiment_template_uses(reader, request->command, true, more, name);
+    bool uses =
+        experiment_template_uses(reader, request->url, false, more, name) ||
+        (request->body && experiment_template_uses(reader, request->body, false, more, name));
     for (size_t i = 0; i < request->header_count; i++)
-        uses |= reader_template_uses(reader, request->headers[i].value, false, more, name);
+        uses |= experiment_template_uses(reader, request->headers[i].value, false, more, name);
     return uses;
 }
 
@@ -344,7 +345,7 @@ static int read_requests(const struct reader *reader, const struct document_node
 
 /* ---- the section ----------------------------------------------------------------------------- */
 
-int reader_read_client(const struct reader *reader, const struct document_node *cluster)
+int experiment_read_client(const struct reader *reader, const struct document_node *cluster)
 {
     const struct document_node *node = document_get(cluster, "client");
     struct experiment_cluster *here = &reader->experiment->cluster;
@@ -426,7 +427,7 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                                "at least one of them");
 }
 
-int reader_check_client(const struct reader *reader, const struct document_node *workload)
+int experiment_check_client(const struct reader *reader, const struct document_node *workload)
 {
     const bool *answers = reader->experiment->cluster.client.answers;
     if (reader->experiment->cluster.system != EXPERIMENT_CLIENT)

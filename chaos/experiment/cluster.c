@@ -102,7 +102,8 @@ static int read_environment(const struct reader *reader, const struct document_n
         if (value->kind != DOCUMENT_SCALAR || strlen(value->text) > READER_ARGUMENT_MAX)
             return reader_refuse(reader, value, "%.60s must be a string of at most %d bytes",
                                  key->text, READER_ARGUMENT_MAX);
-        result = reader_check_template(reader, value, value->text, cluster->peer_template != NULL);
+        result =
+            experiment_check_template(reader, value, value->text, cluster->peer_template != NULL);
         cluster->environment[cluster->environment_count++] =
             (struct experiment_pair){memory_copy_text(key->text), memory_copy_text(value->text)};
     }
@@ -285,9 +286,9 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"private", read_private},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
-                 {"disk", reader_read_disk_options},
+                 {"disk", experiment_read_disk_options},
                  {"privileged", read_privileged},
-                 {"membership", reader_read_membership}};
+                 {"membership", experiment_read_membership}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
         const struct document_node *part = document_get(cluster, parts[i].key);
@@ -310,7 +311,7 @@ static int check_start(const struct reader *reader, const struct document_node *
                                "it can wait for them to open");
 }
 
-int reader_read_cluster(const struct reader *reader, const struct document_node *node)
+int experiment_read_cluster(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {
         "nodes",         "command",    "ports",      "peers",  "environment",
@@ -332,7 +333,7 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
     if (!result && !adopts)
         result = reader_check_map(reader, node, "the cluster", keys, KEYS, REQUIRED);
     if (!result)
-        result = adopts ? reader_read_adopt(reader, node)
+        result = adopts ? experiment_read_adopt(reader, node)
                         : read_nodes(reader, document_get(node, "nodes"));
     if (!result)
         result = read_ports(reader, node);
@@ -341,7 +342,7 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
         result = reader_line(reader, part, "peers", READER_ARGUMENT_MAX, &text);
         if (!result) {
             cluster->peer_template = memory_copy_text(text);
-            result = reader_check_template(reader, part, text, false);
+            result = experiment_check_template(reader, part, text, false);
         }
     }
     part = result ? NULL : document_get(node, "leader");
@@ -351,11 +352,11 @@ int reader_read_cluster(const struct reader *reader, const struct document_node 
             cluster->leader_line = memory_copy_text(text);
     }
     if (!result && !adopts)
-        result = reader_read_launches(reader, node);
+        result = experiment_read_launches(reader, node);
     if (!result)
         result = read_optional(reader, node);
     if (!result)
-        result = reader_read_client(reader, node);
+        result = experiment_read_client(reader, node);
     const char *usual = system_type_of(cluster->system)->leader_line;
     if (adopts && usual && !cluster->leader_line)
         cluster->leader_line = memory_copy_text(usual);

@@ -65,7 +65,8 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
 {
     const struct document_node *cluster = document_get(root, "cluster");
     const struct document_node *workload = document_get(root, "workload");
-    experiment->cluster.speaks = !reader_lacks_clients(root) || document_get(cluster, "system") ||
+    experiment->cluster.speaks = !experiment_lacks_clients(root) ||
+                                 document_get(cluster, "system") ||
                                  document_get(cluster, "leader") || document_get(cluster, "client");
     if (!experiment->cluster.speaks)
         experiment->cluster.system = EXPERIMENT_CLIENT;
@@ -95,24 +96,24 @@ static int read_sections(const struct reader *reader, const struct document_node
     const struct experiment *experiment = reader->experiment;
     const struct document_node *cluster = document_get(root, "cluster"), *node;
     struct document defaults = {0};
-    int result = reader_read_cluster(reader, cluster);
+    int result = experiment_read_cluster(reader, cluster);
     if (!result && (node = document_get(root, "nemesis")))
-        result = reader_read_nemesis(reader, node);
+        result = experiment_read_nemesis(reader, node);
     node = document_get(root, "workload");
-    if (!result && reader_lacks_clients(root))
-        result = reader_read_other_load(reader, root);
+    if (!result && experiment_lacks_clients(root))
+        result = experiment_read_other_load(reader, root);
     else if (!result)
-        result = reader_read_workload(
+        result = experiment_read_workload(
             reader, node ? node : nemesis_default_workload(experiment, &defaults));
-    if (!result && !reader_lacks_clients(root))
-        result = reader_check_own_keys(reader, cluster);
+    if (!result && !experiment_lacks_clients(root))
+        result = experiment_check_own_keys(reader, cluster);
     if (!result && (node = document_get(root, "probes")))
-        result = reader_read_probes(reader, node);
+        result = experiment_read_probes(reader, node);
     if (!result && (node = document_get(root, "timeline")))
-        result = reader_read_timeline(reader, node);
+        result = experiment_read_timeline(reader, node);
     node = document_get(root, "expect");
     if (!result)
-        result = reader_read_expectations(
+        result = experiment_read_expectations(
             reader, node ? node : nemesis_default_expectations(experiment, &defaults));
     document_free(&defaults);
     return result;
@@ -193,7 +194,7 @@ static int read_cluster_alone(const struct reader *reader, const struct document
         return result;
     reader->experiment->name = memory_copy_text(text);
     reader->experiment->seed = 1;
-    return reader_read_cluster(reader, cluster);
+    return experiment_read_cluster(reader, cluster);
 }
 
 static int parse(const char *text, size_t length, const char *file,

@@ -42,7 +42,7 @@ struct experiment {
     struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
     bool duration_given;                  /* The duration comes from --duration. */
     /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
-     * is a failure, and liveness is checked only while the cluster owes it. */
+     * is a failure, and liveness is checked only while it is required. */
     bool random_faults;
 };
 

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/typing.h"
+#include "chaos/experiment/shorthand.h"
 #include "proxy/base/text.h"
 
 enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
@@ -23,10 +23,10 @@ static const struct document_node *find_part(const struct document_node *cluster
     return own ? own : document_get(cluster, part);
 }
 
-int reader_check_argument(const struct reader *reader, const struct document_node *argument)
+int experiment_check_argument(const struct reader *reader, const struct document_node *argument)
 {
     bool peers = reader->experiment->cluster.peer_template != NULL;
-    return reader_check_template(reader, argument, argument->text, peers);
+    return experiment_check_template(reader, argument, argument->text, peers);
 }
 
 static int read_arguments(const struct reader *reader, const struct document_node *node,
@@ -38,7 +38,7 @@ static int read_arguments(const struct reader *reader, const struct document_nod
     words->items = memory_allocate_zeroed(node->count, sizeof(words->items[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         const struct document_node *item = node->items[i];
-        if (typing_check_braces(reader, item))
+        if (shorthand_check_braces(reader, item))
             return -EINVAL;
         if (item->kind != DOCUMENT_SCALAR || strlen(item->text) > READER_ARGUMENT_MAX)
             return reader_refuse(reader, item, "an argument must be a string of at most %d bytes",
@@ -51,11 +51,12 @@ static int read_arguments(const struct reader *reader, const struct document_nod
     return result;
 }
 
-int reader_read_command(const struct reader *reader, const struct document_node *node,
-                        const char *what, reader_check_fn *check, struct experiment_words *words)
+int experiment_read_command(const struct reader *reader, const struct document_node *node,
+                            const char *what, reader_check_fn *check,
+                            struct experiment_words *words)
 {
     struct document scratch = {0};
-    int result = typing_split_command(reader, &node, &scratch);
+    int result = shorthand_split_command(reader, &node, &scratch);
     if (!result)
         result = read_arguments(reader, node, what, check, words);
     document_free(&scratch);
@@ -65,7 +66,7 @@ int reader_read_command(const struct reader *reader, const struct document_node 
 static int read_words(const struct reader *reader, const struct document_node *node,
                       const char *what, struct experiment_words *words)
 {
-    return reader_read_command(reader, node, what, reader_check_argument, words);
+    return experiment_read_command(reader, node, what, experiment_check_argument, words);
 }
 
 static const char *last_part(const char *path)
@@ -159,7 +160,7 @@ static int read_launch(const struct reader *reader, const struct document_node *
     return !result && part ? read_also(reader, part, launch) : result;
 }
 
-int reader_read_launches(const struct reader *reader, const struct document_node *cluster)
+int experiment_read_launches(const struct reader *reader, const struct document_node *cluster)
 {
     struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *overrides = document_get(cluster, "overrides");

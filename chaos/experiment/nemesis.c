@@ -117,7 +117,7 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
 /* ---- reading --------------------------------------------------------------------------------- */
 
 /* Returns why no run of this cluster can have the kind, or NULL. */
-static const char *find_obstacle(const struct reader *reader, unsigned kind)
+static const char *why_unavailable(const struct reader *reader, unsigned kind)
 {
     const struct experiment_words *requests = reader->experiment->cluster.membership.requests;
     if (kind == NEMESIS_MEMBERSHIP &&
@@ -145,11 +145,10 @@ static int read_kind(const struct reader *reader, const struct document_node *no
         return result;
     reader->experiment->nemesis.kinds |= 1U << kind;
     if (kinds[kind].disk)
-        return reader_require_disks(reader, node);
-    const char *obstacle = find_obstacle(reader, kind);
-    return obstacle
-               ? reader_refuse(reader, node, "'%s' can't be injected: %s", names[kind], obstacle)
-               : 0;
+        return experiment_require_disks(reader, node);
+    const char *reason = why_unavailable(reader, kind);
+    return reason ? reader_refuse(reader, node, "'%s' can't be injected: %s", names[kind], reason)
+                  : 0;
 }
 
 static int read_spared(const struct reader *reader, const struct document_node *node)
@@ -211,7 +210,7 @@ static int read_options(const struct reader *reader, const struct document_node 
     return result;
 }
 
-int reader_read_nemesis(const struct reader *reader, const struct document_node *node)
+int experiment_read_nemesis(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
     struct experiment_nemesis *nemesis = &experiment->nemesis;
@@ -229,7 +228,7 @@ int reader_read_nemesis(const struct reader *reader, const struct document_node 
     if (result)
         return result;
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
-        if (step_type_of(kinds[kind].action)->family != STEP_DISK && !find_obstacle(reader, kind))
+        if (step_type_of(kinds[kind].action)->family != STEP_DISK && !why_unavailable(reader, kind))
             nemesis->kinds |= 1U << kind;
     /* The kubelet doubles its delay with each restart, so repeated kills take minutes. */
     if (!nemesis->kinds_are_listed && experiment->cluster.kubernetes.image)

@@ -15,7 +15,7 @@ struct experiment;
 struct experiment_step;
 struct reader;
 
-/* Each kind has a row in nemesis.c, and at least one in chaos/nemesis/random/patterns.c. */
+/* Each kind has a row in nemesis.c, and at least one in chaos/nemesis/random/pattern.c. */
 enum nemesis_kind {
     NEMESIS_PARTITION,
     NEMESIS_KILL,
@@ -73,7 +73,7 @@ int nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check, 
                         struct error *error);
 
 /* Reads the section after the cluster. It sets the default duration if the file has none. */
-int reader_read_nemesis(const struct reader *reader, const struct document_node *node);
+int experiment_read_nemesis(const struct reader *reader, const struct document_node *node);
 
 /* These return the sections that an experiment with a nemesis has if its file leaves them out. The
  * document owns the result. The expectations depend on the workload. */

@@ -106,7 +106,7 @@ static int make_variables(const struct experiment_cluster *cluster,
     return 0;
 }
 
-void template_add_word(char ***words, char *word)
+void placeholders_add_word(char ***words, char *word)
 {
     size_t count = 0;
     while (*words && (*words)[count])
@@ -116,7 +116,7 @@ void template_add_word(char ***words, char *word)
     (*words)[count + 1] = NULL;
 }
 
-void template_free_words(char **words)
+void placeholders_free_words(char **words)
 {
     for (size_t i = 0; words && words[i]; i++)
         free(words[i]);
@@ -131,10 +131,10 @@ static int expand(const char *template, bool script, const struct variables *var
                : experiment_expand(template, variables->pairs, variables->count, out, error);
 }
 
-int template_expand_words(const struct experiment_cluster *cluster,
-                          const struct template_place *places, size_t node, const char *directory,
-                          const struct experiment_words *words, const char *what, char ***out,
-                          struct error *error)
+int placeholders_expand_words(const struct experiment_cluster *cluster,
+                              const struct template_place *places, size_t node,
+                              const char *directory, const struct experiment_words *words,
+                              const char *what, char ***out, struct error *error)
 {
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);
@@ -146,21 +146,22 @@ int template_expand_words(const struct experiment_cluster *cluster,
                       error);
         shell_command_add(&command, words->items[i]);
         if (code == 0)
-            template_add_word(&list, word);
+            placeholders_add_word(&list, word);
         else
             error_prefix_place(error, what);
     }
     free_variables(&variables);
     if (code < 0)
-        template_free_words(list);
+        placeholders_free_words(list);
     else
         *out = list;
     return code;
 }
 
-int template_expand_file(const struct experiment_cluster *cluster,
-                         const struct template_place *places, size_t node, const char *directory,
-                         const char *name, const char *text, char **out, struct error *error)
+int placeholders_expand_file(const struct experiment_cluster *cluster,
+                             const struct template_place *places, size_t node,
+                             const char *directory, const char *name, const char *text, char **out,
+                             struct error *error)
 {
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);
@@ -170,10 +171,10 @@ int template_expand_file(const struct experiment_cluster *cluster,
     return code;
 }
 
-int template_expand_pairs(const struct experiment_cluster *cluster,
-                          const struct template_place *places, size_t node, const char *directory,
-                          const struct experiment_pair *pairs, size_t count, const char *what,
-                          char ***words, struct error *error)
+int placeholders_expand_pairs(const struct experiment_cluster *cluster,
+                              const struct template_place *places, size_t node,
+                              const char *directory, const struct experiment_pair *pairs,
+                              size_t count, const char *what, char ***words, struct error *error)
 {
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);
@@ -187,29 +188,30 @@ int template_expand_pairs(const struct experiment_cluster *cluster,
         }
         struct text word = {0};
         text_append(&word, "%s=%s", pairs[i].key, value);
-        template_add_word(&list, memory_copy_text(text_get(&word)));
+        placeholders_add_word(&list, memory_copy_text(text_get(&word)));
         text_free(&word);
         free(value);
     }
     free_variables(&variables);
     if (code < 0)
-        template_free_words(list);
+        placeholders_free_words(list);
     else
         *words = list;
     return code;
 }
 
-int template_expand_environment(const struct experiment_cluster *cluster,
-                                const struct template_place *places, size_t node,
-                                const char *directory, char ***words, struct error *error)
+int placeholders_expand_environment(const struct experiment_cluster *cluster,
+                                    const struct template_place *places, size_t node,
+                                    const char *directory, char ***words, struct error *error)
 {
-    return template_expand_pairs(cluster, places, node, directory, cluster->environment,
-                                 cluster->environment_count, "cluster.environment", words, error);
+    return placeholders_expand_pairs(cluster, places, node, directory, cluster->environment,
+                                     cluster->environment_count, "cluster.environment", words,
+                                     error);
 }
 
-int template_encode_variables(const struct experiment_cluster *cluster,
-                              const struct template_place *places, size_t node,
-                              const char *directory, json_t **out, struct error *error)
+int placeholders_encode_variables(const struct experiment_cluster *cluster,
+                                  const struct template_place *places, size_t node,
+                                  const char *directory, json_t **out, struct error *error)
 {
     struct variables variables = {0};
     int code = make_variables(cluster, places, node, directory, &variables, error);

@@ -44,15 +44,15 @@ static int read_request(const struct reader *reader, const struct document_node 
     client->shared = true;
     client->answers[EXPERIMENT_REQUEST_READY] = true;
     if (!result)
-        result = reader_read_request(reader, shell ? shell : map,
-                                     &client->requests[EXPERIMENT_REQUEST_READY]);
+        result = experiment_read_request(reader, shell ? shell : map,
+                                         &client->requests[EXPERIMENT_REQUEST_READY]);
     if (result || !failed)
         return result;
     result = reader_line(reader, failed, "failed", READER_ARGUMENT_MAX, &pattern);
     if (result)
         return result;
     client->patterns[EXPERIMENT_PATTERN_FAILED] = memory_copy_text(pattern);
-    return reader_check_regex(reader, failed, pattern);
+    return experiment_check_regex(reader, failed, pattern);
 }
 
 static int read_probe(const struct reader *reader, const struct document_node *name,
@@ -92,7 +92,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
-int reader_read_probes(const struct reader *reader, const struct document_node *node)
+int experiment_read_probes(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
     if (node->kind != DOCUMENT_MAP || node->count == 0 || node->count / 2 > EXPERIMENT_PROBES_MAX)

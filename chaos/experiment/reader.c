@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "chaos/experiment/typing.h"
+#include "chaos/experiment/shorthand.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 
@@ -109,7 +109,7 @@ int reader_check_map(const struct reader *reader, const struct document_node *no
         size_t at = 0;
         while (at < count && strcmp(known[at], node->items[i]->text) != 0)
             at++;
-        if (at == count && typing_follows_comma(node, i))
+        if (at == count && shorthand_follows_comma(node, i))
             return reader_refuse(reader, node->items[i - 1],
                                  "the comma after '%.60s' ends the value of '%.60s', so '%.60s' "
                                  "is read as a key: put quotes around the whole value",
@@ -140,7 +140,7 @@ int reader_check_list(const struct reader *reader, const struct document_node *n
 int reader_line(const struct reader *reader, const struct document_node *node, const char *what,
                 size_t maximum, const char **text)
 {
-    int result = typing_check_braces(reader, node);
+    int result = shorthand_check_braces(reader, node);
     if (result)
         return result;
     if (node->kind != DOCUMENT_SCALAR || node->empty || node->text[0] == '\0')

@@ -67,56 +67,57 @@ enum { READER_LIST_MAX = 160 };
 const char *reader_node_list(const struct reader *reader, char *buffer);
 
 /* One section each, in its own file. They fill reader->experiment, which the caller frees. */
-int reader_read_cluster(const struct reader *reader, const struct document_node *node);
+int experiment_read_cluster(const struct reader *reader, const struct document_node *node);
 /* `adopt`, and the nodes if they are known; and whether the client of such a cluster, whose
  * workload is read, keeps away from what was there before. */
-int reader_read_adopt(const struct reader *reader, const struct document_node *cluster);
-int reader_check_own_keys(const struct reader *reader, const struct document_node *cluster);
+int experiment_read_adopt(const struct reader *reader, const struct document_node *cluster);
+int experiment_check_own_keys(const struct reader *reader, const struct document_node *cluster);
 /* Command, init, files, also and overrides of the cluster, whose nodes and ports are known. */
 enum { READER_ARGUMENT_MAX = 4096 };
-int reader_read_launches(const struct reader *reader, const struct document_node *cluster);
+int experiment_read_launches(const struct reader *reader, const struct document_node *cluster);
 /* The client of `system: client`, whose cluster is known but for this; and whether it can do what
  * the workload, which is read, wants of it. */
-int reader_read_client(const struct reader *reader, const struct document_node *cluster);
-int reader_check_regex(const struct reader *reader, const struct document_node *node,
-                       const char *text);
-int reader_check_client(const struct reader *reader, const struct document_node *workload);
+int experiment_read_client(const struct reader *reader, const struct document_node *cluster);
+int experiment_check_regex(const struct reader *reader, const struct document_node *node,
+                           const char *text);
+int experiment_check_client(const struct reader *reader, const struct document_node *workload);
 void experiment_free_client(struct experiment_client *client);
 /* Reads a shell command, or an HTTP request whose map the caller has checked for unknown keys. */
-int reader_read_request(const struct reader *reader, const struct document_node *node,
-                        struct experiment_request *request);
+int experiment_read_request(const struct reader *reader, const struct document_node *node,
+                            struct experiment_request *request);
 /* Returns whether the file's load is only a command or probes. */
-bool reader_lacks_clients(const struct document_node *root);
-int reader_read_workload(const struct reader *reader, const struct document_node *node);
+bool experiment_lacks_clients(const struct document_node *root);
+int experiment_read_workload(const struct reader *reader, const struct document_node *node);
 /* Reads the workload of a file that lacks clients. The file need not have the section. */
-int reader_read_other_load(const struct reader *reader, const struct document_node *root);
-int reader_read_probes(const struct reader *reader, const struct document_node *node);
+int experiment_read_other_load(const struct reader *reader, const struct document_node *root);
+int experiment_read_probes(const struct reader *reader, const struct document_node *node);
 
-int reader_read_retry(const struct reader *reader, const struct document_node *node,
-                      struct experiment_retry *retry);
-int reader_read_timeline(const struct reader *reader, const struct document_node *node);
-int reader_read_expectations(const struct reader *reader, const struct document_node *node);
+int experiment_read_retry(const struct reader *reader, const struct document_node *node,
+                          struct experiment_retry *retry);
+int experiment_read_timeline(const struct reader *reader, const struct document_node *node);
+int experiment_read_expectations(const struct reader *reader, const struct document_node *node);
 /* Dry run of a template over the variables of a node's command. peers: whether {peers} is one. */
-int reader_check_template(const struct reader *reader, const struct document_node *node,
-                          const char *template, bool peers);
+int experiment_check_template(const struct reader *reader, const struct document_node *node,
+                              const char *template, bool peers);
 /* The same of a client's, with further variables: their names, up to a NULL, or NULL. */
-int reader_check_template_with(const struct reader *reader, const struct document_node *node,
-                               const char *template, const char *const *more);
+int experiment_check_template_with(const struct reader *reader, const struct document_node *node,
+                                   const char *template, const char *const *more);
 /* Whether expansion substitutes this variable of an operation. script: a shell runs the result. */
-bool reader_template_uses(const struct reader *reader, const char *template, bool script,
-                          const char *const *more, const char *name);
+bool experiment_template_uses(const struct reader *reader, const char *template, bool script,
+                              const char *const *more, const char *name);
 
 /* Reads a command, given as a list or as one string. `check` checks each argument's variables. */
 typedef int reader_check_fn(const struct reader *reader, const struct document_node *argument);
-int reader_read_command(const struct reader *reader, const struct document_node *node,
-                        const char *what, reader_check_fn *check, struct experiment_words *words);
+int experiment_read_command(const struct reader *reader, const struct document_node *node,
+                            const char *what, reader_check_fn *check,
+                            struct experiment_words *words);
 /* Checks the variables in an argument of a node's command. */
-int reader_check_argument(const struct reader *reader, const struct document_node *argument);
+int experiment_check_argument(const struct reader *reader, const struct document_node *argument);
 /* Reads the cluster's key `membership`, after the nodes' commands and the system. */
-int reader_read_membership(const struct reader *reader, const struct document_node *map);
+int experiment_read_membership(const struct reader *reader, const struct document_node *map);
 /* Reads the cluster's key `disk`. */
-int reader_read_disk_options(const struct reader *reader, const struct document_node *map);
+int experiment_read_disk_options(const struct reader *reader, const struct document_node *map);
 /* Notes that the nodes need disks that can fail, or refuses `node` if they can't have any. */
-int reader_require_disks(const struct reader *reader, const struct document_node *node);
+int experiment_require_disks(const struct reader *reader, const struct document_node *node);
 
 #endif

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
-#include "chaos/experiment/typing.h"
+#include "chaos/experiment/shorthand.h"
 #include "proxy/base/monotonic.h"
 
 enum { SENTENCE_MAX = 100 };
@@ -18,8 +18,8 @@ static int read_pause(const struct reader *reader, const struct document_node *n
                            pause_ns);
 }
 
-int reader_read_retry(const struct reader *reader, const struct document_node *node,
-                      struct experiment_retry *retry)
+int experiment_read_retry(const struct reader *reader, const struct document_node *node,
+                          struct experiment_retry *retry)
 {
     const char *text;
     char plain[SENTENCE_MAX + 1] = "", first[SENTENCE_MAX + 1] = "", longest[SENTENCE_MAX + 1] = "";
@@ -29,7 +29,7 @@ int reader_read_retry(const struct reader *reader, const struct document_node *n
         return result;
     for (size_t i = 0; text[i]; i++)
         plain[i] = (char)tolower((unsigned char)text[i]);
-    typing_join_quantities(plain);
+    shorthand_join_quantities(plain);
     if (strcmp(plain, "never") == 0)
         return 0;
     sscanf(plain, "every %100s%n", first, &every);

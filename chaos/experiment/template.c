@@ -263,8 +263,8 @@ static int check(const struct reader *reader, const char *template, bool peers,
     return result;
 }
 
-bool reader_template_uses(const struct reader *reader, const char *template, bool script,
-                          const char *const *more, const char *name)
+bool experiment_template_uses(const struct reader *reader, const char *template, bool script,
+                              const char *const *more, const char *name)
 {
     struct text placeholder = {0};
     char *expanded = NULL;
@@ -277,8 +277,8 @@ bool reader_template_uses(const struct reader *reader, const char *template, boo
     return uses;
 }
 
-int reader_check_template_with(const struct reader *reader, const struct document_node *node,
-                               const char *template, const char *const *more)
+int experiment_check_template_with(const struct reader *reader, const struct document_node *node,
+                                   const char *template, const char *const *more)
 {
     struct error cause = {0};
     bool peers = reader->experiment->cluster.peer_template != NULL;
@@ -286,8 +286,8 @@ int reader_check_template_with(const struct reader *reader, const struct documen
                                                         : 0;
 }
 
-int reader_check_template(const struct reader *reader, const struct document_node *node,
-                          const char *template, bool peers)
+int experiment_check_template(const struct reader *reader, const struct document_node *node,
+                              const char *template, bool peers)
 {
     struct error cause = {0};
     if (!check(reader, template, peers, NULL, &cause))

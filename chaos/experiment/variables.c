@@ -13,7 +13,7 @@
 
 #include "chaos/experiment/field.h"
 #include "chaos/experiment/shell.h"
-#include "chaos/experiment/typing.h"
+#include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/url.h"
 #include "proxy/base/array.h"
 #include "proxy/base/units.h"
@@ -99,7 +99,7 @@ static int refuse_unknown(const struct substitution *all, const struct document_
 
 static int check_value(const struct substitution *all, const struct document_node *value)
 {
-    if (typing_check_braces(all->reader, value))
+    if (shorthand_check_braces(all->reader, value))
         return -EINVAL;
     if (value->kind != DOCUMENT_SCALAR || value->empty)
         return reader_refuse(all->reader, value,
@@ -281,7 +281,7 @@ static int replace(struct substitution *all, const struct document_node *node,
                    struct document_node **copy)
 {
     if (syntax == FIELD_COMMAND && node->text && strstr(node->text, OPENING) &&
-        typing_split_command(all->reader, &node, all->document))
+        shorthand_split_command(all->reader, &node, all->document))
         return -EINVAL;
     *copy = add_like(all, node);
     if (node->text)

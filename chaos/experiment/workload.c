@@ -307,7 +307,7 @@ static int read_side(const struct reader *reader, const struct document_node *ma
 
 /* ---- a command, or only probes --------------------------------------------------------------- */
 
-bool reader_lacks_clients(const struct document_node *root)
+bool experiment_lacks_clients(const struct document_node *root)
 {
     const struct document_node *workload = document_get(root, "workload");
     if (workload && (document_get(workload, "kind") || document_get(workload, "clients")))
@@ -324,12 +324,12 @@ static int check_argument(const struct reader *reader, const struct document_nod
                                  "%s belongs to a node, but the command is for the whole cluster: "
                                  "use {address.NODE} or {peers}",
                                  of_node[i]);
-    return reader_check_argument(reader, argument);
+    return experiment_check_argument(reader, argument);
 }
 
 /* `clients` counts the places on the network: one for the probes of each node, and then one for the
  * command. */
-int reader_read_other_load(const struct reader *reader, const struct document_node *root)
+int experiment_read_other_load(const struct reader *reader, const struct document_node *root)
 {
     static const char *const keys[] = {"command", "side", "port"};
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -359,13 +359,13 @@ int reader_read_other_load(const struct reader *reader, const struct document_no
                              "'probes', or start the command in a 'run' step");
     if (!result && command)
         result =
-            reader_read_command(reader, command, "command", check_argument, &workload->command);
+            experiment_read_command(reader, command, "command", check_argument, &workload->command);
     return result ? result : read_side(reader, map);
 }
 
 /* ---- the section ----------------------------------------------------------------------------- */
 
-int reader_read_workload(const struct reader *reader, const struct document_node *node)
+int experiment_read_workload(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {"kind",    "clients",  "port",  "keys",     "rate",
                                        "timeout", "mix",      "final", "sentinel", "retry",
@@ -404,7 +404,7 @@ int reader_read_workload(const struct reader *reader, const struct document_node
                                  &workload->timeout_ns);
     part = result ? NULL : document_get(node, "retry");
     if (part)
-        result = reader_read_retry(reader, part, &workload->retry);
+        result = experiment_read_retry(reader, part, &workload->retry);
     part = result ? NULL : document_get(node, "resend");
     if (part)
         result = read_resend(reader, part);
@@ -414,5 +414,5 @@ int reader_read_workload(const struct reader *reader, const struct document_node
     part = result ? NULL : document_get(node, "mix");
     if (part)
         result = read_mix(reader, part);
-    return result ? result : reader_check_client(reader, node);
+    return result ? result : experiment_check_client(reader, node);
 }

@@ -7,7 +7,7 @@
  *
  * With --nemesis random, the generator of chaos/nemesis draws the steps instead. */
 #include "chaos/maelstrom/world.h"
-#include "chaos/nemesis/shapes.h"
+#include "chaos/nemesis/shape.h"
 #include "chaos/sim/rules.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -178,7 +178,7 @@ static void on_random_step(void *context, const struct nemesis_record *record)
     size_t count;
     if (record->is_automatic)
         fault = &nemesis_records(test->nemesis, &count)[record->fault];
-    text_append(&what, "%s %s", fault->became, record->is_automatic ? "ends" : "begins");
+    text_append(&what, "%s %s", fault->description, record->is_automatic ? "ends" : "begins");
     test->nemeses[0].times += !record->is_automatic;
     note_change(test, &what);
     text_free(&what);

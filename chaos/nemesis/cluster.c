@@ -79,11 +79,11 @@ int cluster_format_request(const struct experiment_cluster *cluster,
     struct template_place *seen = memory_copy(places, cluster->node_count, sizeof(*places));
     char **words = NULL;
     memcpy(seen[subject].own, seen[subject].seen, sizeof(seen->own));
-    int code = template_expand_words(cluster, seen, subject, "", request, "cluster.membership",
-                                     &words, error);
+    int code = placeholders_expand_words(cluster, seen, subject, "", request, "cluster.membership",
+                                         &words, error);
     if (code == 0)
         resp_append_command(out, (const char *const *)words, request->count);
-    template_free_words(words);
+    placeholders_free_words(words);
     free(seen);
     return code;
 }

@@ -51,7 +51,7 @@ void nemesis_free_record(struct nemesis_record *record)
         experiment_free_step(record->named);
     free(record->owned_step);
     free(record->named);
-    free(record->became);
+    free(record->description);
     free(record->evidence);
 }
 

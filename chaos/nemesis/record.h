@@ -36,7 +36,7 @@ struct nemesis_record {
     uint64_t effect_ns;         /* when its last signal so far took effect */
     uint64_t postponed_ns;      /* by how much it has postponed the rest of the timeline */
     uint64_t origin_ns;         /* time 0 of the timeline after that */
-    char *became;               /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
+    char *description;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */

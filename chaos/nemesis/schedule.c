@@ -76,8 +76,8 @@ static int fail(struct nemesis *nemesis, size_t index, int code, struct error *e
     if (code == -ECHILD) /* A node crashed just before the signal reached it. */
         nemesis_note_exits(nemesis);
     record->done_ns = nemesis_now(nemesis);
-    if (!record->became)
-        record->became = memory_copy_text(record->step->text);
+    if (!record->description)
+        record->description = memory_copy_text(record->step->text);
     snprintf(error->place, sizeof(error->place), "line %u, %s", record->step->line,
              record->step->text);
     return code;

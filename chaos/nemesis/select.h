@@ -13,7 +13,7 @@
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 #include "chaos/experiment/step/step.h"
-#include "chaos/nemesis/shapes.h"
+#include "chaos/nemesis/shape.h"
 #include "proxy/base/error.h"
 #include "proxy/base/random.h"
 #include "proxy/base/text.h"
@@ -68,7 +68,8 @@ struct ruleset_link *selection_links(const struct experiment_step *step,
                                      const char (*nodes)[RULESET_NAME_MAX], size_t *count);
 /* A step sets one fault on each of these links. The first has the step's name, and the others are
  * named "NAME/2", "NAME/3" and so on. `index` counts from 0. Returns `buffer`. */
-const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX]);
+const char *selection_fault_name(const char *name, size_t index,
+                                 char buffer[RULESET_FAULT_NAME_MAX]);
 
 /* Returns the name of the group's index-th member outside the cluster, or NULL after the last. */
 const char *select_outside(const struct experiment_group *group, size_t index);

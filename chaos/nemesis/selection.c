@@ -96,7 +96,8 @@ struct ruleset_link *selection_links(const struct experiment_step *step,
     return links;
 }
 
-const char *select_fault_name(const char *name, size_t index, char buffer[RULESET_FAULT_NAME_MAX])
+const char *selection_fault_name(const char *name, size_t index,
+                                 char buffer[RULESET_FAULT_NAME_MAX])
 {
     if (index)
         snprintf(buffer, RULESET_FAULT_NAME_MAX, "%s/%zu", name, index + 1);

@@ -73,7 +73,7 @@ static json_t *encode_steps(const struct report *report)
         json_object_set_new(item, "began_ns", since_start(report, record->began_ns));
         json_object_set_new(item, "done_ns", since_start(report, record->done_ns));
         json_object_set_new(item, "became",
-                            record->became ? clean_string(record->became) : json_null());
+                            record->description ? clean_string(record->description) : json_null());
         json_object_set_new(item, "proof", json_string(nemesis_proof_name(record->proof)));
         if (record->proof == NEMESIS_UNPROVED)
             json_object_set_new(item, "tolerated",

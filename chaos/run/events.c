@@ -66,7 +66,7 @@ void print_step(const struct event_printer *printer, const struct nemesis_record
     bool ends = step_ends_fault(record->step);
     bool named = record->step->name[0] && !ends;
     event_log_say(printer->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
-                  "%s%s%s%s%s%s", record->became, named ? " (" : "",
+                  "%s%s%s%s%s%s", record->description, named ? " (" : "",
                   named ? record->step->name : "", named ? ")" : "", evidence ? ": " : "",
                   evidence ? evidence : "");
     if (record->postponed_ns)
@@ -85,7 +85,7 @@ void print_proof(const struct event_printer *printer, uint64_t at_ns,
         step_type_of(record->step->action)->on_failure != STEP_BLOCKS_PASS)
         return;
     event_log_say(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
-                  record->became, nemesis_proof_word(record), record->evidence);
+                  record->description, nemesis_proof_word(record), record->evidence);
 }
 
 void print_exit(const struct event_printer *printer, const struct nemesis_exit *exit)

@@ -441,12 +441,12 @@ int sim_node_set_command(struct sim_node *node, const struct experiment_words *c
     struct experiment_words words = {command->items + 1, command->count - 1};
     struct template_place places[EXPERIMENT_NODES_MAX];
     sim_make_places(node->world, places);
-    template_free_words(node->arguments);
+    placeholders_free_words(node->arguments);
     node->arguments = NULL;
-    int code = template_expand_words(cluster, places, node->index, cluster->nodes[node->index],
-                                     &words, "cluster.command", &node->arguments, error);
+    int code = placeholders_expand_words(cluster, places, node->index, cluster->nodes[node->index],
+                                         &words, "cluster.command", &node->arguments, error);
     for (size_t i = 0; code == 0 && i < setup->argument_count; i++)
-        template_add_word(&node->arguments, memory_copy_text(setup->arguments[i]));
+        placeholders_add_word(&node->arguments, memory_copy_text(setup->arguments[i]));
     node->argument_count = code == 0 ? words.count + setup->argument_count : 0;
     return code;
 }
@@ -477,7 +477,7 @@ void sim_nodes_free(struct sim_world *world)
             world->system->disk_free(node->disk);
         if (node->mail_end)
             drop_mail(node);
-        template_free_words(node->arguments);
+        placeholders_free_words(node->arguments);
     }
     free(world->nodes);
 }

@@ -41,7 +41,7 @@ static void print_step(const struct recording *recording, const struct nemesis_r
     sim_json_ms(out, "due", (int64_t)record->step->at_ns);
     report_time(recording, "at", record->done_ns, out);
     sim_json_string(out, "name", record->step->name);
-    sim_json_string(out, "became", record->became ? record->became : record->step->text);
+    sim_json_string(out, "became", record->description ? record->description : record->step->text);
     sim_json_raw(out, "stops", step_stops_nodes(record->step->action) ? "true" : "false");
     sim_json_open(out, "signalled", '[');
     for (size_t i = 0; i < recording->experiment->cluster.node_count; i++)

@@ -10,8 +10,8 @@
 #include "chaos/experiment/expect/sentence.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/type.h"
-#include "chaos/experiment/typing.h"
 #include "proxy/base/text.h"
 
 enum { EXAMPLE_MAX = 80 };
@@ -199,7 +199,7 @@ static int split_words(struct sentence *sentence, const char *text)
     for (size_t i = 0; p[i]; i++)
         if ((p[i] == ',' && p[i + 1] == ' ') || (p[i] == '.' && !p[i + 1]))
             p[i] = ' ';
-    typing_join_quantities(p);
+    shorthand_join_quantities(p);
     while (*p) {
         if (sentence->count == PHRASES_WORDS_MAX)
             return refuse_form(sentence, "the expectation has too many words");
@@ -272,7 +272,7 @@ static int read_pattern(const struct sentence *sentence, struct experiment_expec
                                  "an extended regular expression has no '\\%c': write a class such "
                                  "as [0-9] or [[:space:]]",
                                  at[1]);
-    int result = reader_check_regex(sentence->reader, sentence->node, expectation->pattern);
+    int result = experiment_check_regex(sentence->reader, sentence->node, expectation->pattern);
     if (!result && sentence->reader->experiment->cluster.network == EXPERIMENT_ADOPT)
         return reader_refuse(sentence->reader, sentence->node,
                              "Sever does not have the logs of adopted nodes: remove this "
@@ -323,7 +323,7 @@ static void imply(struct experiment *experiment, enum experiment_expectation_kin
                                             .random_faults = experiment->random_faults};
 }
 
-int reader_read_expectations(const struct reader *reader, const struct document_node *node)
+int experiment_read_expectations(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
     int result = reader_check_list(reader, node, "expect", 1, EXPERIMENT_EXPECTATIONS_MAX);

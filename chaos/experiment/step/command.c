@@ -16,7 +16,7 @@ static int check_node_argument(const struct reader *reader, const struct documen
                              "{leader} and {address.leader} need the key 'leader' in the cluster: "
                              "the status line that identifies a leader, such as \"role:leader\"");
     char *named = step_name_leader(argument->text, cluster->node_count ? cluster->nodes[0] : "");
-    int result = reader_check_template(reader, argument, named, cluster->peer_template != NULL);
+    int result = experiment_check_template(reader, argument, named, cluster->peer_template != NULL);
     free(named);
     return result;
 }
@@ -47,9 +47,9 @@ static int read_run(const struct reader *reader, const struct document_node *val
     if (!result && node)
         result = selector_read_nodes(reader, node, step);
     if (!result)
-        result =
-            reader_read_command(reader, map ? document_get(value, "command") : value, "command",
-                                node ? check_node_argument : check_host_argument, &step->command);
+        result = experiment_read_command(
+            reader, map ? document_get(value, "command") : value, "command",
+            node ? check_node_argument : check_host_argument, &step->command);
     return result ? result : timeline_read_within(reader, value, RUN_WITHIN_NS, step);
 }
 

@@ -4,7 +4,7 @@
 #include "chaos/experiment/step/syntax.h"
 #include "proxy/base/units.h"
 
-int reader_require_disks(const struct reader *reader, const struct document_node *node)
+int experiment_require_disks(const struct reader *reader, const struct document_node *node)
 {
     if (reader_adopts(reader))
         return reader_refuse(reader, node,
@@ -14,7 +14,7 @@ int reader_require_disks(const struct reader *reader, const struct document_node
     return 0;
 }
 
-int reader_read_disk_options(const struct reader *reader, const struct document_node *map)
+int experiment_read_disk_options(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"names", "memory"}, *const rules[] = {"ext4", "posix"};
     struct disk_options *options = &reader->experiment->cluster.disk;
@@ -33,7 +33,7 @@ int reader_read_disk_options(const struct reader *reader, const struct document_
         if (!result && options->memory_bytes < 1 << 20)
             return reader_refuse(reader, node, "memory must be at least 1MiB");
     }
-    return result ? result : reader_require_disks(reader, map);
+    return result ? result : experiment_require_disks(reader, map);
 }
 
 static int read_disk(const struct reader *reader, const struct document_node *value,
@@ -44,7 +44,7 @@ static int read_disk(const struct reader *reader, const struct document_node *va
     bool is_power = step->action == EXPERIMENT_POWER_OFF;
     struct error cause = {0};
     step->disk.kind = is_power ? DISK_POWER_OFF : DISK_HEALTHY;
-    int result = reader_require_disks(reader, value);
+    int result = experiment_require_disks(reader, value);
     if (!result && is_power && value->kind != DOCUMENT_MAP)
         return selector_read_nodes(reader, value, step);
     if (!result)

@@ -17,7 +17,7 @@ static int read_join(const struct reader *reader, const struct document_node *no
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     struct experiment_words join = {0};
-    int result = reader_read_command(reader, node, "join", reader_check_argument, &join);
+    int result = experiment_read_command(reader, node, "join", experiment_check_argument, &join);
     cluster->membership.can_wipe = true;
     for (size_t i = 0; !result && i < cluster->node_count; i++) {
         struct experiment_launch *launch = &cluster->launches[i];
@@ -31,7 +31,7 @@ static int read_join(const struct reader *reader, const struct document_node *no
     return result;
 }
 
-int reader_read_membership(const struct reader *reader, const struct document_node *map)
+int experiment_read_membership(const struct reader *reader, const struct document_node *map)
 {
     const char *keys[2 + EXPERIMENT_ACTIONS] = {"spares", "join"};
     size_t key_count = 2;
@@ -60,8 +60,8 @@ int reader_read_membership(const struct reader *reader, const struct document_no
         const char *key = keys[i];
         if ((node = document_get(map, key)))
             result =
-                reader_read_command(reader, node, key, reader_check_argument,
-                                    &cluster->membership.requests[step_type_find(key)->action]);
+                experiment_read_command(reader, node, key, experiment_check_argument,
+                                        &cluster->membership.requests[step_type_find(key)->action]);
     }
     return result;
 }

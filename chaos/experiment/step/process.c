@@ -45,7 +45,8 @@ static int read_restart(const struct reader *reader, const struct document_node 
         return reader_refuse(reader, command,
                              "the command of an adopted node can't be changed, because it belongs "
                              "to the container: remove it, or let sever start the cluster");
-    return reader_read_command(reader, command, "command", reader_check_argument, &step->command);
+    return experiment_read_command(reader, command, "command", experiment_check_argument,
+                                   &step->command);
 }
 
 const struct step_type step_type_kill = {

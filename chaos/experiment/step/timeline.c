@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/step/syntax.h"
-#include "chaos/experiment/typing.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
@@ -307,7 +307,7 @@ static int check_quiet(const struct reader *reader, const struct document_node *
                          units_format_duration(there_ns, there));
 }
 
-int reader_read_timeline(const struct reader *reader, const struct document_node *node)
+int experiment_read_timeline(const struct reader *reader, const struct document_node *node)
 {
     struct experiment *experiment = reader->experiment;
     if (node->kind == DOCUMENT_SCALAR && node->empty)
@@ -322,8 +322,8 @@ int reader_read_timeline(const struct reader *reader, const struct document_node
     uint64_t previous_ns = 0;
     for (size_t i = 0; i < node->count && !result; i++) {
         struct document scratch = {0};
-        result =
-            read_step(timeline, typing_join_groups(reader, node->items[i], &scratch), previous_ns);
+        result = read_step(timeline, shorthand_join_groups(reader, node->items[i], &scratch),
+                           previous_ns);
         document_free(&scratch);
         previous_ns = experiment->steps[i].at_ns;
     }

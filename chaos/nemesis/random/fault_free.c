@@ -1,15 +1,16 @@
 /* Dense faults never leave a cluster alone until a deadline has passed, so they can't test its
- * liveness. If the experiment expects liveness, a third of the seeds therefore have a lull. It
- * waits for the active faults to end, may isolate the leader without any other fault, and then
- * leaves the cluster without faults. Each of the two parts outlasts the longest deadline.
+ * liveness. If the experiment expects liveness, a third of the seeds therefore have a fault-free
+ * interval. It waits for the active faults to end, may isolate the leader without any other fault,
+ * and then leaves the cluster without faults. Each of the two parts outlasts the longest deadline.
  *
- * A cluster that was disturbed while it started gets a short lull, in which it begins to serve. */
+ * A cluster that was disturbed while it started gets a short interval, in which it begins to
+ * serve. */
 #include "chaos/check/liveness/owed.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 
-enum { LULL_SEEDS_PERCENT = 33, ISOLATION_PERCENT = 50 };
+enum { SEEDS_PERCENT = 33, ISOLATION_PERCENT = 50 };
 
 static uint64_t longest_deadline_ns(const struct experiment *experiment)
 {
@@ -27,17 +28,17 @@ static uint64_t longest_deadline_ns(const struct experiment *experiment)
     return longest_ns;
 }
 
-void lull_plan(struct generator *generator, bool after_startup)
+void fault_free_plan(struct generator *generator, bool after_startup)
 {
     uint64_t deadline_ns = longest_deadline_ns(generator->nemesis->setup.experiment);
     uint64_t length_ns = deadline_ns + NS_PER_S;
     if (after_startup) {
-        generator->lull.length_ns = generator->options->interval_ns;
-        generator->lull.at_ns = 2 * generator->options->interval_ns;
+        generator->fault_free.length_ns = generator->options->interval_ns;
+        generator->fault_free.at_ns = 2 * generator->options->interval_ns;
     } else if (deadline_ns && 2 * length_ns <= generator->end_ns &&
-               generator_chance(generator, LULL_SEEDS_PERCENT)) {
-        generator->lull.length_ns = length_ns;
-        generator->lull.at_ns = generator_below(generator, generator->end_ns / 2);
+               generator_chance(generator, SEEDS_PERCENT)) {
+        generator->fault_free.length_ns = length_ns;
+        generator->fault_free.at_ns = generator_below(generator, generator->end_ns / 2);
     } else {
         return;
     }
@@ -53,29 +54,29 @@ static void isolate_leader(struct generator *generator)
                                              : (size_t)leader;
     node_set victim = generator_victims(generator, node, 1, generator->all);
     struct experiment_step step = {
-        .action = EXPERIMENT_SPLIT, .both_ways = true, .for_ns = generator->lull.length_ns};
+        .action = EXPERIMENT_SPLIT, .both_ways = true, .for_ns = generator->fault_free.length_ns};
     if (generator_add(generator, step, victim, victim, generator->all & ~victim))
         generator->next_fault_ns += step.for_ns;
 }
 
-bool lull_play(struct generator *generator)
+bool fault_free_play(struct generator *generator)
 {
     uint64_t now_ns = generator->now_ns, healed_ns = now_ns;
-    if (generator->lull.length_ns == 0 || now_ns < generator->lull.at_ns)
+    if (generator->fault_free.length_ns == 0 || now_ns < generator->fault_free.at_ns)
         return false;
-    if (generator->lull.until_ns == 0) {
+    if (generator->fault_free.until_ns == 0) {
         for (size_t i = 0; i < generator->node_count; i++)
             if (generator->nodes[i].faulty_until_ns > healed_ns)
                 healed_ns = generator->nodes[i].faulty_until_ns;
         generator->next_fault_ns = healed_ns + NS_PER_S; /* A leader can emerge meanwhile. */
-        generator->lull.until_ns = UINT64_MAX;
+        generator->fault_free.until_ns = UINT64_MAX;
         return true;
     }
-    generator->next_fault_ns = now_ns + generator->lull.length_ns;
+    generator->next_fault_ns = now_ns + generator->fault_free.length_ns;
     if (generator->options->kinds >> NEMESIS_PARTITION & 1 &&
         generator_chance(generator, ISOLATION_PERCENT))
         isolate_leader(generator);
-    generator->lull.until_ns = generator->next_fault_ns;
-    generator->lull.length_ns = 0;
+    generator->fault_free.until_ns = generator->next_fault_ns;
+    generator->fault_free.length_ns = 0;
     return true;
 }

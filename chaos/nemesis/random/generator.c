@@ -187,7 +187,7 @@ void generator_end(struct generator *generator, const struct experiment_step *st
 
 /* ---- faults at random times ------------------------------------------------------------------ */
 
-unsigned generator_find_owed_kinds(const struct generator *generator)
+unsigned generator_find_missing_kinds(const struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     struct nemesis_tally tally =
@@ -198,13 +198,13 @@ unsigned generator_find_owed_kinds(const struct generator *generator)
     return tally.missing;
 }
 
-/* A request has an effect only while the cluster works. Those that are owed therefore come before
- * all faults, unless they have not succeeded in the first half of the time. */
+/* A request has an effect only while the cluster works. The missing kinds of requests therefore
+ * come before all faults, unless they have not succeeded in the first half of the time. */
 static unsigned find_urgent_requests(const struct generator *generator)
 {
     unsigned requests = nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS);
     return generator->now_ns < generator->end_ns / 2
-               ? generator_find_owed_kinds(generator) & requests
+               ? generator_find_missing_kinds(generator) & requests
                : 0;
 }
 
@@ -234,32 +234,32 @@ void generator_disturb(struct generator *generator, size_t node)
 }
 
 /* Returns the time until the next fault. A long run spreads its limited number of steps evenly. */
-static uint64_t draw_gap_ns(struct generator *generator, unsigned owed)
+static uint64_t draw_gap_ns(struct generator *generator, unsigned missing)
 {
     uint64_t left_ns = generator->end_ns - generator->now_ns, mean_ns = generator->gap_ns;
     uint64_t interval_ns = generator->options->interval_ns;
-    uint64_t hurried_ns = left_ns / (4 * (size_t)__builtin_popcount(owed) + 1);
+    uint64_t hurried_ns = left_ns / (4 * (size_t)__builtin_popcount(missing) + 1);
     uint64_t paced_ns = 2 * left_ns / (EXPERIMENT_STEPS_MAX + 1 - generator->nemesis->step_count);
     mean_ns = paced_ns > mean_ns ? paced_ns : mean_ns;
-    mean_ns = owed && hurried_ns < mean_ns ? hurried_ns : mean_ns;
-    mean_ns = owed && interval_ns < mean_ns ? interval_ns : mean_ns;
+    mean_ns = missing && hurried_ns < mean_ns ? hurried_ns : mean_ns;
+    mean_ns = missing && interval_ns < mean_ns ? interval_ns : mean_ns;
     return (1 + generator_below(generator, 2 * mean_ns / NS_PER_MS + 1)) * NS_PER_MS;
 }
 
 static void inject_on_timer(struct generator *generator)
 {
-    unsigned owed = generator_find_owed_kinds(generator);
-    if (!owed && lull_play(generator))
+    unsigned missing = generator_find_missing_kinds(generator);
+    if (!missing && fault_free_play(generator))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
     bool has_one_kind = node_set_count(generator->options->kinds) == 1;
     /* A kind that keeps failing leaves some turns to the others, except in the last third. */
-    bool insists = owed && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80) ||
-                            has_one_kind);
-    unsigned kinds = insists ? owed : generator->options->kinds;
+    bool insists = missing && (left_ns < generator->end_ns / 3 || generator_chance(generator, 80) ||
+                               has_one_kind);
+    unsigned kinds = insists ? missing : generator->options->kinds;
     /* A slow disk needs a node that serves. When time is short, the only node may not recover from
      * another fault soon enough, so the slow disk comes first. */
-    if (owed >> NEMESIS_SLOW_DISK & 1 && generator->node_count == 1 &&
+    if (missing >> NEMESIS_SLOW_DISK & 1 && generator->node_count == 1 &&
         left_ns < 10 * generator->options->interval_ns && !generator->nemesis->nodes[0].disk) {
         kinds = 1U << NEMESIS_SLOW_DISK;
         insists = true;
@@ -271,15 +271,15 @@ static void inject_on_timer(struct generator *generator)
     int leader = nemesis_find_leader(generator->nemesis);
     const struct pattern *pattern = draw_pattern(generator, kinds, insists);
     generator->needs_proof = insists;
-    generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, owed);
-    /* A long fault must not keep the kinds that are still owed from having an effect. A
+    generator->next_fault_ns = generator->now_ns + draw_gap_ns(generator, missing);
+    /* A long fault must not keep the kinds that are still missing from having an effect. A
      * single kind only has to leave time for a second attempt. */
     uint64_t limit_ns = generator->limit_ns;
     size_t reserved = has_one_kind ? 1 : 2;
     uint64_t share_ns =
-        generator->now_ns + left_ns / (reserved * (size_t)__builtin_popcount(owed) + 1);
+        generator->now_ns + left_ns / (reserved * (size_t)__builtin_popcount(missing) + 1);
     generator->limit_ns = share_ns < limit_ns ? share_ns : limit_ns;
-    bool waits = leader == SELECT_NO_LEADER && generator->is_patient && !insists &&
+    bool waits = leader == SELECT_NO_LEADER && generator->waits_for_leader && !insists &&
                  generator_chance(generator, 90);
     bool aims = leader != SELECT_NO_LEADER &&
                 !node_set_has(generator->options->spared, (size_t)leader) &&
@@ -300,7 +300,8 @@ static void react(struct generator *generator, enum pattern_trigger trigger, siz
     uint64_t interval_ns = generator->options->interval_ns;
     uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
     if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
-        generator_find_owed_kinds(generator) || generator->now_ns < generator->lull.until_ns)
+        generator_find_missing_kinds(generator) ||
+        generator->now_ns < generator->fault_free.until_ns)
         return;
     if (trigger == PATTERN_ELECTED && generator->now_ns < generator->on_election_until_ns) {
         subject->plan = generator->on_election;
@@ -411,7 +412,8 @@ struct generator *generator_create(struct nemesis *nemesis)
     generator->end_ns = experiment->duration_ns - options->quiet_ns;
     generator->gap_ns = generator_duration(generator, interval_ns / 4, interval_ns * 4);
     generator->length_ns = generator_duration(generator, interval_ns * 2, interval_ns * 8);
-    generator->is_patient = experiment->cluster.leader_line && generator_chance(generator, 50);
+    generator->waits_for_leader =
+        experiment->cluster.leader_line && generator_chance(generator, 50);
     for (size_t i = 0; i < generator->pattern_count; i++) {
         unsigned weight = (unsigned)generator_spread(generator, 25, 100);
         if (generator_chance(generator, patterns[i].seeds_percent) &&
@@ -419,14 +421,14 @@ struct generator *generator_create(struct nemesis *nemesis)
             generator->weights[i] = weight;
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
-    /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it
-     * start in peace, and the others have a lull after their first faults. Clients with
+    /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it start
+     * in peace, and the others have a fault-free interval after their first faults. Clients with
      * sessions need longer, because they must open those first. */
     bool opens_sessions = experiment->workload.resend == EXPERIMENT_RESEND_IN_SESSION;
     bool starts_early = experiment->cluster.simulates_startup && generator_chance(generator, 20);
     if (experiment->cluster.simulates_startup && !starts_early)
         generator->next_fault_ns += (opens_sessions ? 4 : 2) * interval_ns;
-    lull_plan(generator, starts_early);
+    fault_free_plan(generator, starts_early);
     return generator;
 }
 

@@ -1,4 +1,4 @@
-/* The random nemesis. generator.c decides when a fault begins, and patterns.c says what it is. */
+/* The random nemesis. generator.c decides when a fault begins, and pattern.c says what it is. */
 #ifndef SEVER_CHAOS_NEMESIS_RANDOM_GENERATOR_H
 #define SEVER_CHAOS_NEMESIS_RANDOM_GENERATOR_H
 
@@ -37,7 +37,7 @@ struct generator {
     /* The seed draws these once. */
     uint64_t gap_ns, length_ns;     /* the mean time between faults, and their greatest length */
     unsigned weights[PATTERNS_MAX]; /* For a reaction, this is its probability in percent. */
-    bool is_patient;                /* Most faults are skipped while there is no leader. */
+    bool waits_for_leader;          /* Most faults are skipped while there is no leader. */
 
     /* These describe the present turn. */
     uint64_t now_ns, limit_ns;  /* A new fault has to end before the limit. */
@@ -56,9 +56,9 @@ struct generator {
         node_set leader, voters, removed;
     } rival;
     struct {
-        uint64_t at_ns, length_ns; /* The length is 0 unless a lull is still to come. */
+        uint64_t at_ns, length_ns; /* The length is 0 unless the interval is still to come. */
         uint64_t until_ns;         /* There are no reactions before this time. */
-    } lull;
+    } fault_free;
     struct generator_node {
         uint64_t faulty_until_ns;
         bool leads;
@@ -75,10 +75,10 @@ struct generator *generator_create(struct nemesis *nemesis);
 /* Adds the steps that begin now, and lowers *next_ns to the time of the next one. */
 void generator_turn(struct generator *generator, uint64_t *next_ns);
 
-/* Decides whether this seed has a lull (lull.c). */
-void lull_plan(struct generator *generator, bool after_startup);
-/* Returns true if the lull takes the place of the timer's fault. It then sets the timer. */
-bool lull_play(struct generator *generator);
+/* Decides whether this seed has a fault-free interval (fault_free.c). */
+void fault_free_plan(struct generator *generator, bool after_startup);
+/* Returns true if that interval takes the place of the timer's fault. It then sets the timer. */
+bool fault_free_play(struct generator *generator);
 
 /* ---- for the patterns ------------------------------------------------------------------------ */
 
@@ -94,7 +94,7 @@ node_set generator_draw_one(struct generator *generator, node_set nodes);
  * fault. */
 node_set generator_find_faulty(const struct generator *generator);
 /* Returns the required kinds that have had no effect, and are worth another attempt. */
-unsigned generator_find_owed_kinds(const struct generator *generator);
+unsigned generator_find_missing_kinds(const struct generator *generator);
 /* Draws up to `count` of the candidates that `spare` allows, beginning with `first` if it can.
  * It draws only nodes that may be members, unless `count` is the number of all nodes. */
 node_set generator_victims(struct generator *generator, size_t first, size_t count,
@@ -109,7 +109,7 @@ void generator_disturb(struct generator *generator, size_t node);
 /* Ends the fault of a step before its time. */
 void generator_end(struct generator *generator, const struct experiment_step *step);
 
-/* The first of these is in patterns.c, and the others are in membership_patterns.c. */
+/* The first of these is in pattern.c, and the others are in pattern_membership.c. */
 typedef void pattern_fn(struct generator *generator, size_t node);
 pattern_fn pattern_delay_links, pattern_change_members, pattern_change_twice,
     pattern_strand_learner, pattern_keep_few_voters, pattern_interrupt_change, pattern_snapshot,

@@ -29,14 +29,14 @@ int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_r
 }
 
 /* A rule that has only an offset and a drift names both, even if they are zero. */
-static void describe_clock(const struct clock_rule *rule, struct text *became)
+static void describe_clock(const struct clock_rule *rule, struct text *description)
 {
     char offset[UNITS_TEXT_MAX], drift[UNITS_TEXT_MAX];
-    text_append(became, " ");
+    text_append(description, " ");
     if (rule->strobe_ns || rule->step_ns || rule->slew_ppb || rule->has_date)
-        clock_rule_format(rule, became);
+        clock_rule_format(rule, description);
     else
-        text_append(became, "%s drift %s", units_format_offset(rule->offset_ns, offset),
+        text_append(description, "%s drift %s", units_format_offset(rule->offset_ns, offset),
                     units_format_drift(rule->drift_ppb, drift));
 }
 
@@ -50,7 +50,7 @@ static int shift_clocks(struct play *play, struct error *error)
     bool proved = true;
     struct text evidence = {0};
     int code = 0;
-    describe_clock(rule, &play->became);
+    describe_clock(rule, &play->description);
     for (size_t i = 0; code == 0 && i < play->view.count; i++) {
         bool changes = moves || node_set_has(nemesis->state.shifted, i);
         if (!node_set_has(play->record->nodes, i))
@@ -77,7 +77,7 @@ static int shift_clocks(struct play *play, struct error *error)
 static int reset_clocks(struct play *play, struct error *error)
 {
     int code = 0;
-    text_append(&play->became, " back to the true time");
+    text_append(&play->description, " back to the true time");
     for (size_t i = 0; code == 0 && i < play->view.count; i++)
         code = node_set_has(play->record->nodes, i)
                    ? nemesis_set_clock(play->nemesis, i, &play->step->clock, error)

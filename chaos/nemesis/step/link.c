@@ -20,7 +20,7 @@ static int add_fault(struct play *play, struct error *error)
         rule->faults[i] = step->fault;
         rule->faults[i].link = links[i];
         rule->faults[i].both_ways = step->both_ways;
-        select_fault_name(step->name, i, rule->faults[i].name);
+        selection_fault_name(step->name, i, rule->faults[i].name);
     }
     free(links);
     return 0;

@@ -38,13 +38,13 @@ static void describe(struct play *play)
     const struct experiment_step *step = play->step;
     const struct step_player *player = nemesis_player_of(step->action);
     if (player->introduce)
-        player->introduce(step, &play->became);
+        player->introduce(step, &play->description);
     else
-        text_append(&play->became, "%s ", step_action_name(step->action));
-    selection_describe(step, &play->selection, play->view.nodes, &play->became);
+        text_append(&play->description, "%s ", step_action_name(step->action));
+    selection_describe(step, &play->selection, play->view.nodes, &play->description);
     if (step_ends_by_name(step->action))
-        text_append(&play->became, "%s", step->name[0] ? step->name : "all");
-    disk_fault_format(&step->disk, &play->became);
+        text_append(&play->description, "%s", step->name[0] ? step->name : "all");
+    disk_fault_format(&step->disk, &play->description);
 }
 
 static int dispatch(struct play *play, struct error *error)
@@ -117,6 +117,6 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
         play.record->nodes = play.selection.groups[0];
     describe(&play);
     code = dispatch(&play, error);
-    play.record->became = play.became.data;
+    play.record->description = play.description.data;
     return code;
 }

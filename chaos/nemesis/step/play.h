@@ -12,7 +12,7 @@ struct play {
     const struct experiment_step *step;
     struct select_view view;
     struct selection selection;
-    struct text became;
+    struct text description;
 };
 
 struct step_player {

@@ -143,10 +143,10 @@ static int wipe(struct play *play, struct error *error)
 static int restart(struct play *play, struct error *error)
 {
     if (play->step->command.count)
-        text_append(&play->became, " with a new command");
+        text_append(&play->description, " with a new command");
     if (!play->step->wipes)
         return nemesis_send_signal(play, error);
-    text_append(&play->became, " with an empty directory");
+    text_append(&play->description, " with an empty directory");
     return wipe(play, error);
 }
 

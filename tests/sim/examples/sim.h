@@ -142,8 +142,8 @@ static inline void sim_trace_step(void *context, const struct sim_world *world)
     (void)context;
     for (size_t i = 0; i < count; i++)
         last = records[i].done_ns ? i : last;
-    if (count && records[last].became)
-        sim_trace(sim_now(world), "%s", records[last].became);
+    if (count && records[last].description)
+        sim_trace(sim_now(world), "%s", records[last].description);
 }
 
 /* Returns the value of an option, or `otherwise` if the command line lacks it. */

@@ -24,12 +24,12 @@ static void ones_own_is_handed_on(void **state)
     (void)state;
     setenv("KEY", "ours", 1);
     setenv("SECRET", "s3cret", 1);
-    template_add_word(&words, memory_copy_text("KEY=theirs"));
+    placeholders_add_word(&words, memory_copy_text("KEY=theirs"));
     environment_inherit(NULL, &words);
     assert_value(words, "KEY=theirs");
     assert_value(words, "SECRET=s3cret");
     assert_string_equal(words[0], "KEY=theirs");
-    template_free_words(words);
+    placeholders_free_words(words);
 }
 
 static void another_user_gets_what_a_login_gives(void **state)
@@ -45,7 +45,7 @@ static void another_user_gets_what_a_login_gives(void **state)
     setenv("SECRET", "s3cret", 1);
     setenv("HOME", "/root", 1);
     setenv("LC_TIME", "C", 1);
-    template_add_word(&words, memory_copy_text("SHELL=/bin/mine"));
+    placeholders_add_word(&words, memory_copy_text("SHELL=/bin/mine"));
     environment_inherit("nobody", &words);
     assert_value(words, home);
     assert_value(words, "USER=nobody");
@@ -54,7 +54,7 @@ static void another_user_gets_what_a_login_gives(void **state)
     assert_value(words, "SHELL=/bin/mine");
     assert_true(environment_has(words, "PATH"));
     assert_false(environment_has(words, "SECRET"));
-    template_free_words(words);
+    placeholders_free_words(words);
 }
 
 static void what_is_put_first_keeps_the_rest(void **state)
@@ -63,8 +63,8 @@ static void what_is_put_first_keeps_the_rest(void **state)
     (void)state;
     setenv("OURS", "a", 1);
     setenv("THEIRS", "a", 1);
-    template_add_word(&words, memory_copy_text("THEIRS=b:c"));
-    template_add_word(&words, memory_copy_text("EMPTY="));
+    placeholders_add_word(&words, memory_copy_text("THEIRS=b:c"));
+    placeholders_add_word(&words, memory_copy_text("EMPTY="));
     environment_put_first("OURS", "first", &words);
     environment_put_first("THEIRS", "first", &words);
     environment_put_first("EMPTY", "first", &words);
@@ -74,7 +74,7 @@ static void what_is_put_first_keeps_the_rest(void **state)
     assert_value(words, "EMPTY=first");
     assert_value(words, "NOBODYS=first");
     assert_null(words[4]);
-    template_free_words(words);
+    placeholders_free_words(words);
 }
 
 int main(void)

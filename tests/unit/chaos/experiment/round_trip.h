@@ -25,7 +25,7 @@ static inline bool timeline_round_trips(const struct experiment *experiment)
         text_append(&yaml, "\n");
     }
     bool same = document_parse(yaml.data, yaml.length, "yaml", &document, &error) == 0 &&
-                reader_read_timeline(&reader, document.root) == 0 &&
+                experiment_read_timeline(&reader, document.root) == 0 &&
                 again.step_count == experiment->step_count;
     for (size_t i = 0; same && i < again.step_count; i++)
         same = step_equal(&experiment->steps[i], &again.steps[i]);

@@ -42,7 +42,7 @@ static void each_node_gets_its_own_command(void **state)
     struct experiment_cluster cluster = cluster_of((char[]){"{name}={address}:{port.peer}"});
     char **words;
     assert_int_equal(
-        template_expand_words(&cluster, places, 1, "/d/n2", &words_of, "x", &words, NULL), 0);
+        placeholders_expand_words(&cluster, places, 1, "/d/n2", &words_of, "x", &words, NULL), 0);
     assert_string_equal(words[0], "kv");
     assert_string_equal(words[1], "--id=2:n2");
     assert_string_equal(words[2], "127.20.7.2:6379");
@@ -52,7 +52,7 @@ static void each_node_gets_its_own_command(void **state)
     assert_string_equal(words[4], "/d/n2");
     assert_string_equal(words[5], "127.20.7.101 127.20.7.2");
     assert_null(words[6]);
-    template_free_words(words);
+    placeholders_free_words(words);
 }
 
 static void environment_values_are_templates(void **state)
@@ -62,15 +62,15 @@ static void environment_values_are_templates(void **state)
     struct experiment_pair pairs[] = {{(char[]){"NODE"}, (char[]){"{name}"}},
                                       {(char[]){"EMPTY"}, (char[]){""}}};
     char **words;
-    assert_int_equal(template_expand_environment(&cluster, places, 0, "/d", &words, NULL), 0);
+    assert_int_equal(placeholders_expand_environment(&cluster, places, 0, "/d", &words, NULL), 0);
     assert_null(words);
     cluster.environment = pairs;
     cluster.environment_count = 2;
-    assert_int_equal(template_expand_environment(&cluster, places, 2, "/d", &words, NULL), 0);
+    assert_int_equal(placeholders_expand_environment(&cluster, places, 2, "/d", &words, NULL), 0);
     assert_string_equal(words[0], "NODE=n3");
     assert_string_equal(words[1], "EMPTY=");
     assert_null(words[2]);
-    template_free_words(words);
+    placeholders_free_words(words);
 }
 
 static void unknown_names_are_refused_with_their_place(void **state)
@@ -82,18 +82,18 @@ static void unknown_names_are_refused_with_their_place(void **state)
     struct experiment_cluster cluster = cluster_of(NULL);
     struct error error = {0};
     char **words = NULL;
-    assert_int_equal(
-        template_expand_words(&cluster, places, 0, "/d", &nothing, "cluster.init", &words, &error),
-        -EINVAL);
+    assert_int_equal(placeholders_expand_words(&cluster, places, 0, "/d", &nothing, "cluster.init",
+                                               &words, &error),
+                     -EINVAL);
     assert_non_null(strstr(error.place, "cluster.init"));
     assert_null(words);
     cluster = cluster_of((char[]){"{dir}"}); /* others' folders are not told */
-    assert_int_equal(template_expand_words(&cluster, places, 0, "/d", &peers, "x", &words, &error),
-                     -EINVAL);
+    assert_int_equal(
+        placeholders_expand_words(&cluster, places, 0, "/d", &peers, "x", &words, &error), -EINVAL);
     assert_non_null(strstr(error.place, "cluster.peers"));
     cluster = cluster_of(NULL);
-    assert_int_equal(template_expand_words(&cluster, places, 0, "/d", &peers, "x", &words, &error),
-                     -EINVAL);
+    assert_int_equal(
+        placeholders_expand_words(&cluster, places, 0, "/d", &peers, "x", &words, &error), -EINVAL);
 }
 
 static void texts_of_files_are_templates(void **state)
@@ -102,14 +102,14 @@ static void texts_of_files_are_templates(void **state)
     struct experiment_cluster cluster = cluster_of(NULL);
     struct error error = {0};
     char *text;
-    assert_int_equal(template_expand_file(&cluster, places, 0, "/d", "a.conf",
-                                          "bind {address}\nport {port.client}\n{{ }}\n", &text,
-                                          NULL),
+    assert_int_equal(placeholders_expand_file(&cluster, places, 0, "/d", "a.conf",
+                                              "bind {address}\nport {port.client}\n{{ }}\n", &text,
+                                              NULL),
                      0);
     assert_string_equal(text, "bind 127.20.7.1\nport 6379\n{ }\n");
     free(text);
     assert_int_equal(
-        template_expand_file(&cluster, places, 0, "/d", "a.conf", "{port}", &text, &error),
+        placeholders_expand_file(&cluster, places, 0, "/d", "a.conf", "{port}", &text, &error),
         -EINVAL);
 }
 
@@ -137,10 +137,10 @@ static void scripts_get_their_values_as_data(void **state)
         while (command.count < 7 && cases[i].words[command.count])
             command.count++;
         assert_int_equal(
-            template_expand_words(&cluster, places, 0, "/a b", &command, "x", &words, NULL), 0);
+            placeholders_expand_words(&cluster, places, 0, "/a b", &command, "x", &words, NULL), 0);
         for (size_t k = 1; k < command.count; k++)
             assert_int_equal(strstr(words[k], "='/a b'; \"${") != NULL, k == cases[i].script);
-        template_free_words(words);
+        placeholders_free_words(words);
     }
     static const char *const files[][3] = {
         {"start.sh", "cd {dir}", "sever_"},
@@ -149,8 +149,8 @@ static void scripts_get_their_values_as_data(void **state)
         {"db.conf", "dir {dir}", "dir /a b"}};
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
         char *text;
-        assert_int_equal(template_expand_file(&cluster, places, 0, "/a b", files[i][0], files[i][1],
-                                              &text, NULL),
+        assert_int_equal(placeholders_expand_file(&cluster, places, 0, "/a b", files[i][0],
+                                                  files[i][1], &text, NULL),
                          0);
         assert_memory_equal(text, files[i][2], strlen(files[i][2]));
         free(text);

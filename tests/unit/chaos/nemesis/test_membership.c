@@ -224,12 +224,13 @@ static void spares_join_and_are_no_peers(void **state)
     const struct experiment_cluster *cluster = &fake.experiment.cluster;
     assert_int_equal(cluster->launches[2].command.count, 2);
     assert_string_equal(cluster->launches[2].joining.items[2], "--join");
-    template_expand_words(cluster, places, 3, "", &cluster->launches[3].command, "", &words, NULL);
+    placeholders_expand_words(cluster, places, 3, "", &cluster->launches[3].command, "", &words,
+                              NULL);
     assert_string_equal(words[1], "n1,n2,n3");
     assert_string_equal(words[2], "--join");
     cluster_format_request(cluster, places, EXPERIMENT_ADD, 3, &request, NULL);
     assert_string_equal(request.data, "*3\r\n$3\r\nADD\r\n$2\r\nn4\r\n$8\r\npublic:2\r\n");
-    template_free_words(words);
+    placeholders_free_words(words);
     text_free(&request);
     forget(&fake);
 }
@@ -340,9 +341,9 @@ static void words_stand_for_members(void **state)
                                  "{at: 4s, add: +1}, {at: 5s, split: 'n1,minority / rest'},"
                                  "{at: 6s, kill: followers}"),
                      0);
-    assert_string_equal(record_of(&fake, 5)->became, "add n4");
-    assert_string_equal(record_of(&fake, 6)->became, "split n1 / n2,n3,n4,n5");
-    assert_string_equal(record_of(&fake, 7)->became, "kill n3,n4,n5");
+    assert_string_equal(record_of(&fake, 5)->description, "add n4");
+    assert_string_equal(record_of(&fake, 6)->description, "split n1 / n2,n3,n4,n5");
+    assert_string_equal(record_of(&fake, 7)->description, "kill n3,n4,n5");
     assert_false(expect_period(&fake, 3500, "ynyny", ".....")->faulty);
     forget(&fake);
 }

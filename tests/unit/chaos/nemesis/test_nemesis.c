@@ -305,7 +305,7 @@ static void an_end_is_a_record_of_its_own(void **state)
     assert_int_equal(count, 3);
     assert_string_equal(records[0].evidence, "evidence of n1; evidence of n2");
     assert_string_equal(records[2].step->text, "end of kill: n1,n2");
-    assert_string_equal(records[2].became, "restart n1,n2");
+    assert_string_equal(records[2].description, "restart n1,n2");
     assert_int_equal(records[2].step->at_ns, 3 * NS_PER_S);
     assert_int_equal(records[2].proof, NEMESIS_PROVED);
     forget(&fake);

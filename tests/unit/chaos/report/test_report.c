@@ -198,7 +198,7 @@ static void the_journal_is_json_whatever_it_holds(void **state)
     struct fixture fixture;
     struct report_role_change role = {.at_ns = 500, .node = 1, .role = "leader", .term = "3"};
     fill(&fixture, CHECK_PASS, CHECK_FAIL, NEMESIS_PROVED);
-    fixture.record.became = (char[]){"split n1 / n2\xff"};
+    fixture.record.description = (char[]){"split n1 / n2\xff"};
     fixture.record.began_ns = 1500;
     fixture.report.roles = &role;
     fixture.report.role_count = 1;

@@ -47,11 +47,11 @@ static void all_that_happened_is_told_in_its_order(void **state)
     struct nemesis_record records[] = {
         {.step = &steps[0],
          .done_ns = START + MS(500),
-         .became = split,
+         .description = split,
          .proof = NEMESIS_PROVED,
          .proved_ns = START + MS(520),
          .evidence = held},
-        {.step = &steps[1], .done_ns = START + MS(900), .became = heal}};
+        {.step = &steps[1], .done_ns = START + MS(900), .description = heal}};
     struct report_role_change roles[] = {
         {.at_ns = MS(300), .node = 0, .role = "leader", .term = "1"},
         {.at_ns = MS(300), .node = 1, .role = "follower", .term = "1"},

@@ -42,8 +42,8 @@ static inline void tell_records(struct played *played)
     for (size_t i = 0; i < played->result.record_count; i++) {
         const struct nemesis_record *record = &played->result.records[i];
         text_append(&played->event_log, "%.6f %s (%s): %s\n",
-                    (double)record->began_ns / (double)NS_PER_S, record->became, record->step->name,
-                    record->evidence ? record->evidence : "");
+                    (double)record->began_ns / (double)NS_PER_S, record->description,
+                    record->step->name, record->evidence ? record->evidence : "");
     }
 }
 

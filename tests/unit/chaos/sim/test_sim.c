@@ -17,7 +17,7 @@ static void assert_proved(const struct played *played)
     for (size_t i = 0; i < played->result.record_count; i++) {
         const struct nemesis_record *record = &played->result.records[i];
         if (record->proof != NEMESIS_PROVED && record->proof != NEMESIS_NOT_NEEDED)
-            fail_msg("%s: %s", record->became, record->evidence);
+            fail_msg("%s: %s", record->description, record->evidence);
     }
 }
 

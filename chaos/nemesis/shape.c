@@ -1,5 +1,5 @@
 /* This file decides which links each partition shape cuts. */
-#include "chaos/nemesis/shapes.h"
+#include "chaos/nemesis/shape.h"
 
 size_t shape_min_nodes(enum shape_kind kind)
 {

@@ -2,8 +2,8 @@
  *
  * A shape puts the nodes in a row and cuts links by their places in that row. The row is shuffled
  * with a seeded stream, so the same seed always cuts the same links. Nodes are indexes. */
-#ifndef SEVER_CHAOS_NEMESIS_SHAPES_H
-#define SEVER_CHAOS_NEMESIS_SHAPES_H
+#ifndef SEVER_CHAOS_NEMESIS_SHAPE_H
+#define SEVER_CHAOS_NEMESIS_SHAPE_H
 
 #include "proxy/base/random.h"
 #include "proxy/base/text.h"

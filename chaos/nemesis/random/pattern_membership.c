@@ -53,7 +53,7 @@ static bool request_one(struct generator *generator, enum experiment_action acti
     node_set target = generator_chance(generator, 60) ? one : find_leader(generator);
     if (!request(generator, action, one, is_brief))
         return false;
-    if (!target || generator_find_owed_kinds(generator) || generator_chance(generator, 50))
+    if (!target || generator_find_missing_kinds(generator) || generator_chance(generator, 50))
         return true;
     struct generator_node *node = &generator->nodes[index_of(target)];
     if (node->plan || generator_chance(generator, 60)) {
@@ -129,11 +129,11 @@ static void remove_leader(struct generator *generator, size_t node)
 
 /* Every vote is needed in a cluster of one or two voters (4.2.2). This reduces the cluster to that,
  * and then asks its leader to remove itself. So few voters would leave no room for the kinds that
- * are still owed, and could not make up for a damaged file. */
+ * are still missing, and could not make up for a damaged file. */
 void pattern_keep_few_voters(struct generator *generator, size_t node)
 {
     node_set kept = draw_some(generator, generator->voters, 1 + generator_chance(generator, 60));
-    if (!kept || generator_find_owed_kinds(generator) || generator->options->spares_majority ||
+    if (!kept || generator_find_missing_kinds(generator) || generator->options->spares_majority ||
         generator->options->kinds >> NEMESIS_CORRUPTION & 1) {
         pattern_change_members(generator, node);
         return;

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "chaos/nemesis/shapes.h"
+#include "chaos/nemesis/shape.h"
 
 enum { NODES = 64 };
 

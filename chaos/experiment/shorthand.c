@@ -1,5 +1,5 @@
 /* This file splits commands and rejoins values that YAML's punctuation has separated. */
-#include "chaos/experiment/typing.h"
+#include "chaos/experiment/shorthand.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -71,8 +71,8 @@ static bool is_assignment(const char *word)
     return length > 0 && word[length] == '=';
 }
 
-int typing_split_command(const struct reader *reader, const struct document_node **node,
-                         struct document *scratch)
+int shorthand_split_command(const struct reader *reader, const struct document_node **node,
+                            struct document *scratch)
 {
     const struct document_node *command = *node;
     if (command->kind != DOCUMENT_SCALAR || command->empty)
@@ -104,7 +104,7 @@ static bool is_absent(const struct document_node *value)
     return value->empty && value->text[0] == '\0';
 }
 
-bool typing_follows_comma(const struct document_node *map, size_t index)
+bool shorthand_follows_comma(const struct document_node *map, size_t index)
 {
     return index >= 2 && is_absent(map->items[index + 1]) &&
            map->items[index - 1]->kind == DOCUMENT_SCALAR &&
@@ -125,9 +125,9 @@ static bool takes_nodes(const char *key)
                     type->operand == STEP_TAKES_SIDES);
 }
 
-const struct document_node *typing_join_groups(const struct reader *reader,
-                                               const struct document_node *step,
-                                               struct document *scratch)
+const struct document_node *shorthand_join_groups(const struct reader *reader,
+                                                  const struct document_node *step,
+                                                  struct document *scratch)
 {
     if (step->kind != DOCUMENT_MAP)
         return step;
@@ -136,7 +136,7 @@ const struct document_node *typing_join_groups(const struct reader *reader,
         struct document_node *key = step->items[i], *value = step->items[i + 1];
         bool has_groups = takes_nodes(key->text);
         struct text text = {0};
-        for (i += 2; has_groups && i < step->count && typing_follows_comma(step, i) &&
+        for (i += 2; has_groups && i < step->count && shorthand_follows_comma(step, i) &&
                      continues_group(reader, step->items[i]->text);
              i += 2)
             text_append(&text, "%s,%s", text.length ? "" : value->text, step->items[i]->text);
@@ -150,7 +150,7 @@ const struct document_node *typing_join_groups(const struct reader *reader,
     return joined;
 }
 
-int typing_check_braces(const struct reader *reader, const struct document_node *node)
+int shorthand_check_braces(const struct reader *reader, const struct document_node *node)
 {
     if (node->kind != DOCUMENT_MAP || node->count != 2 || !is_absent(node->items[1]))
         return 0;
@@ -189,7 +189,7 @@ static void join_words(char *sentence, bool (*belong_together)(const char *, con
     free(copy);
 }
 
-void typing_join_quantities(char *sentence)
+void shorthand_join_quantities(char *sentence)
 {
     join_words(sentence, units_belong_together);
     join_words(sentence, are_parts_of_duration);
