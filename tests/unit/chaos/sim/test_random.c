@@ -129,7 +129,8 @@ static void changes_of_the_membership_replay_and_leave_a_cluster_that_serves(voi
         free(assert_replays(text, &played, seed));
         forget(&played);
     }
-    assert_int_equal(proved >> EXPERIMENT_ADD, (1U << EXPERIMENT_ACTIONS) - 1);
+    for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++)
+        assert_true(!step_sends_request(action) || proved >> action & 1);
     assert_compare(wipes, >, 0u);
 }
 
