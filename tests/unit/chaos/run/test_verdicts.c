@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/check/log_search.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/sim_report.h"
@@ -137,14 +138,11 @@ static void logs_are_searched_line_by_line(void **state)
 static void expect_search(const struct report *report, size_t matches, const char *gap)
 {
     struct check_log_search search = {0};
-    struct text excerpt = {0};
-    node_logs_search(report, "panic$", &search, &excerpt);
+    node_logs_search(report, "panic$", &search);
     assert_int_equal(search.matches, matches);
     assert_string_equal(text_get(&search.first), matches ? "n1/log:2: a panic" : "");
     assert_true(*gap ? strstr(text_get(&search.gap), gap) != NULL : search.gap.length == 0);
-    text_free(&search.first);
-    text_free(&search.gap);
-    text_free(&excerpt);
+    log_search_free(&search);
 }
 
 static void a_missing_or_shortened_log_is_noticed(void **state)
