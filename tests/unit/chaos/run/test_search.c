@@ -116,7 +116,8 @@ static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
     (void)state;
     assert_int_equal(search(".k", (struct run_options){.search = 4}), REPORT_CANNOT_RUN);
     assert_int_equal(account.report.seed, FIRST + 1);
-    assert_string_equal(account.report.run_error, "the run crashed (Killed)");
+    assert_string_equal(account.report.run_error,
+                        "the run crashed (Killed), probably because the system ran out of memory");
     assert_summary_has("4 seeds (3 pass, 1 cannot run)");
     assert_int_equal(search("ka", (struct run_options){.search = 4}), SEARCH_REPLAY);
     assert_int_equal(account.report.seed, FIRST + 1);
