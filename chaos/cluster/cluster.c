@@ -216,6 +216,9 @@ void cluster_destroy(struct real_cluster *cluster)
     free(cluster->public_addresses);
     free(cluster->client_addresses);
     free(cluster->severd_log);
+    for (size_t i = 0; i < cluster->shared_count; i++)
+        free(cluster->shared_paths[i]);
+    free(cluster->shared_paths);
     free(cluster->file_directory);
     free(cluster->directory);
     free(cluster->nodes);

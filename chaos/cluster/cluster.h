@@ -164,7 +164,7 @@ int cluster_check_severd(struct real_cluster *cluster, struct error *error);
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
 /* Appends a line for each Unix socket or written file that several nodes have open at this moment,
  * unless `warnings` has that line already. */
-void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct text *warnings);
+void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings);
 /* Appends a line for each log that has exceeded its size limit. Sets intact_bytes[node] to the
  * length of the part that has kept its offsets, if that node's own log is one of them. */
 void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *warnings,

@@ -141,6 +141,8 @@ struct real_cluster {
     struct programs *programs;       /* theirs */
     struct address
         *client_addresses; /* per client; NULL: they are where cluster_go_to_client goes */
+    char **shared_paths;   /* A warning has already named each of these. */
+    size_t shared_count;
 };
 
 /* Sets its directory and log_path. */

@@ -164,20 +164,18 @@ static int compare_uses(const void *left, const void *right)
 }
 
 /* uses: all those of one file, sorted by node. Returns whether the file is shared. */
-static bool warn_if_shared(const struct real_cluster *cluster, const struct use *uses, size_t count,
+static bool warn_if_shared(struct real_cluster *cluster, const struct use *uses, size_t count,
                            struct text *warnings)
 {
-    struct text path = {0};
     bool written = false;
     for (size_t i = 0; i < count; i++)
         written |= uses[i].writes;
     if (!written || uses[0].node == uses[count - 1].node)
         return false;
-    text_append(&path, " %s through ", uses->path);
-    bool known = strstr(text_get(warnings), text_get(&path)) != NULL;
-    text_free(&path);
-    if (known)
-        return true;
+    for (size_t i = 0; i < cluster->shared_count; i++)
+        if (strcmp(cluster->shared_paths[i], uses->path) == 0)
+            return true;
+    ARRAY_APPEND(cluster->shared_paths, cluster->shared_count, memory_copy_text(uses->path));
     for (size_t i = 0; i < count; i++)
         if (i == 0 || uses[i].node != uses[i - 1].node)
             text_append(warnings, "%s%s", i ? ", " : "", cluster_node_name(cluster, uses[i].node));
@@ -189,7 +187,7 @@ static bool warn_if_shared(const struct real_cluster *cluster, const struct use 
     return true;
 }
 
-void cluster_warn_of_shared_files(const struct real_cluster *cluster, struct text *warnings)
+void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings)
 {
     struct survey survey = {0};
     for (; !cluster->adopted && cluster->node_count > 1 && survey.node < cluster->node_count;

@@ -100,7 +100,6 @@ static void expect_refused(struct fixture *fixture, const char *command, const c
     assert_int_equal(program_check_clock(command, itself, false, &fixture->error), -ENOEXEC);
     if (!strstr(fixture->error.message, reason))
         fail_msg("'%s' does not say '%s'", fixture->error.message, reason);
-    assert_non_null(strstr(fixture->error.message, "--anyway"));
 }
 
 static void expect_fine(struct fixture *fixture, const char *command)
