@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/check/audit.h"
 #include "chaos/check/invariants.h"
 #include "chaos/check/result.h"
 #include "chaos/experiment/expect/expectation.h"
@@ -144,6 +145,7 @@ struct check_command {
     size_t traffic_count;
 };
 struct check_timeline {
+    const struct check_audit *audit;     /* NULL unless the run is complete */
     const struct check_command *command; /* NULL unless the workload is a command that has ended */
     struct check_period *periods;        /* contiguous, from the start of the workload to its end */
     size_t count;
@@ -182,6 +184,8 @@ struct check_set {
     size_t excused;  /* missing, but an unanswered dequeue or the undrained queue may have it */
     bool impossible; /* A read had an element twice, or one that nobody had added. */
     size_t impossible_read;
+    const struct history_operation *foreign_read; /* a read that returned `foreign`, or NULL */
+    int64_t foreign;                              /* an element that no client tried to add */
     size_t evidence[16]; /* operations that show the first losses and unexpected elements */
     size_t evidence_count;
 };
@@ -220,5 +224,8 @@ uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t co
  * members belong to no component, and get CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side);
+
+/* Returns the first operation that got garbage although earlier responses made sense, or NULL. */
+const struct history_operation *check_find_garbage(const struct history *history);
 
 #endif

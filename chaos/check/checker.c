@@ -43,25 +43,6 @@ size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, s
     return end;
 }
 
-bool checker_is_acknowledged_write(const struct checker *checker,
-                                   const struct history_operation *operation)
-{
-    bool found_nothing = operation->function == HISTORY_DEQUEUE && operation->value == HISTORY_NIL;
-    return operation->outcome == HISTORY_OK && !found_nothing && !checker_reads(checker, operation);
-}
-
-bool checker_reads(const struct checker *checker, const struct history_operation *operation)
-{
-    const struct txn_history *txns = checker->history->txns;
-    if (operation->function != HISTORY_TXN || !txns)
-        return history_reads(operation->function);
-    const struct txn *txn = &txns->txns[operation->value];
-    for (uint32_t i = 0; i < txn->count; i++)
-        if (txns->operations[txn->operation + i].length == TXN_WRITES)
-            return false;
-    return true;
-}
-
 uint64_t checker_doubt_ns(const struct checker *checker, size_t period)
 {
     const struct check_period *before = period ? &checker->timeline->periods[period - 1] : NULL;

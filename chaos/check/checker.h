@@ -39,12 +39,6 @@ static inline void checker_show_log(struct checker *checker, size_t node, uint64
     checker->result->log_place = (struct check_log_place){node, at_ns};
 }
 
-/* A comparison that found another value is an answer, too. */
-static inline bool checker_is_answered(const struct history_operation *operation)
-{
-    return operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH;
-}
-
 /* Fills in everything but the workload, the settings and the result. */
 struct checker checker_begin(const struct experiment_expectation *expectation,
                              const struct history *history, const struct check_timeline *timeline);
@@ -65,10 +59,8 @@ uint64_t checker_last_heal_ns(const struct checker *checker);
 size_t checker_count_lost_leaders(const struct checker *checker);
 /* Whether an availability or latency expectation counts the operation. */
 bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation);
-bool checker_is_acknowledged_write(const struct checker *checker,
-                                   const struct history_operation *operation);
-/* Whether the operation can change nothing: a transaction neither, when it only reads. */
-bool checker_reads(const struct checker *checker, const struct history_operation *operation);
+/* Changes the result according to the audit and to any garbage in the history. */
+void checker_apply_audit(const struct checker *checker, struct check_result *result);
 /* How long before its beginning what a period has may have been so. */
 uint64_t checker_doubt_ns(const struct checker *checker, size_t period);
 /* The verdict where a time was kept or not, depending on when in such a doubt it began. */

@@ -310,4 +310,5 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
         check_coverage(expectation, run, finding);
     else if (state == CHECK_RUN_ABORTED && finding->verdict != CHECK_FAIL)
         check_result_set(finding, CAUSE_ABORTED, "not checked: the run did not complete");
+    checker_apply_audit(&checker, finding);
 }

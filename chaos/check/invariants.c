@@ -29,7 +29,7 @@ bool coverage_write_was_acknowledged(struct coverage *coverage)
 {
     const struct history *history = coverage->checker.history;
     for (size_t i = 0; i < history->count; i++)
-        if (checker_is_acknowledged_write(&coverage->checker, &history->operations[i]))
+        if (history_is_acknowledged_write(coverage->checker.history, &history->operations[i]))
             return true;
     return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no write was acknowledged; check the workload's 'mix'");

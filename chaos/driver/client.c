@@ -65,6 +65,9 @@ static int ask_program(struct client *self, json_t *request, uint64_t deadline_n
                        bool *sent, struct error *error)
 {
     *error = self->error;
+    if (!self->place.client)
+        return programs_ask_node(self->place.programs, self->place.node, &self->asker, request,
+                                 deadline_ns, answer, error);
     if (self->program)
         return program_ask(self->program, &self->asker, request, deadline_ns, answer, sent, error);
     json_decref(request);
@@ -163,7 +166,7 @@ static int check_key(struct client *self, const char *key, const char *node, uin
     free(read.string);
     if (code < 0)
         return code == -ECANCELED ? code : 0;
-    if (read.outcome != HISTORY_OK || read.value == DRIVER_STRANGE)
+    if (read.outcome != HISTORY_OK || read.value == HISTORY_GARBAGE)
         return error_set(error, 0, "the initial read on %s failed with '%s'", node, read.reason);
     if (empty)
         return 1;
@@ -191,6 +194,8 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
         bool sent = code == 0 || code == -ETIMEDOUT || code == -ECONNRESET;
         driver_interpret_response(&taken, sent, answer, error->message);
         json_decref(answer);
+        if (taken.is_garbage)
+            return error_set(error, -EBADMSG, "%s", taken.reason);
         if (code == 0 && taken.outcome != HISTORY_OK)
             code = error_set(error, -EPROTO, "%s", taken.reason);
         if (code < 0 && code != -ECANCELED && taken.outcome == HISTORY_UNKNOWN)
@@ -212,9 +217,8 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     if (!final && self->place.workload->kind == EXPERIMENT_QUEUE)
         return drain(self, deadline_ns, values, count, error);
     int code = ask(self, request, deadline_ns, &answer, error);
-    if (code == 0 && driver_read_elements(answer, values, count) < 0)
-        code = error_set(error, -EPROTO, "the response of %s to '%s' is not a list of numbers",
-                         programs_node_name(self->place.programs, self->place.node), request);
+    if (code == 0)
+        code = driver_read_elements(answer, values, count, error);
     json_decref(answer);
     return code;
 }
@@ -227,6 +231,12 @@ static int check_set(struct client *self, const char *node, uint64_t deadline_ns
     size_t count = 0;
     int code = read_set(self, deadline_ns, &values, &count, error);
     free(values);
+    if (code == -EBADMSG) {
+        struct error cause = *error;
+        error_set(error, code,
+                  "the response of %s to the initial read is not a list of numbers: %s", node,
+                  cause.message);
+    }
     if (code < 0)
         return code == -ECANCELED ? code : 0;
     return count == 0
@@ -254,7 +264,7 @@ static int check_logs(struct client *self, const char *node, uint64_t deadline_n
         free(messages);
         if (code < 0)
             return code == -ECANCELED ? code : 0;
-        if (poll.outcome != HISTORY_OK)
+        if (!history_is_answered(&poll))
             return error_set(error, 0, "the initial read on %s failed with '%s'", node,
                              poll.reason);
     }

@@ -125,6 +125,7 @@ static void set_strange(struct history_operation *operation, const json_t *answe
     int length = snprintf(reason, sizeof(reason), "unexpected answer %s", text ? text : "null");
     driver_set_reason(operation, reason,
                       length < (int)sizeof(reason) ? (size_t)length : sizeof(reason) - 1);
+    operation->is_garbage = true;
     free(text);
 }
 
@@ -136,7 +137,7 @@ static void interpret_value(struct history_operation *operation, const json_t *a
         operation->value = HISTORY_NIL;
     else if (!driver_read_number(value, &operation->value) ||
              operation->value < (is_of_counter(operation) ? 0 : 1)) {
-        operation->value = DRIVER_STRANGE;
+        operation->value = HISTORY_GARBAGE;
         set_strange(operation, value ? value : answer);
     }
 }
@@ -182,8 +183,10 @@ static void interpret_offset(struct history_operation *operation, const json_t *
 static void interpret_echo(struct history_operation *operation, const json_t *answer)
 {
     int64_t value;
-    if (!driver_read_number(json_object_get(answer, "echo"), &value) || value != operation->value)
+    if (!driver_read_number(json_object_get(answer, "echo"), &value) || value != operation->value) {
         operation->outcome = HISTORY_MISMATCH;
+        set_strange(operation, json_object_get(answer, "echo"));
+    }
 }
 
 static void interpret_error(struct history_operation *operation, const json_t *answer)
@@ -288,7 +291,7 @@ json_t *driver_build_txn(const struct txn_history *txns, size_t index)
 static bool take_number(const json_t *value, int64_t *number)
 {
     bool fine = driver_read_number(value, number);
-    *number = fine ? *number : DRIVER_STRANGE;
+    *number = fine ? *number : HISTORY_GARBAGE;
     return fine;
 }
 
@@ -345,6 +348,7 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
     if (reads) {
         driver_interpret_response(&bank, sent, answer, message);
         operation->outcome = bank.outcome;
+        operation->is_garbage = bank.is_garbage;
         driver_set_reason(operation, bank.reason, strlen(bank.reason));
     } else if (txns->balances && type && strcmp(type, "transfer_ok") == 0) {
         operation->outcome = HISTORY_OK;
@@ -372,34 +376,30 @@ static size_t count_numbers(const json_t *value)
     return json_is_array(value) ? count : 1;
 }
 
-/* Behind each other, those of lists within the list, too. */
-static bool take_numbers(const json_t *value, int64_t *numbers, size_t *count)
+/* Flattens nested lists. Anything but a number becomes HISTORY_GARBAGE, and the first is quoted. */
+static void take_numbers(const json_t *value, int64_t *numbers, size_t *count,
+                         struct history_operation *read)
 {
-    if (!json_is_array(value))
-        return driver_read_number(value, &numbers[(*count)++]);
+    if (!json_is_array(value) && !take_number(value, &numbers[(*count)++]) && !read->is_garbage)
+        set_strange(read, value);
     for (size_t i = 0; i < json_array_size(value); i++)
-        if (!take_numbers(json_array_get(value, i), numbers, count))
-            return false;
-    return true;
+        take_numbers(json_array_get(value, i), numbers, count, read);
 }
 
-static int read_list(const json_t *list, int64_t **values, size_t *count)
+static void read_list(const json_t *list, const json_t *answer, int64_t **values, size_t *count,
+                      struct history_operation *read)
 {
+    list = json_is_array(list) ? list : answer;
     *count = 0;
-    *values = NULL;
-    if (!json_is_array(list))
-        return -EPROTO;
     *values = memory_allocate_zeroed(count_numbers(list) + 1, sizeof(**values));
-    if (take_numbers(list, *values, count))
-        return 0;
-    free(*values);
-    *values = NULL;
-    return -EPROTO;
+    take_numbers(list, *values, count, read);
 }
 
-int driver_read_elements(const json_t *answer, int64_t **values, size_t *count)
+int driver_read_elements(const json_t *answer, int64_t **values, size_t *count, struct error *error)
 {
-    return read_list(json_object_get(answer, "value"), values, count);
+    struct history_operation read = {0};
+    read_list(json_object_get(answer, "value"), answer, values, count, &read);
+    return read.is_garbage ? error_set(error, -EBADMSG, "%s", read.reason) : 0;
 }
 
 /* The log that was asked for, [[OFFSET, MESSAGE], ...]: where others are told and it isn't, nothing
@@ -428,10 +428,12 @@ void driver_interpret_list(struct history_operation *operation, const json_t *an
     *elements = NULL;
     *count = 0;
     driver_interpret_response(operation, true, answer, message);
-    if (operation->outcome == HISTORY_OK &&
-        (read_list(list, elements, count) < 0 || (pairs && *count % 2 != 0))) {
-        operation->outcome = HISTORY_FAIL;
-        set_strange(operation, answer);
+    if (operation->outcome == HISTORY_OK)
+        read_list(list, answer, elements, count, operation);
+    if (pairs && *count % 2 != 0) {
+        (*elements)[(*count)++] = HISTORY_GARBAGE;
+        if (!operation->is_garbage)
+            set_strange(operation, list);
     }
     json_decref(none);
 }

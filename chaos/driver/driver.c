@@ -1,6 +1,7 @@
 /* All drivers share these helpers. */
 #include "chaos/driver/driver.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -61,4 +62,36 @@ void driver_describe_refusal(const char *text, size_t length, struct text *out)
     plain_append(&line, text, end ? (size_t)(end - text) : length, PLAIN_LINE);
     text_append(out, "refused:%s%s\r\n", text_get(&line), driver_advise_login(text_get(&line)));
     text_free(&line);
+}
+
+static int read_elements(const struct driver *driver, void *client,
+                         struct workload_request *request, uint64_t deadline_ns)
+{
+    struct history_operation *operation = &request->operation;
+    struct error error = {0};
+    int code = driver->read_set(client, deadline_ns, &request->elements, &request->count, &error);
+    if (code < 0)
+        driver_refuse(operation, error.message[0] ? error.message : strerror(-code));
+    operation->is_garbage = code == -EBADMSG;
+    if (code == 0 || (operation->is_garbage && request->count))
+        operation->outcome = HISTORY_OK;
+    if (code == -EINPROGRESS)
+        operation->outcome = HISTORY_UNKNOWN;
+    return code;
+}
+
+int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
+                   bool is_final, uint64_t deadline_ns)
+{
+    struct history_operation *operation = &request->operation;
+    if (request->txns) {
+        int code = driver->transact(client, operation, request->txns, deadline_ns);
+        driver_take_garbage(operation, request->txns);
+        return code;
+    }
+    if (operation->function == HISTORY_LIST && (is_final || !driver->list))
+        return read_elements(driver, client, request, deadline_ns);
+    if (operation->function == HISTORY_LIST || operation->function == HISTORY_POLL)
+        return driver->list(client, operation, &request->elements, &request->count, deadline_ns);
+    return driver->operate(client, operation, deadline_ns);
 }

@@ -19,6 +19,7 @@
 #include "chaos/history/history.h"
 #include "chaos/history/txn.h"
 #include "chaos/workload/outcome.h"
+#include "chaos/workload/workload.h"
 #include "proxy/base/address.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
@@ -74,7 +75,7 @@ struct driver {
     /* The elements of the set on this node, with all that it has been sent so far; NULL where there
      * are no sets. 0 or negative errno; the caller frees *values. error: of what says more. Of a
      * queue all messages are taken out, and *values has those before an error, too: -EINPROGRESS
-     * when one more may be gone. Else an error leaves *values NULL, or as it was. */
+     * when one more may be gone. -EBADMSG means garbage, which `error` quotes. Any other error leaves *values NULL. */
     int (*read_set)(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error);
     /* Ends what clients have given up and the server may still be at, so that none of it is done
@@ -84,6 +85,10 @@ struct driver {
 };
 
 const struct driver *driver_of(enum experiment_system system);
+/* Performs the request with the driver's function for it. With `is_final`, a read of all elements is
+ * the final read. Returns 0, or the negative errno that explains why there was no response. */
+int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
+                   bool is_final, uint64_t deadline_ns);
 
 #define DRIVER(NAME, name) driver_##name
 extern const struct driver EXPERIMENT_SYSTEM_LIST(DRIVER);
@@ -150,8 +155,10 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
 /* What its answer means. answer: the body; NULL: none came, and message tells why. */
 void driver_interpret_response(struct history_operation *operation, bool sent, const json_t *answer,
                                const char *message);
-/* The elements in an answer to `read` or `final`. -EPROTO; the caller frees *values. */
-int driver_read_elements(const json_t *answer, int64_t **values, size_t *count);
+/* Reads the elements in a response to `read` or `final`. Returns -EBADMSG if it holds garbage, which
+ * `error` quotes. The caller always frees *values. */
+int driver_read_elements(const json_t *answer, int64_t **values, size_t *count,
+                         struct error *error);
 /* As driver_interpret_response, of an operation that is answered with a list. */
 void driver_interpret_list(struct history_operation *operation, const json_t *answer,
                            const char *message, int64_t **elements, size_t *count);

@@ -254,7 +254,10 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     if (step.outcome == HISTORY_MISMATCH)
         driver_refuse(&step, DRIVER_OVERTAKEN);
     operation->outcome = step.outcome;
-    driver_set_reason(operation, step.reason, strlen(step.reason));
+    if (!operation->is_garbage)
+        driver_set_reason(operation, step.reason, strlen(step.reason));
+    if (taken == -EPROTO)
+        driver_set_garbage(operation, text_get(&self->answer), self->answer.length);
     if (taken == -ERANGE)
         driver_decline(operation);
     text_free(&writes);

@@ -138,8 +138,12 @@ static void interpret_read(struct history_operation *operation, json_t *answer)
     json_t *value = json_object_get(json_array_get(kvs, 0), "value");
     if (read_value(json_string_value(value), &operation->value))
         return;
-    operation->value = DRIVER_STRANGE;
-    driver_set_reason(operation, "unexpected value", strlen("unexpected value"));
+    operation->value = HISTORY_GARBAGE;
+    const char *text = json_is_string(value) ? json_string_value(value) : "";
+    char bytes[HISTORY_REASON_MAX];
+    size_t length;
+    bool is_decoded = driver_decode_base64(text, bytes, sizeof(bytes), &length);
+    driver_set_garbage(operation, is_decoded ? bytes : text, is_decoded ? length : strlen(text));
 }
 
 /* Until 3.5 {"error": TEXT, "message": TEXT, "code": 14}, from 3.6 on {"code": 14, "message": TEXT,

@@ -103,8 +103,12 @@ static int receive_reply(struct resp_connection *connection, uint64_t deadline_n
         size_t have = connection->in.length - connection->in_offset;
         long used =
             have ? resp_parse_reply(connection->in.data + connection->in_offset, have, reply) : 0;
-        if (used < 0)
+        if (used < 0) {
+            *reply = (struct resp_reply){.kind = RESP_STATUS,
+                                         .text = connection->in.data + connection->in_offset,
+                                         .length = have};
             return (int)used;
+        }
         if (used > 0) {
             connection->in_offset += (size_t)used;
             return 0;

@@ -72,6 +72,11 @@ static int send_request(struct resp_client *self, const struct text *request, bo
     if (code < 0)
         return code;
     code = resp_send(&self->connection, request, deadline_ns, place->abort_fd, reply, sent, error);
+    if (code == -EPROTO) {
+        reply->length =
+            reply->length < sizeof(self->garbage) ? reply->length : sizeof(self->garbage);
+        reply->text = memcpy(self->garbage, reply->text, reply->length);
+    }
     if (code < 0)
         resp_close(&self->connection);
     return code;
@@ -139,6 +144,8 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
     exchange_end(&exchange);
     *values = exchange.elements;
     *count = exchange.count;
+    if (operation.is_garbage)
+        return error_set(error, -EBADMSG, "%s", operation.reason);
     if (operation.outcome == HISTORY_OK)
         return 0;
     return error_set(error, exchange.code < 0 ? exchange.code : -EPROTO, "%s", operation.reason);

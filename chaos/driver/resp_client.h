@@ -6,6 +6,8 @@
 #include "chaos/driver/driver.h"
 
 struct resp_client {
+    char garbage
+        [HISTORY_REASON_MAX]; /* the start of a malformed reply, which outlives the connection */
     struct driver_place place;
     struct resp_connection connection;
     struct resp_connection sentinel; /* redis only */

@@ -37,6 +37,7 @@
 
 #include "chaos/experiment/type.h"
 #include "chaos/history/reads.h"
+#include "chaos/workload/read_back.h"
 #include "chaos/workload/watchdog.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -80,6 +81,7 @@ struct workload {
     atomic_uint next_process;
     pthread_mutex_t lock;
     struct workload_counts *counts;
+    struct read_back read_back; /* The lock protects it too. */
 };
 
 static bool is_watchdog(const struct client_thread *self)
@@ -105,41 +107,20 @@ static void count(struct workload *workload, size_t node, const struct history_o
     pthread_mutex_unlock(&workload->lock);
 }
 
-/* Where it has no list of its own, a driver reads as it does at the end. */
-static int read_list(struct client_thread *self, struct history_operation *operation,
-                     uint64_t deadline_ns)
-{
-    const struct driver *driver = self->workload->driver;
-    struct error error = {0};
-    int64_t *elements = NULL;
-    size_t count = 0;
-    int code;
-    if (driver->list) {
-        code = driver->list(self->connection, operation, &elements, &count, deadline_ns);
-    } else {
-        code = driver->read_set(self->connection, deadline_ns, &elements, &count, &error);
-        operation->outcome = code < 0 ? HISTORY_FAIL : HISTORY_OK;
-        const char *reason = error.message[0] ? error.message : strerror(-code);
-        if (code < 0)
-            driver_set_reason(operation, reason, strlen(reason));
-    }
-    if (operation->outcome == HISTORY_OK && operation->function == HISTORY_LIST)
-        reads_record(&self->history, operation, elements, count);
-    else if (operation->outcome == HISTORY_OK)
-        operation->expected = history_add_list(&self->history, elements, count);
-    free(elements);
-    return code;
-}
-
+/* Performs the operation, and stores the list that it returned in the client's history. */
 static int ask(struct client_thread *self, struct history_operation *operation,
                uint64_t deadline_ns)
 {
-    const struct driver *driver = self->workload->driver;
-    if (operation->function == HISTORY_TXN)
-        return driver->transact(self->connection, operation, self->history.txns, deadline_ns);
-    if (operation->function == HISTORY_LIST || operation->function == HISTORY_POLL)
-        return read_list(self, operation, deadline_ns);
-    return driver->operate(self->connection, operation, deadline_ns);
+    struct workload_request request = {.operation = *operation, .txns = self->history.txns};
+    int code =
+        driver_perform(self->workload->driver, self->connection, &request, false, deadline_ns);
+    *operation = request.operation;
+    if (operation->outcome == HISTORY_OK && operation->function == HISTORY_LIST)
+        reads_record(&self->history, operation, request.elements, request.count);
+    else if (operation->outcome == HISTORY_OK && operation->function == HISTORY_POLL)
+        operation->expected = history_add_list(&self->history, request.elements, request.count);
+    free(request.elements);
+    return code;
 }
 
 static int go_to_client(const struct workload_setup *setup, unsigned client, struct error *error)
@@ -204,6 +185,9 @@ static void record(struct client_thread *self, uint32_t *process,
     if (operation->outcome == HISTORY_UNKNOWN)
         *process = atomic_fetch_add(&self->workload->next_process, 1);
     history_add(&self->history, operation);
+    pthread_mutex_lock(&self->workload->lock);
+    read_back_note_response(&self->workload->read_back, self->node, operation, self->history.txns);
+    pthread_mutex_unlock(&self->workload->lock);
     count(self->workload, self->node, operation);
 }
 
@@ -217,6 +201,10 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     follow_node(self);
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
+    pthread_mutex_lock(&workload->lock);
+    if (!self->client.is_resending)
+        read_back_apply(&workload->read_back, self->node, &operation, self->history.txns);
+    pthread_mutex_unlock(&workload->lock);
     snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
 
     operation.invoke_ns = attempt->begun_ns = monotonic_now_ns();
@@ -400,6 +388,7 @@ static void destroy(struct workload *workload)
     }
     free(workload->clients);
     free(workload->counts);
+    read_back_free(&workload->read_back);
     kernel_close(&workload->stop_fd);
     kernel_close(&workload->abort_fd);
     kernel_close(&workload->there_fd);
@@ -526,6 +515,13 @@ void workload_read_counts(struct workload *workload, struct workload_counts *cou
 {
     pthread_mutex_lock(&workload->lock);
     memcpy(counts, workload->counts, workload->setup.node_count * sizeof(*counts));
+    pthread_mutex_unlock(&workload->lock);
+}
+
+void workload_read_back(struct workload *workload, node_set nodes)
+{
+    pthread_mutex_lock(&workload->lock);
+    read_back_note_fault(&workload->read_back, nodes, monotonic_now_ns());
     pthread_mutex_unlock(&workload->lock);
 }
 

@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/node_set.h"
 #include "chaos/history/history.h"
 #include "chaos/workload/workload.h"
 #include "proxy/base/address.h"
@@ -41,7 +42,7 @@ struct workload_setup {
      * pointer after each move: the node's clients then go there again, and connect anew. */
     const struct address *(*locate)(const void *context, size_t node);
     const void *context;
-    /* Every two seconds while workload_prepare or workload_read_final waits: what for. Or NULL. */
+    /* If set, this receives the reason for a wait of more than two seconds. */
     void (*on_waiting)(void *waiting_context, const struct error *waiting);
     void *waiting_context;
     int abort_fd; /* readable: workload_start gives up. -1: none */
@@ -63,17 +64,7 @@ void workload_end_schedule(struct workload *workload);
  * the threads and hands over the history, sorted; the caller frees it. The workload is freed. */
 void workload_stop(struct workload *workload, bool abandon, struct history *history);
 
-/* Has the nodes asked, one after the other, until one has made what the workload needs and says
- * that there is nothing yet, or the deadline is over. -EEXIST when something is there, -ETIMEDOUT.
- */
-int workload_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
-                     struct error *error);
-
-/* Reads the elements of a set where the experiment says, or on the node that leads: the only one
- * that shows the leader line, and whom the sentinel of every node that answers names; where
- * programs answer that tell no roles, on whoever does. Waits for that until the deadline;
- * -ETIMEDOUT says what was in the way. The history's final is filled; nothing else has it. */
-int workload_read_final(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
-                        struct history_final *final, struct error *error);
+/* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */
+void workload_read_back(struct workload *workload, node_set nodes);
 
 #endif

@@ -111,6 +111,8 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = experiment_read_probes(reader, node);
     if (!result && (node = document_get(root, "timeline")))
         result = experiment_read_timeline(reader, node);
+    if (!result)
+        result = experiment_read_audit(reader, document_get(root, "audit"));
     node = document_get(root, "expect");
     if (!result)
         result = experiment_read_expectations(
@@ -155,9 +157,9 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {"name", "duration", "cluster",  "workload", "expect",
-                                       "seed", "timeline", "nemesis",  "replay",   "paths",
-                                       "vars", "matrix",   "expected", "requires", "probes"};
+    static const char *const keys[] = {
+        "name",   "duration", "cluster", "workload", "expect",   "seed",     "timeline", "nemesis",
+        "replay", "paths",    "vars",    "matrix",   "expected", "requires", "probes",   "audit"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;

@@ -12,6 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/experiment/audit.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/experiment/expect/expectation.h"
 #include "chaos/experiment/nemesis.h"
@@ -29,6 +30,7 @@ struct experiment {
     struct experiment_probe *probes;
     size_t probe_count;
     struct experiment_nemesis nemesis;
+    struct experiment_audit audit;
     /* Relative paths start here. Both are NULL unless the file has the key `paths`. */
     char *file_directory, *program_directory;
     struct experiment_step *steps;

@@ -282,6 +282,8 @@ const struct document_node *nemesis_default_workload(const struct experiment *ex
 const struct document_node *nemesis_default_expectations(const struct experiment *experiment,
                                                          struct document *document)
 {
-    return make_section(experiment, document, DOCUMENT_LIST,
-                        &workload_type_of(experiment->workload.kind)->main_expectation, 1);
+    const char *words[] = {workload_type_of(experiment->workload.kind)->main_expectation,
+                           "serves again"};
+    return make_section(experiment, document, DOCUMENT_LIST, words,
+                        workload_has_clients(&experiment->workload) ? 2 : 1);
 }

@@ -11,6 +11,7 @@
 /* Tells its INFO: "role:leader". */
 static const struct system_type raftkv = {
     .name = "raftkv",
+    .is_replicated = true,
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
@@ -28,6 +29,7 @@ static const struct system_type raftkv = {
  */
 static const struct system_type etcd = {
     .name = "etcd",
+    .is_replicated = true,
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
     .has_terms = true,
@@ -38,6 +40,8 @@ static const struct system_type etcd = {
  * others are in step, and every sentinel knows all. */
 static const struct system_type redis = {
     .name = "redis",
+    .is_replicated = true,
+    .has_standbys = true,
     .leader_line = "role:master",
     .workloads = {[EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
@@ -52,6 +56,8 @@ static const struct system_type redis = {
  * others are in step. */
 static const struct system_type postgres = {
     .name = "postgres",
+    .is_replicated = true,
+    .has_standbys = true,
     .leader_line = "role:primary",
     .workloads = {[EXPERIMENT_SET] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
     .reports_ready = true,
@@ -61,12 +67,12 @@ static const struct system_type postgres = {
 /* Tells its INFO: "role:replica". Ready: all others have the same. */
 static const struct system_type apkv = {
     .name = "apkv",
+    .is_replicated = true,
     .workloads = {[EXPERIMENT_REGISTER] = true,
                   [EXPERIMENT_SET] = true,
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_BANK] = true},
     .reports_ready = true,
-    .leaderless = true,
     .lacks = "cas", /* nobody can say what is there now */
 };
 
@@ -90,6 +96,7 @@ static const struct system_type client = {
 
 static const struct workload_type workload_register = {
     .name = "register",
+    .overwrites = true,
     .keys = {"mix", "keys", "resend"},
     .mix = {{"read", 50}, {"write", 30}, {"cas", 20}},
     .main_expectation = "linearizable",
@@ -114,6 +121,7 @@ static const struct workload_type workload_list_append = {
 
 static const struct workload_type workload_rw_register = {
     .name = "rw-register",
+    .overwrites = true,
     .keys = {"keys", "sentinel"},
     .mix = {{"txn", 100}},
     .transactions = true,
@@ -139,6 +147,7 @@ static const struct workload_type workload_counter = {
 
 static const struct workload_type workload_queue = {
     .name = "queue",
+    .drains = true,
     .keys = {"mix"},
     .mix = {{"enqueue", 50}, {"dequeue", 50}},
     .reads_final = true,
@@ -166,6 +175,7 @@ static const struct workload_type workload_echo = {
 
 static const struct workload_type workload_kv = {
     .name = "kv",
+    .overwrites = true,
     .keys = {"mix", "keys", "sentinel", "resend"},
     .mix = {{"read", 45}, {"write", 5}, {"append", 50}},
     .main_expectation = "linearizable",

@@ -22,7 +22,8 @@ struct system_type {
     /* Its clients are programs that connect themselves: they need no port of ours, and an answer
      * may be theirs, not the node's. */
     bool answers_by_program;
-    bool leaderless;         /* every node is as good as another, to read all there is */
+    bool is_replicated;      /* Every member holds all data. */
+    bool has_standbys;       /* The other nodes copy the leader, and may refuse reads. */
     bool unordered_sets;     /* a set is not told in the order of its additions */
     const char *leader_line; /* of an adopted cluster whose file has none; NULL: none */
     const char *lacks;       /* a part of mixes that its clients don't have; NULL: none */
@@ -46,6 +47,8 @@ struct workload_type {
     bool transactions;            /* all that clients do is a transaction */
     bool reads_lists;             /* a read has all that is there */
     bool reads_final;             /* all that is there is read at the end */
+    bool drains;                  /* The final read removes what it returns, so it happens once. */
+    bool overwrites;              /* A write can hide the loss of earlier ones. */
     const char *main_expectation; /* the expectation that it is made for */
 };
 

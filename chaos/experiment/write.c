@@ -101,6 +101,10 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
         append_section(out, "workload", workload, edits, edit_count);
     if (probes)
         append_section(out, "probes", probes, edits, edit_count);
+    const struct document_node *audit = document_get(root, "audit");
+    struct experiment_edit read_back = {"audit", "read_back",
+                                        experiment->audit.reads_back ? "true" : "false"};
+    append_section(out, "audit", audit ? audit : &(struct document_node){0}, &read_back, 1);
     for (size_t i = 0; i < experiment->step_count; i++) {
         text_append(out, "%s  - ", i ? "" : "timeline:\n");
         step_format(&experiment->steps[i], out);

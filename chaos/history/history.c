@@ -35,6 +35,46 @@ bool history_has_strings(enum history_function function)
     return function == HISTORY_GET || function == HISTORY_PUT || function == HISTORY_APPEND;
 }
 
+const struct history_write_type *history_write_type_of(enum history_function function)
+{
+    static const struct history_write_type effects[HISTORY_FUNCTIONS] = {
+        [HISTORY_WRITE] = {HISTORY_REPLACES, HISTORY_READ},
+        [HISTORY_CAS] = {HISTORY_REPLACES, HISTORY_READ},
+        [HISTORY_PUT] = {HISTORY_REPLACES, HISTORY_GET},
+        [HISTORY_APPEND] = {HISTORY_INSERTS, HISTORY_GET},
+        [HISTORY_ADD] = {HISTORY_INSERTS, HISTORY_LIST},
+        [HISTORY_REMOVE] = {HISTORY_REMOVES, HISTORY_LIST},
+        [HISTORY_ENQUEUE] = {HISTORY_INSERTS, HISTORY_LIST},
+        [HISTORY_SEND] = {HISTORY_INSERTS, HISTORY_POLL},
+    };
+    return &effects[function];
+}
+
+unsigned history_key_number(const char *name)
+{
+    return name[0] == 'k' ? (unsigned)strtoul(name + 1, NULL, 10) : 0;
+}
+
+bool history_is_acknowledged_write(const struct history *history,
+                                   const struct history_operation *operation)
+{
+    bool found_nothing = operation->function == HISTORY_DEQUEUE && operation->value == HISTORY_NIL;
+    return operation->outcome == HISTORY_OK && !found_nothing &&
+           !history_only_reads(history, operation);
+}
+
+bool history_only_reads(const struct history *history, const struct history_operation *operation)
+{
+    const struct txn_history *txns = history->txns;
+    if (operation->function != HISTORY_TXN || !txns)
+        return history_reads(operation->function);
+    const struct txn *txn = &txns->txns[operation->value];
+    for (uint32_t i = 0; i < txn->count; i++)
+        if (txns->operations[txn->operation + i].length == TXN_WRITES)
+            return false;
+    return true;
+}
+
 void history_piece(int64_t value, char piece[HISTORY_PIECE_MAX])
 {
     snprintf(piece, HISTORY_PIECE_MAX, "%" PRId64 ",", value);

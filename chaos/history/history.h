@@ -60,6 +60,19 @@ const char *history_function_name(enum history_function function);
 /* It changes nothing, so that it can't be unknown. */
 bool history_reads(enum history_function function);
 bool history_has_strings(enum history_function function);
+enum history_effect {
+    HISTORY_REPLACES = 1, /* The value replaces everything under its key. */
+    HISTORY_INSERTS,      /* The value joins a set, list, string or log. */
+    HISTORY_REMOVES,
+    HISTORY_ADDS, /* The value is added to a counter or an account. */
+};
+struct history_write_type {
+    enum history_effect effect; /* It is 0 if the operation stores nothing, or is a transaction. */
+    enum history_function read; /* the operation that reads what was stored */
+};
+const struct history_write_type *history_write_type_of(enum history_function function);
+/* Returns 3 for the key "k3", and 0 for the set, the counter and the queue. */
+unsigned history_key_number(const char *name);
 #define HISTORY_SET_KEY "set" /* of every addition; but to a counter: */
 #define HISTORY_COUNTER_KEY "counter"
 #define HISTORY_QUEUE_KEY "queue"
@@ -69,7 +82,9 @@ enum history_outcome {
     HISTORY_MISMATCH, /* a cas that happened and found another value; a remove that found nothing */
     HISTORY_UNKNOWN,  /* may have happened, or may yet */
 };
-enum { HISTORY_KEY_MAX = 48, HISTORY_NODE_MAX = 64 };
+enum { HISTORY_KEY_MAX = 48, HISTORY_NODE_MAX = 64, HISTORY_REASON_MAX = 96 };
+/* Clients write numbers from 1. A read that returns anything else is recorded with this value. */
+enum { HISTORY_GARBAGE = -1 };
 #define HISTORY_NIL INT64_MIN    /* value of a register never written */
 #define HISTORY_NEVER UINT64_MAX /* return time of an unknown outcome */
 
@@ -90,7 +105,10 @@ struct history_operation {
     uint64_t settled_ns; /* when the client stopped waiting (equals return_ns when known) */
     /* What the server said when it refused, or answered what nobody could expect; "" otherwise. In
      * the file: "error". */
-    char reason[96];
+    char reason[HISTORY_REASON_MAX];
+    /* These two are not in the file. */
+    bool is_garbage;     /* The response made no sense, and `reason` quotes it. */
+    bool replaces_write; /* The client read in place of a write (chaos/workload/read_back.h). */
     bool
         could_not_start; /* The client's program is missing, or its URL is invalid. Not in the file. */
     char *string;        /* that an ok get found, else NULL. The history's own, once it is added */
@@ -137,6 +155,17 @@ struct history {
     int64_t initial;             /* likewise */
     const char *counted;         /* "line", say, where times are its numbers; NULL: they are ns */
 };
+
+/* A comparison that found another value is a response too, but garbage is not. */
+static inline bool history_is_answered(const struct history_operation *operation)
+{
+    return (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH) &&
+           !operation->is_garbage;
+}
+/* Returns whether the operation is a read, or a transaction that consists of reads. */
+bool history_only_reads(const struct history *history, const struct history_operation *operation);
+bool history_is_acknowledged_write(const struct history *history,
+                                   const struct history_operation *operation);
 
 void history_free(struct history *history);
 /* Appends a copy, and takes its string over (any order; history_sort puts them right). */

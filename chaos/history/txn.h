@@ -55,6 +55,7 @@ struct txn_history {
     /* If has_initial is set, every register starts with the value `initial` instead of nil. */
     bool has_initial;
     int64_t initial;
+    char garbage[HISTORY_REASON_MAX]; /* what the running transaction read in place of a number */
     /* The NUL-terminated names of the keys, and the offset of each. */
     struct text names;
     size_t *name_at;

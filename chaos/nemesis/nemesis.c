@@ -223,6 +223,15 @@ void nemesis_note_exits(struct nemesis *nemesis)
     }
 }
 
+node_set nemesis_find_late_exits(struct nemesis *nemesis)
+{
+    node_set nodes = 0;
+    nemesis_note_exits(nemesis);
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        node_set_put(&nodes, i, nemesis->state.exit[i] != CHECK_EXIT_NONE);
+    return nodes;
+}
+
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error)
 {
     nemesis_note_exits(nemesis);

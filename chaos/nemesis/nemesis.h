@@ -65,4 +65,7 @@ const struct periods *nemesis_periods(const struct nemesis *nemesis);
 const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index,
                                         size_t *record);
 
+/* Records the exits since nemesis_finish, and returns the nodes that are down after an exit. */
+node_set nemesis_find_late_exits(struct nemesis *nemesis);
+
 #endif

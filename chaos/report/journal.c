@@ -213,6 +213,19 @@ static json_t *encode_search(const struct report *report)
     return search;
 }
 
+static json_t *encode_audit(const struct report *report, const struct check_audit *audit)
+{
+    json_t *read = json_array(), *lacking = json_array();
+    for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
+        if (node_set_has(audit->read, i))
+            json_array_append_new(read, node_name(report, i));
+        if (node_set_has(audit->lacking, i))
+            json_array_append_new(lacking, node_name(report, i));
+    }
+    return json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED, "read",
+                     read, "lacking", lacking);
+}
+
 json_t *report_verdict_json(const struct report *report)
 {
     struct text again = {0};
@@ -237,6 +250,8 @@ json_t *report_verdict_json(const struct report *report)
     json_object_set_new(verdict, "directory",
                         report->directory ? clean_string(report->directory) : json_null());
     json_object_set_new(verdict, "again", clean_string(text_get(&again)));
+    if (report->audit && report->audit->service != CHECK_SERVICE_NOT_AUDITED)
+        json_object_set_new(verdict, "audit", encode_audit(report, report->audit));
     if (report->warnings.length)
         json_object_set_new(verdict, "warnings", encode_lines(text_get(&report->warnings)));
     if (report->simulated)

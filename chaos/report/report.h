@@ -61,6 +61,7 @@ struct report { /* all borrowed but what report_free says */
      * is the same as `history`. It is NULL without probes. */
     const struct history *probes;
     const struct check_command *command;       /* NULL unless the workload's command has ended */
+    const struct check_audit *audit;           /* NULL unless the run is complete */
     const struct check_invariants *invariants; /* NULL unless the run is simulated */
     struct check_result *results; /* per expectation, owned; NULL until they are checked */
     size_t result_count;

@@ -58,7 +58,9 @@ uint64_t children_timeout_ns(const struct experiment *experiment, const struct r
     if (options->timeout_ns)
         return options->timeout_ns;
     return 60 * NS_PER_S + 10 * experiment->duration_ns +
-           (options->simulated ? 0 : 4 * experiment->cluster.ready_within_ns);
+           (options->simulated ? 0
+                               : 4 * experiment->cluster.ready_within_ns +
+                                     experiment->audit.within_ns + experiment->audit.catch_up_ns);
 }
 
 _Noreturn void children_become_run(struct run_options *options)

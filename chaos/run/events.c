@@ -122,10 +122,23 @@ void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *
     memcpy(printer->side, side, sizeof(printer->side));
 }
 
-void print_final(const struct event_printer *printer, const struct history_final *final,
-                 uint64_t began_ns)
+void print_audit(const struct event_printer *printer, const struct check_audit *audit,
+                 const struct history_final *final)
 {
-    event_log_say(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
-                  "final read: %zu elements read on %s in %.2f s", final->count, final->node,
-                  (double)(final->at_ns - began_ns) / (double)NS_PER_S);
+    double seconds = (double)(audit->ended_ns - audit->began_ns) / (double)NS_PER_S;
+    size_t nodes = node_set_count(audit->read);
+    if (final->read)
+        event_log_say(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
+                      "final read: %zu elements read on %s in %.2f s", final->count, final->node,
+                      (double)(final->at_ns - audit->began_ns) / (double)NS_PER_S);
+    if (nodes)
+        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_PLAIN,
+                      "audit: read the data of %zu node%s in %.2f s", nodes, nodes == 1 ? "" : "s",
+                      seconds);
+    if (audit->violation[0])
+        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
+                      audit->violation);
+    if (audit->outage[0])
+        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
+                      audit->outage);
 }

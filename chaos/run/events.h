@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_RUN_EVENTS_H
 #define SEVER_CHAOS_RUN_EVENTS_H
 
+#include "chaos/check/audit.h"
 #include "chaos/driver/threads.h"
 #include "chaos/nemesis/record.h"
 #include "chaos/report/event_log.h"
@@ -33,7 +34,7 @@ void print_exit(const struct event_printer *printer, const struct nemesis_exit *
 void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
                  const struct workload_counts *now);
 /* The elements that were read once all was over. */
-void print_final(const struct event_printer *printer, const struct history_final *final,
-                 uint64_t began_ns);
+void print_audit(const struct event_printer *printer, const struct check_audit *audit,
+                 const struct history_final *final);
 
 #endif

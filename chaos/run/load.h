@@ -10,6 +10,7 @@
 struct experiment;
 
 struct load {
+    struct check_audit audit;
     const struct experiment *experiment;
     struct real_cluster *cluster;
     struct workload *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
@@ -38,5 +39,9 @@ void load_tick(struct load *load, struct workload_counts *counts);
 /* Stops the clients and the probes, and gives their histories to the report, which borrows them. */
 void load_stop(struct load *load, bool abandon, struct report *report);
 void load_free(struct load *load);
+
+/* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
+int load_audit(struct load *load, const struct workload_setup *setup, struct nemesis *nemesis,
+               struct error *error);
 
 #endif

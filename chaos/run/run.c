@@ -20,6 +20,7 @@
 #include "chaos/cluster/control.h"
 #include "chaos/cluster/disks.h"
 #include "chaos/cluster/observer.h"
+#include "chaos/driver/direct.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/account.h"
@@ -31,6 +32,7 @@
 #include "chaos/run/load.h"
 #include "chaos/run/search.h"
 #include "chaos/run/signals.h"
+#include "chaos/workload/read_back.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -75,6 +77,8 @@ static void on_role(void *context, const struct observer_change *change)
 static void on_step(void *context, const struct nemesis_record *record)
 {
     const struct run *run = context;
+    if (run->load.clients && read_back_follows(run->load.experiment, record->step))
+        workload_read_back(run->load.clients, record->nodes);
     print_step(&run->printer, record, record->evidence);
 }
 
@@ -207,8 +211,8 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     if (code == 0 && (made || workload_has_clients(run->workload_setup.workload)))
-        code = workload_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
-                                run->abort_fd, error);
+        code = direct_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
+                              run->abort_fd, error);
     return code == 0 && made ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
 
@@ -313,27 +317,6 @@ static int bring_up(struct run *run, struct error *error)
     return code;
 }
 
-/* All is healed now. That it can't be read is for the check to say: unknown. */
-static int read_final(struct run *run, struct error *error)
-{
-    const struct experiment *experiment = &run->account.experiment;
-    struct error cause = {0};
-    uint64_t began_ns = monotonic_now_ns();
-    if (!workload_type_of(experiment->workload.kind)->reads_final)
-        return 0;
-    int code =
-        workload_read_final(&run->workload_setup, began_ns + experiment->cluster.ready_within_ns,
-                            run->abort_fd, &run->load.history.final, &cause);
-    if (code == -ECANCELED)
-        return error_set(error, code, "%s", cause.message);
-    if (code < 0)
-        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_BAD, "%s",
-                      cause.message);
-    else
-        print_final(&run->printer, &run->load.history.final, began_ns);
-    return 0;
-}
-
 static void stop_observing(struct run *run)
 {
     if (run->observer)
@@ -395,8 +378,10 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0)
-        code = read_final(run, error);
+        code = load_audit(&run->load, &run->workload_setup, run->nemesis, error);
     if (code == 0) {
+        print_audit(&run->printer, &run->load.audit, &run->load.history.final);
+        report->audit = &run->load.audit;
         cluster_warn_of_shared_files(run->cluster, &report->warnings);
         doubt_power_losses(run);
         report->periods = nemesis_periods(run->nemesis);

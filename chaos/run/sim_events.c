@@ -102,10 +102,10 @@ static void tick(struct replay *replay, const struct moment *moment)
                     replay->counts);
 }
 
-static void print_elements(struct replay *replay, const struct moment *moment)
+static void print_findings(struct replay *replay, const struct moment *moment)
 {
     (void)moment;
-    print_final(replay->printer, &replay->result->history.final, replay->result->end_ns);
+    print_audit(replay->printer, &replay->result->audit, &replay->result->history.final);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------- */
@@ -136,8 +136,8 @@ static void collect(const struct sim_result *result, struct moments *moments)
     add_steps(result, moments);
     for (uint64_t at_ns = result->start_ns; at_ns < result->end_ns; at_ns += NEMESIS_TICK_NS)
         add(moments, at_ns, tick, 0);
-    if (result->history.final.read)
-        add(moments, result->history.final.at_ns, print_elements, 0);
+    if (result->audit.ended_ns)
+        add(moments, result->audit.ended_ns, print_findings, 0);
 }
 
 void sim_events_print(struct event_printer *printer, const struct sim_result *result)

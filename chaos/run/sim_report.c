@@ -19,6 +19,7 @@ void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
     report->history = result->start_ns ? &result->history : NULL;
     report->periods = code == 0 || code == -ECHILD ? &result->periods : NULL;
     report->invariants = &result->invariants;
+    report->audit = &result->audit;
     report->records = result->records;
     report->record_count = result->record_count;
     report->exits = result->exits;

@@ -60,7 +60,7 @@ static bool has_read_a_value(const struct history *history)
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *read = &history->operations[i];
         bool number = read->function == HISTORY_READ && read->value != HISTORY_NIL &&
-                      read->value != DRIVER_STRANGE;
+                      read->value != HISTORY_GARBAGE;
         bool string = read->function == HISTORY_GET && read->string && *read->string;
         if (read->outcome == HISTORY_OK && (number || string))
             return true;
@@ -148,6 +148,17 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     log_search_free(&search);
 }
 
+/* Garbage fails every expectation about values, so it needs a warning only if there is none. */
+static void warn_of_data(struct report *report)
+{
+    const struct history_operation *garbage = check_find_garbage(report->history);
+    if (report->audit && report->audit->warning[0])
+        text_append(&report->warnings, "%s\n", report->audit->warning);
+    if (garbage && !expectation_any_examines(report->experiment, INPUT_VALUES))
+        text_append(&report->warnings, "%s returned something that no client wrote: %s\n",
+                    garbage->node, garbage->reason);
+}
+
 static void check_expectations(void *argument, const struct check_settings *settings)
 {
     struct report *report = argument;
@@ -161,6 +172,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     timeline.crashes = crashes;
     timeline.command = report->command;
     timeline.invariants = report->invariants;
+    timeline.audit = report->audit;
     timeline.start_ns = report->start_ns;
     report->results =
         memory_allocate_zeroed(experiment->expectation_count, sizeof(*report->results));
@@ -168,6 +180,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     for (size_t i = 0; i < experiment->expectation_count; i++)
         evaluate(report, i, timeline, settings);
     doubt_passes(report);
+    warn_of_data(report);
     free(crashes);
     free(roles);
 }

@@ -61,6 +61,8 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
         .process = client->process, .client = client->choice.index, .invoke_ns = sim_now(world)};
     (client->attempt.number > 1 ? workload_choose_again : workload_choose)(
         &client->choice, workload, operation, &client->key);
+    if (!client->choice.is_resending)
+        read_back_apply(&world->read_back, client->session->node, operation, client->history.txns);
     memcpy(operation->node, node_name(client),
            strnlen(node_name(client), sizeof(operation->node) - 1));
     client->attempt.begun_ns = operation->invoke_ns;
@@ -77,6 +79,8 @@ static void record(struct sim_client *client)
     if (operation->outcome == HISTORY_UNKNOWN)
         client->process = client->world->clients->next_process++;
     history_add(&client->history, operation);
+    read_back_note_response(&client->world->read_back, client->session->node, operation,
+                            client->history.txns);
 }
 
 /* Writes down what came of it, and returns whether it was answered. */

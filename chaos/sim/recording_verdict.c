@@ -130,6 +130,7 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
         verdict_crashes(result->exits, result->exit_count, &moment.timeline.crash_count);
     moment.timeline.crashes = crashes;
     moment.timeline.invariants = &result->invariants;
+    moment.timeline.audit = moment.over ? &result->audit : NULL;
     forget_later(&moment, at_ns);
     sim_json_open(out, NULL, '[');
     for (size_t i = 0; i < experiment->expectation_count; i++)

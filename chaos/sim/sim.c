@@ -155,11 +155,12 @@ static int bring_up(struct sim_world *world, struct error *error)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
-static void show_step(void *context, const struct nemesis_record *record)
+static void on_step(void *context, const struct nemesis_record *record)
 {
-    const struct sim_world *world = context;
+    struct sim_world *world = context;
     const struct sim_watch *watch = &world->setup->watch;
-    (void)record;
+    if (record && read_back_follows(world->experiment, record->step))
+        read_back_note_fault(&world->read_back, record->nodes, sim_now(world));
     if (watch->step)
         watch->step(watch->context, world);
 }
@@ -171,14 +172,13 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
         .cluster = {.operations = &sim_cluster_operations, .context = world},
         .seed = world->setup->seed,
         .start_ns = world->result->start_ns,
-        .events = {.context = world, .on_step = show_step},
+        .events = {.context = world, .on_step = on_step},
     });
     return world->result->nemesis;
 }
 
 static int play(struct sim_world *world, struct error *error)
 {
-    const struct experiment *experiment = world->experiment;
     struct sim_result *result = world->result;
     result->start_ns = sim_now(world);
     sim_clients_start(world);
@@ -191,9 +191,9 @@ static int play(struct sim_world *world, struct error *error)
     if (code == 0)
         code = nemesis_finish(result->nemesis, error);
     if (code == 0)
-        show_step(world, NULL);
-    if (code == 0 && workload_type_of(experiment->workload.kind)->reads_final)
-        code = sim_read_final(world, error);
+        on_step(world, NULL);
+    if (code == 0)
+        code = sim_audit(world, error);
     if (code == 0)
         code = nemesis_check_exits(result->nemesis, error);
     result->periods = *nemesis_periods(result->nemesis);
@@ -221,6 +221,7 @@ void sim_world_free(struct sim_world *world)
     for (size_t i = 0; i < CLUSTER_REQUESTS_MAX; i++)
         text_free(&world->requests[i].reply);
     sim_clients_free(world);
+    read_back_free(&world->read_back);
     sim_nodes_free(world);
     sim_connections_free(&world->network);
     sim_network_free(&world->network);

@@ -47,6 +47,7 @@ struct sim_setup {
  * the workload; records have their proofs. */
 struct sim_result {
     uint64_t start_ns, end_ns; /* of the workload */
+    struct check_audit audit;
     struct history history;
     struct nemesis *nemesis; /* It owns the periods, the records and the exits. */
     struct periods periods;

@@ -8,6 +8,7 @@
 #include "chaos/sim/sim.h"
 #include "chaos/sim/system.h"
 #include "chaos/workload/exchange.h"
+#include "chaos/workload/read_back.h"
 #include "chaos/workload/workload.h"
 #include "proxy/base/clock_rule.h"
 #include "proxy/base/monotonic.h"
@@ -90,6 +91,7 @@ struct sim_world {
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
+    struct read_back read_back;
     struct sim_request requests[CLUSTER_REQUESTS_MAX];
     unsigned request_count;
     struct sim_invariants invariants;
@@ -173,8 +175,8 @@ const bool *sim_clients_stop(struct sim_world *world, bool abandon);
 void sim_clients_collect(struct sim_world *world);
 void sim_clients_free(struct sim_world *world);
 
-/* Reads all elements where the experiment says, or on who leads. */
-int sim_read_final(struct sim_world *world, struct error *error);
+/* Runs the audit after the load. Returns 0 or -ECANCELED. */
+int sim_audit(struct sim_world *world, struct error *error);
 
 /* ---- what happens to nodes ------------------------------------------------------------------- */
 

@@ -24,6 +24,12 @@ void workload_client_init(struct workload_client *client, unsigned index, uint64
         client->last_seen[i] = HISTORY_NIL;
 }
 
+void workload_request_free(struct workload_request *request)
+{
+    free(request->operation.string);
+    free(request->elements);
+}
+
 void workload_client_free(struct workload_client *client)
 {
     free(client->last_seen);

@@ -8,17 +8,31 @@
 
 #include "chaos/workload/outcome.h"
 
-/* A whole number as clients write them, from `least`. */
-static int64_t read_number(const char *text, size_t length, int64_t least)
+int64_t driver_parse_number(const char *text, size_t length, int64_t least)
 {
     char digits[24], again[24];
     if (length == 0 || length >= sizeof(digits))
-        return DRIVER_STRANGE;
+        return HISTORY_GARBAGE;
     memcpy(digits, text, length);
     digits[length] = '\0';
     long long value = strtoll(digits, NULL, 10);
     snprintf(again, sizeof(again), "%lld", value);
-    return strcmp(digits, again) == 0 && value >= least ? value : DRIVER_STRANGE;
+    return strcmp(digits, again) == 0 && value >= least ? value : HISTORY_GARBAGE;
+}
+
+static int64_t take_number(struct txn_history *txns, const char *text, size_t length)
+{
+    int64_t value = driver_parse_number(text, length, !txns->balances);
+    if (value == HISTORY_GARBAGE)
+        snprintf(txns->garbage, sizeof(txns->garbage), "%s", text);
+    return value;
+}
+
+void driver_take_garbage(struct history_operation *operation, struct txn_history *txns)
+{
+    if (txns->garbage[0])
+        driver_set_garbage(operation, txns->garbage, strlen(txns->garbage));
+    txns->garbage[0] = '\0';
 }
 
 void driver_take_read(struct txn_history *txns, struct txn_operation *read, const char *text)
@@ -26,13 +40,13 @@ void driver_take_read(struct txn_history *txns, struct txn_operation *read, cons
     if (!txns->lists) {
         bool there = text[0] != '\0';
         read->length = txns->balances || there;
-        read->value = there ? read_number(text, strlen(text), !txns->balances) : TXN_BALANCE;
+        read->value = there ? take_number(txns, text, strlen(text)) : TXN_BALANCE;
         return;
     }
     read->first = txns->element_count;
     for (read->length = 0; *text; read->length++) {
         size_t length = strcspn(text, " ");
-        int64_t element = read_number(text, length, 1);
+        int64_t element = take_number(txns, text, length);
         txn_add_elements(txns, &element, 1);
         text += length + (text[length] == ' ');
     }
@@ -44,8 +58,8 @@ int driver_new_value(const struct txn_history *txns, const struct txn_operation 
     *value = write->value;
     if (!txns->balances)
         return 1;
-    *value += text[0] ? read_number(text, strlen(text), 0) : TXN_BALANCE;
-    return *value < 0 ? -ERANGE : 1;
+    int64_t balance = text[0] ? driver_parse_number(text, strlen(text), 0) : TXN_BALANCE;
+    return __builtin_add_overflow(*value, balance, value) || *value < 0 ? -ERANGE : 1;
 }
 
 static int write_step(const struct txn_history *txns, const struct txn_operation *write,

@@ -1,6 +1,7 @@
 /* This file performs single-request operations and dispatches those that need several. */
 #include "chaos/workload/exchange.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -130,13 +131,13 @@ static bool read_members(struct exchange *exchange, const struct resp_reply *rep
         memory_allocate_zeroed((size_t)reply->integer + 1, sizeof(*exchange->elements));
     while (at < end) {
         struct resp_reply element;
-        char digits[24];
         long used = resp_parse_reply(at, (size_t)(end - at), &element);
-        if (used <= 0 || element.kind != RESP_BULK || element.length >= sizeof(digits))
+        if (used <= 0 || element.kind != RESP_BULK)
             return false;
-        memcpy(digits, element.text, element.length);
-        digits[element.length] = '\0';
-        exchange->elements[exchange->count++] = strtoll(digits, NULL, 10);
+        int64_t value = driver_parse_number(element.text, element.length, 1);
+        if (value == HISTORY_GARBAGE)
+            driver_set_garbage_reply(exchange->operation, &element);
+        exchange->elements[exchange->count++] = value;
         at += used;
     }
     return true;
@@ -152,6 +153,7 @@ static bool read_list(struct exchange *exchange, const struct resp_reply *reply)
         return false;
     text_append_bytes(&text, reply->text, reply->kind == RESP_BULK ? reply->length : 0);
     driver_take_read(&txns, &list, text_get(&text));
+    driver_take_garbage(exchange->operation, &txns);
     text_free(&text);
     exchange->count = list.length;
     exchange->elements = memory_allocate_zeroed(list.length + 1, sizeof(*exchange->elements));
@@ -165,14 +167,17 @@ static bool take_elements(struct exchange *exchange, const struct exchange_respo
                           bool (*read)(struct exchange *exchange, const struct resp_reply *reply))
 {
     const struct resp_reply *reply = answer->reply;
-    bool error = answer->code == 0 && reply->kind == RESP_ERROR;
-    const char *why = answer->code < 0 ? answer->message : error ? reply->text : "unexpected reply";
     exchange->operation->reason[0] = '\0';
     exchange->operation->outcome = HISTORY_OK;
     if (answer->code == 0 && read(exchange, reply))
         return false;
     exchange->operation->outcome = HISTORY_FAIL;
-    driver_set_reason(exchange->operation, why, error ? reply->length : strlen(why));
+    if (answer->code < 0)
+        driver_refuse(exchange->operation, answer->message);
+    else if (reply->kind == RESP_ERROR)
+        driver_set_reason(exchange->operation, reply->text, reply->length);
+    else
+        driver_set_garbage_reply(exchange->operation, reply);
     free(exchange->elements);
     exchange->elements = NULL;
     exchange->count = 0;
@@ -216,5 +221,9 @@ void exchange_begin(struct exchange *exchange, enum experiment_system system, co
 bool exchange_take(struct exchange *exchange, const struct exchange_response *answer)
 {
     exchange->code = answer->code;
-    return exchange->take(exchange, answer) || exchange_adds_again(exchange);
+    if (exchange->take(exchange, answer) || exchange_adds_again(exchange))
+        return true;
+    if (exchange->code == -EPROTO)
+        driver_set_garbage_reply(exchange->operation, answer->reply);
+    return false;
 }

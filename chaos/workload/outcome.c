@@ -14,6 +14,11 @@ void driver_set_string(struct history_operation *operation, const char *text, si
     string[length] = '\0';
     free(operation->string);
     operation->string = string;
+    size_t valid = strspn(string, "0123456789,");
+    while (valid < length && valid > 0 && string[valid - 1] != ',')
+        valid--;
+    if (valid < length)
+        driver_set_garbage(operation, string + valid, length - valid);
 }
 
 void driver_set_reason(struct history_operation *operation, const char *text, size_t length)
@@ -52,21 +57,28 @@ static bool read_value(const struct resp_reply *reply, int64_t *value)
     return errno == 0;
 }
 
-/* "unexpected reply 'text'", or ":5", "nil" for what is no text. */
-static void set_strange_reason(struct history_operation *operation, const struct resp_reply *reply)
+void driver_set_garbage(struct history_operation *operation, const char *text, size_t length)
 {
-    char reason[sizeof(operation->reason)];
-    int shown = reply->length < sizeof(reason) ? (int)reply->length : (int)sizeof(reason);
-    int length;
+    enum { QUOTED_MAX = HISTORY_REASON_MAX - sizeof("unexpected reply ''") };
+    struct text reason = {0};
+    text_append(&reason, "unexpected reply '");
+    text_append_bytes(&reason, text, length < QUOTED_MAX ? length : QUOTED_MAX);
+    text_append(&reason, "'");
+    driver_set_reason(operation, text_get(&reason), reason.length);
+    text_free(&reason);
+    operation->is_garbage = true;
+}
+
+void driver_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply)
+{
+    operation->is_garbage = true;
     if (reply->kind == RESP_INTEGER)
-        length =
-            snprintf(reason, sizeof(reason), "unexpected reply :%lld", (long long)reply->integer);
+        snprintf(operation->reason, HISTORY_REASON_MAX, "unexpected reply :%lld",
+                 (long long)reply->integer);
     else if (reply->kind == RESP_NIL)
-        length = snprintf(reason, sizeof(reason), "unexpected reply nil");
+        snprintf(operation->reason, HISTORY_REASON_MAX, "unexpected reply nil");
     else
-        length = snprintf(reason, sizeof(reason), "unexpected reply '%.*s'", shown, reply->text);
-    driver_set_reason(operation, reason,
-                      (size_t)length < sizeof(reason) ? (size_t)length : sizeof(reason) - 1);
+        driver_set_garbage(operation, reply->text, reply->length);
 }
 
 /* An answer that no client can have caused. To a read it is one all the same: of a value that
@@ -76,8 +88,8 @@ static void interpret_strange(struct history_operation *operation, const struct 
     bool read = operation->function == HISTORY_READ;
     operation->outcome = read ? HISTORY_OK : HISTORY_UNKNOWN;
     if (read)
-        operation->value = DRIVER_STRANGE;
-    set_strange_reason(operation, reply);
+        operation->value = HISTORY_GARBAGE;
+    driver_set_garbage_reply(operation, reply);
 }
 
 static void interpret_register(struct history_operation *operation, const struct resp_reply *reply)
@@ -166,10 +178,8 @@ void driver_interpret_add(struct history_operation *operation, int code, bool se
         driver_set_reason(operation, reply->text, reply->length);
         operation->outcome = is_refusal(reply) ? HISTORY_FAIL : HISTORY_UNKNOWN;
     } else {
-        char reason[sizeof(operation->reason)];
-        int length =
-            snprintf(reason, sizeof(reason), "unexpected reply :%lld", (long long)reply->integer);
-        driver_set_reason(operation, reason, (size_t)length);
+        driver_set_garbage_reply(operation, reply);
+        operation->is_garbage = reply->kind != RESP_INTEGER; /* Other numbers can have a meaning. */
     }
 }
 
@@ -178,9 +188,10 @@ void driver_interpret_count(struct history_operation *operation, int code, bool 
 {
     if (operation->function == HISTORY_READ) {
         driver_interpret_register(operation, code, sent, reply, message);
-        if (operation->outcome == HISTORY_OK && operation->value == DRIVER_STRANGE &&
+        if (operation->outcome == HISTORY_OK && operation->value == HISTORY_GARBAGE &&
             resp_reply_is(reply, "0")) { /* a register has none, a counter may */
             operation->value = 0;
+            operation->is_garbage = false;
             operation->reason[0] = '\0';
         }
         return;
@@ -206,7 +217,7 @@ static void interpret_string(struct history_operation *operation, const struct r
     else if (operation->function == HISTORY_PUT ? !resp_reply_is(reply, "OK")
                                                 : reply->kind != RESP_INTEGER) {
         operation->outcome = HISTORY_UNKNOWN;
-        driver_set_reason(operation, strange, strlen(strange));
+        driver_set_garbage_reply(operation, reply);
     }
 }
 

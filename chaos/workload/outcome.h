@@ -12,9 +12,14 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-/* Values are numbers from 1. A read that is answered with anything else, and no error, is an ok
- * read of this value, which nobody writes; `reason` tells what it was. */
-enum { DRIVER_STRANGE = -1 };
+/* Marks the response as garbage, and quotes it in the reason. A read of garbage is recorded as a
+ * successful read of HISTORY_GARBAGE, so that every checker rejects it. */
+void driver_set_garbage(struct history_operation *operation, const char *text, size_t length);
+void driver_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply);
+/* Moves the garbage that driver_take_read has found, if any, from `txns` to the operation. */
+void driver_take_garbage(struct history_operation *operation, struct txn_history *txns);
+/* Returns the number from `least` on that the text holds, or HISTORY_GARBAGE. */
+int64_t driver_parse_number(const char *text, size_t length, int64_t least);
 
 /* Why a transaction did not happen where a server only says that it did not. */
 #define DRIVER_OVERTAKEN "conflict: a key changed after it was read"

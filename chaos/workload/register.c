@@ -38,7 +38,7 @@ static void learn(struct workload_client *client, unsigned key_index, const stru
                   const struct history_operation *operation)
 {
     (void)history;
-    bool known = operation->value != DRIVER_STRANGE;
+    bool known = operation->value != HISTORY_GARBAGE;
     if (operation->outcome == HISTORY_OK)
         client->last_seen[key_index] = known ? operation->value : HISTORY_NIL;
     else if (operation->outcome == HISTORY_MISMATCH || operation->outcome == HISTORY_UNKNOWN)

@@ -59,6 +59,16 @@ uint64_t workload_slot_due(const struct workload_client *client,
                            const struct experiment_workload *workload, uint64_t seed,
                            uint64_t slot);
 
+/* An operation together with the parts of its response that do not fit into it. */
+struct workload_request {
+    struct history_operation operation;
+    struct txn_history
+        *txns;         /* The last of these is its transaction, if it is one. They are borrowed. */
+    int64_t *elements; /* what a poll or a read of a set returned */
+    size_t count;
+};
+void workload_request_free(struct workload_request *request);
+
 struct workload_attempt {
     uint64_t slot;
     unsigned number; /* of those in this slot, from 1 */

@@ -71,7 +71,7 @@ static struct answers count_answers(const struct coverage *coverage, const struc
         const struct history_operation *operation = &history->operations[i];
         answers.pending +=
             operation->invoke_ns < fault->end_ns && operation->settled_ns >= fault->begin_ns;
-        if (!checker_is_answered(operation))
+        if (!history_is_answered(operation))
             continue;
         if (operation->return_ns < fault->begin_ns)
             answers.before++;
@@ -79,8 +79,9 @@ static struct answers count_answers(const struct coverage *coverage, const struc
             answers.during++;
         else
             answers.after++;
-        answers.observing += operation->invoke_ns >= fault->begin_ns &&
-                             (!has_reads || checker_reads(&coverage->checker, operation));
+        answers.observing +=
+            operation->invoke_ns >= fault->begin_ns &&
+            (!has_reads || history_only_reads(coverage->checker.history, operation));
     }
     return answers;
 }
@@ -184,7 +185,7 @@ bool coverage_write_was_at_risk(struct coverage *coverage)
     const struct checker *checker = &coverage->checker;
     const struct history *history = checker->history;
     for (size_t i = 0; i < history->count; i++)
-        if (checker_is_acknowledged_write(checker, &history->operations[i]) &&
+        if (history_is_acknowledged_write(checker->history, &history->operations[i]) &&
             history->operations[i].return_ns < checker->end_ns)
             return true;
     return !checker->faults ||
@@ -223,11 +224,12 @@ bool coverage_convergence_was_read(struct coverage *coverage)
         size_t sent = 0, reads = 0;
         for (size_t i = 0; i < checker->history->count; i++) {
             const struct history_operation *operation = &checker->history->operations[i];
-            if (operation->invoke_ns < from_ns || !checker_reads(checker, operation) ||
+            if (operation->invoke_ns < from_ns ||
+                !history_only_reads(checker->history, operation) ||
                 strcmp(operation->node, timeline->nodes[node]) != 0)
                 continue;
             sent++;
-            reads += checker_is_answered(operation);
+            reads += history_is_answered(operation);
         }
         if (reads == 0)
             return coverage_missing(coverage, sent ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
@@ -250,14 +252,27 @@ bool coverage_service_had_begun(struct coverage *coverage)
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
         if (operation->return_ns < healed_ns &&
-            (writes ? checker_is_acknowledged_write(checker, operation)
-                    : checker_is_answered(operation)))
+            (writes ? history_is_acknowledged_write(checker->history, operation)
+                    : history_is_answered(operation)))
             return true;
     }
     return coverage_missing(coverage, CAUSE_NO_SERVICE,
                             "no %s before the last heal, so there was no service to lose; %s",
                             writes ? "write was acknowledged" : "operation was answered",
                             START_LATER);
+}
+
+bool coverage_service_met_faults(struct coverage *coverage)
+{
+    const struct checker *checker = &coverage->checker;
+    if (!checker->faults)
+        return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "the run had no fault");
+    size_t before = count_answers(coverage, &(struct fault){.begin_ns = checker->end_ns}).before;
+    return before ? coverage_met(coverage, "it had answered %zu operation%s until then", before,
+                                 plural(before))
+                  : coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                                     "no operation was answered until the last fault had ended; %s",
+                                     START_LATER);
 }
 
 bool coverage_service_was_resumed(struct coverage *coverage)
@@ -272,7 +287,7 @@ bool coverage_service_was_resumed(struct coverage *coverage)
                                 "no operation was answered before the last heal; %s", START_LATER);
     for (size_t i = 0; i < checker->history->count; i++)
         writes += checker->history->operations[i].invoke_ns >= until_heal.end_ns &&
-                  checker_is_acknowledged_write(checker, &checker->history->operations[i]);
+                  history_is_acknowledged_write(checker->history, &checker->history->operations[i]);
     if (writes == 0 && workload_has_writes(coverage->workload))
         return coverage_missing(coverage, CAUSE_NO_SERVICE,
                                 "no write was acknowledged after the last heal; give "
@@ -300,7 +315,7 @@ bool coverage_share_has_a_sample(struct coverage *coverage)
         sent++;
         nodes += !node_set_has(asked, node);
         asked |= node_set_of(node);
-        if (!checker_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
+        if (!history_is_answered(operation) && operation->settled_ns != HISTORY_NEVER)
             waited_ns += operation->settled_ns - operation->invoke_ns;
     }
     bool at_most = checker->expectation->at_most;
@@ -329,7 +344,7 @@ static size_t count_held_writes(const struct checker *checker, uint64_t from_ns,
     for (size_t i = 0; from_ns < until_ns && i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
         count += operation->invoke_ns < until_ns && operation->settled_ns > from_ns &&
-                 !checker_reads(checker, operation);
+                 !history_only_reads(checker->history, operation);
     }
     return count;
 }

@@ -52,6 +52,10 @@ coverage_condition coverage_logs_have_lines;
 
 /* A write was acknowledged before the last fault ended, so the faults could have lost it. */
 coverage_condition coverage_write_was_at_risk;
+/* After a restart, a key was read before it was overwritten. This is in conditions_loss.c. */
+coverage_condition coverage_loss_could_be_seen;
+/* The run had a fault, and the cluster served before the last one ended. */
+coverage_condition coverage_service_met_faults;
 /* At least one write was acknowledged. This condition is in invariants.c. */
 coverage_condition coverage_write_was_acknowledged;
 

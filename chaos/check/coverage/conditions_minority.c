@@ -51,7 +51,8 @@ static struct sent count_sent(const struct checker *checker, size_t node, uint64
             continue;
         if (operation->settled_ns >= until_ns && until_ns - operation->invoke_ns < INSTANT_NS)
             continue; /* The partition ended before the node had time to answer. */
-        bool reads = checker_reads(checker, operation), within = operation->invoke_ns >= from_ns;
+        bool reads = history_only_reads(checker->history, operation),
+             within = operation->invoke_ns >= from_ns;
         sent.reads += reads && within;
         sent.writes += !reads && within;
         sent.waiting_writes += !reads && !within;
@@ -186,14 +187,14 @@ static bool stayed_current(const struct checker *checker, size_t node, uint64_t 
         const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns < from_ns || operation->invoke_ns >= until_ns)
             continue;
-        if (checker_is_acknowledged_write(checker, operation) &&
+        if (history_is_acknowledged_write(checker->history, operation) &&
             operation->return_ns < first_write_ns)
             first_write_ns = operation->return_ns;
-        if (checker_reads(checker, operation) && operation->settled_ns < until_ns &&
+        if (history_only_reads(checker->history, operation) && operation->settled_ns < until_ns &&
             strcmp(operation->node, checker->timeline->nodes[node]) == 0)
             last_read = operation;
     }
-    return last_read && checker_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
+    return last_read && history_is_answered(last_read) && last_read->invoke_ns < first_write_ns;
 }
 
 bool coverage_reads_could_be_stale(struct coverage *coverage)
@@ -234,7 +235,7 @@ static uint64_t first_response_ns(const struct checker *checker, size_t node)
 {
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
-        if (checker_is_answered(operation) &&
+        if (history_is_answered(operation) &&
             strcmp(operation->node, checker->timeline->nodes[node]) == 0)
             return operation->return_ns;
     }

@@ -5,7 +5,7 @@
 
 #include "chaos/check/coverage/conditions.h"
 
-enum { CONDITIONS_MAX = 3 };
+enum { CONDITIONS_MAX = 4 };
 
 struct row {
     coverage_condition *conditions[CONDITIONS_MAX]; /* all must hold; at least one */
@@ -17,15 +17,17 @@ struct row {
 #define MORE_LOAD "raise the workload's 'rate' or the 'duration', and check its 'mix'"
 #define LONGER_FAULT "make the fault last longer than the deadline"
 
-static const struct row linearizable = {
-    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
-    MORE_LOAD};
-static const struct row transactions = {
-    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
-    MORE_LOAD};
-static const struct row behind = {
-    {coverage_fault_was_exercised, coverage_minority_was_read, coverage_reads_could_be_stale},
-    MORE_LOAD};
+static const struct row linearizable = {{coverage_fault_was_exercised, coverage_minority_was_read,
+                                         coverage_reads_could_be_stale,
+                                         coverage_loss_could_be_seen},
+                                        MORE_LOAD};
+static const struct row transactions = {{coverage_fault_was_exercised, coverage_minority_was_read,
+                                         coverage_reads_could_be_stale,
+                                         coverage_loss_could_be_seen},
+                                        MORE_LOAD};
+static const struct row behind = {{coverage_fault_was_exercised, coverage_minority_was_read,
+                                   coverage_reads_could_be_stale, coverage_loss_could_be_seen},
+                                  MORE_LOAD};
 static const struct row balances = {{coverage_fault_was_exercised, coverage_minority_was_read},
                                     MORE_LOAD};
 static const struct row offsets = {{coverage_fault_was_exercised, coverage_minority_was_read},
@@ -63,6 +65,7 @@ static const struct row new_leader = {{coverage_leader_was_lost},
                                       "leave a majority, and " LONGER_FAULT};
 static const struct row terms = {{coverage_terms_were_reported},
                                  "add a fault, and leave time before and after it"};
+static const struct row serves_again = {{coverage_service_met_faults}, NULL};
 static const struct row no_crash = {{coverage_fault_was_exercised}, NULL};
 static const struct row come_back = {{coverage_node_was_restarted}, NULL};
 static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
@@ -150,29 +153,12 @@ static bool allowed_exits_left_no_majority(const struct check_timeline *timeline
                             CHECK_SIDE_MAJORITY;
 }
 
-/* Looks at the final read, and at the second half of the last period. A system that answers reads
- * but none of the writes is not serving. */
 static bool was_serving_at_end(const struct checker *checker)
 {
     const struct check_timeline *timeline = checker->timeline;
     if (timeline->command && !checker->expectation->of_probes)
         return timeline->command->succeeded;
-    if (checker->history->final.read || timeline->count == 0)
-        return checker->history->final.read;
-    const struct check_period *last = &timeline->periods[timeline->count - 1];
-    uint64_t from_ns = last->begin_ns + (last->end_ns - last->begin_ns) / 2;
-    bool answered = false, has_writes = false;
-    for (size_t i = 0; i < checker->history->count; i++) {
-        const struct history_operation *operation = &checker->history->operations[i];
-        if (operation->settled_ns < from_ns)
-            continue;
-        bool writes = !checker_reads(checker, operation);
-        if (writes && checker_is_answered(operation))
-            return true;
-        has_writes |= writes;
-        answered |= checker_is_answered(operation);
-    }
-    return answered && !has_writes;
+    return timeline->audit && timeline->audit->service == CHECK_SERVICE_RESUMED;
 }
 
 /* A dead system leaves most expectations untested, in ways that look like an unlucky draw. */

@@ -46,6 +46,10 @@ static void check_reads(struct checking *self)
         bool impossible = walk.duplicates > 0;
         for (size_t i = 0; i < walk.entered.count; i++) {
             const struct element *element = elements_find(&self->elements, walk.entered.items[i]);
+            if (!element || (!element->count && !element->refused)) {
+                self->result->foreign_read = read;
+                self->result->foreign = walk.entered.items[i];
+            }
             if (!elements_last_addition(element, read->return_ns))
                 impossible = true;
             else if (read->return_ns < self->invoke_ns)
@@ -179,6 +183,19 @@ void check_set_history(const struct history *history, struct check_result *resul
     text_free(&summary);
 }
 
+/* Fails if a read during the run returned an element that no client ever tried to add. */
+static bool blame_foreign_element(struct checker *checker, const struct check_set *set)
+{
+    if (!set->foreign_read || set->foreign_read->is_garbage) /* Garbage is quoted elsewhere. */
+        return false;
+    checker_add_evidence(checker, (size_t)(set->foreign_read - checker->history->operations));
+    checker_conclude(checker, CAUSE_VIOLATION,
+                     "at %.2f s, %s returned the element '%lld', which no client added",
+                     checker_time(checker, set->foreign_read->return_ns), set->foreign_read->node,
+                     (long long)set->foreign);
+    return true;
+}
+
 void checker_lost(struct checker *checker)
 {
     const struct experiment_expectation *expectation = checker->expectation;
@@ -186,6 +203,8 @@ void checker_lost(struct checker *checker)
     struct check_set set;
     struct text losses = {0};
     check_set(checker->history, &set);
+    if (blame_foreign_element(checker, &set))
+        return;
     for (size_t i = 0; i < set.evidence_count; i++)
         checker_add_evidence(checker, set.evidence[i]);
     append_losses(&set, &losses);

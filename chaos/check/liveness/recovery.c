@@ -56,8 +56,8 @@ static bool is_attempt(const struct checker *checker, struct service service,
     if (service.node && strcmp(operation->node, service.node) != 0)
         return false;
     /* A comparison that found another value is neither an acknowledged write nor a failure. */
-    return !service.writes || checker_is_acknowledged_write(checker, operation) ||
-           (!checker_reads(checker, operation) && !checker_is_answered(operation));
+    return !service.writes || history_is_acknowledged_write(checker->history, operation) ||
+           (!history_only_reads(checker->history, operation) && !history_is_answered(operation));
 }
 
 static void note_success(struct recovery *recovery, uint64_t now_ns, uint64_t within_ns)
@@ -100,7 +100,7 @@ static struct recovery find_recovery(const struct checker *checker, struct servi
         bool is_cut_short = !calm->is_final && operation->settled_ns > end_ns;
         if (is_cut_short && operation->invoke_ns + within_ns / 2 > end_ns)
             continue;
-        bool succeeded = checker_is_answered(operation) && !is_cut_short;
+        bool succeeded = history_is_answered(operation) && !is_cut_short;
         recovery.tried++;
         recovery.overdue |= operation->invoke_ns < recovery.first_ns &&
                             operation->settled_ns > deadline_ns &&
@@ -138,14 +138,14 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
         size_t node = checker_node_index(checker, operation->node);
         if (node == CHECKER_NO_NODE)
             continue;
-        bool writes = !checker_reads(checker, operation);
+        bool writes = !history_only_reads(checker->history, operation);
         nodes[node].sent += writes;
-        nodes[node].ever_acknowledged += checker_is_acknowledged_write(checker, operation);
+        nodes[node].ever_acknowledged += history_is_acknowledged_write(checker->history, operation);
         if (operation->settled_ns >= checker->begin_ns)
             continue;
-        nodes[node].answered += checker_is_answered(operation);
-        nodes[node].acknowledged += checker_is_acknowledged_write(checker, operation);
-        nodes[node].failed += writes && !checker_is_answered(operation);
+        nodes[node].answered += history_is_answered(operation);
+        nodes[node].acknowledged += history_is_acknowledged_write(checker->history, operation);
+        nodes[node].failed += writes && !history_is_answered(operation);
     }
     for (size_t node = 0; node < timeline->node_count; node++)
         has_replica |=
@@ -190,7 +190,7 @@ static void add_failures(struct checker *checker, struct service service, uint64
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
         if (operation->invoke_ns >= from_ns && operation->invoke_ns - from_ns < for_ns &&
-            !checker_is_answered(operation) && is_attempt(checker, service, operation))
+            !history_is_answered(operation) && is_attempt(checker, service, operation))
             checker_add_example(checker, i);
     }
 }
@@ -342,10 +342,10 @@ static uint64_t first_service_ns(const struct checker *checker)
     bool has_writes = false;
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
-        if (checker_is_acknowledged_write(checker, operation))
+        if (history_is_acknowledged_write(checker->history, operation))
             return operation->return_ns;
-        has_writes |= !checker_reads(checker, operation);
-        if (checker_is_answered(operation) && answered_ns == HISTORY_NEVER)
+        has_writes |= !history_only_reads(checker->history, operation);
+        if (history_is_answered(operation) && answered_ns == HISTORY_NEVER)
             answered_ns = operation->return_ns;
     }
     return has_writes ? HISTORY_NEVER : answered_ns;

@@ -53,7 +53,7 @@ static void check_episode(struct checker *checker, size_t node, size_t first, ui
             continue;
         uint64_t since_ns = operation->invoke_ns - begin_ns;
         bool late = since_ns > within_ns + doubt_ns;
-        bool served = checker_is_answered(operation) && operation->return_ns < end_ns;
+        bool served = history_is_answered(operation) && operation->return_ns < end_ns;
         minority->tested += late;
         if (!served)
             continue;
@@ -176,7 +176,7 @@ static size_t count_missed(const struct checker *checker)
  * given by the whole cluster. */
 static bool is_given(const struct checker *checker, const struct history_operation *operation)
 {
-    if (!checker_is_answered(operation))
+    if (!history_is_answered(operation))
         return false;
     if (!checker->expectation->at_most)
         return true;
@@ -188,11 +188,26 @@ static bool is_given(const struct checker *checker, const struct history_operati
     return true;
 }
 
+static bool is_node_down(const struct checker *checker, const struct history_operation *operation)
+{
+    size_t node = checker_node_index(checker, operation->node);
+    for (size_t i = 0; i < checker->timeline->count; i++)
+        if (operation->invoke_ns < checker->timeline->periods[i].end_ns)
+            return !node_set_has(checker->timeline->periods[i].alive, node);
+    return false;
+}
+
+/* If a read in place of a write fails, the client could not write either. That does not prove that
+ * the node would have refused the write, unless the node was down. */
 static bool is_part(const struct checker *checker, const struct history_operation *operation)
 {
     enum experiment_part part = checker->expectation->part;
-    return part == EXPERIMENT_PART_ALL ||
-           checker_reads(checker, operation) == (part == EXPERIMENT_PART_READS);
+    if (part == EXPERIMENT_PART_ALL)
+        return true;
+    if (operation->replaces_write && !history_is_answered(operation))
+        return part == EXPERIMENT_PART_WRITES &&
+               (!checker->expectation->at_most || is_node_down(checker, operation));
+    return history_only_reads(checker->history, operation) == (part == EXPERIMENT_PART_READS);
 }
 
 /* Watchdogs are not part of the load, and their timeout is shorter, so they never lower a share.
@@ -279,7 +294,7 @@ static uint64_t *collect_latencies(const struct checker *checker, size_t *count)
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         if (checker_is_in_share(checker, operation))
-            latencies[(*count)++] = checker_is_answered(operation)
+            latencies[(*count)++] = history_is_answered(operation)
                                         ? operation->return_ns - operation->invoke_ns
                                         : HISTORY_NEVER;
     }

@@ -17,7 +17,8 @@ static void look_at_stretch(struct checker *checker, const struct stretch *stret
     uint64_t from_ns = stretch->begin_ns + checker->expectation->within_ns;
     for (size_t i = 0; i < checker->history->count; i++) {
         const struct history_operation *operation = &checker->history->operations[i];
-        if (checker_reads(checker, operation) || operation->invoke_ns >= stretch->end_ns)
+        if (history_only_reads(checker->history, operation) ||
+            operation->invoke_ns >= stretch->end_ns)
             continue;
         waits->begun += operation->invoke_ns >= stretch->begin_ns;
         if (operation->outcome != HISTORY_OK || operation->return_ns <= from_ns)

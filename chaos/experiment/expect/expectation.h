@@ -21,7 +21,7 @@
         EXPECTATION(SHUTS_DOWN, shuts_down), EXPECTATION(NO_CRASH, no_crash),                      \
         EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
         EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
-        EXPECTATION(COMMAND, command)
+        EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),

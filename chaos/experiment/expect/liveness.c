@@ -226,3 +226,14 @@ const struct expectation_type expectation_type_one_leader = {
     .survives_abort = EXPECTATION_YES,
     .needs_window = EXPECTATION_NO,
 };
+
+const struct expectation_type expectation_type_serves_again = {
+    .beginnings = {{"serves", " again"}},
+    .input = INPUT_REQUESTS,
+    .demand = DEMAND_EVENTUAL_SERVICE,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};

@@ -25,3 +25,10 @@ bool expectation_any_demands(const struct experiment *experiment, enum expectati
             return true;
     return false;
 }
+
+bool expectation_concerns_final_data(const struct experiment_expectation *expectation)
+{
+    return expectation_type_of(expectation->kind)->concerns_data == EXPECTATION_YES &&
+           (expectation->phase == EXPERIMENT_PHASE_ALL ||
+            expectation->phase == EXPERIMENT_PHASE_AFTER);
+}

@@ -29,8 +29,9 @@ enum expectation_demand {
     DEMAND_SURVIVAL,   /* No node crashes. A crash then fails this instead of ending the run. */
     DEMAND_PROGRESS,   /* Something happens in time, or often enough. */
     DEMAND_RECOVERY,   /* The nodes serve again after the faults. */
-    DEMAND_SILENCE,    /* Nodes that are cut off stop acknowledging requests. */
-    DEMAND_WITHDRAWAL, /* Nodes that are cut off exit or stop leading. */
+    DEMAND_EVENTUAL_SERVICE, /* The cluster serves the audit at the end of the run. */
+    DEMAND_SILENCE,          /* Nodes that are cut off stop acknowledging requests. */
+    DEMAND_WITHDRAWAL,       /* Nodes that are cut off exit or stop leading. */
 };
 
 /* Random faults must sometimes leave the cluster alone for this long. */
@@ -81,5 +82,8 @@ const struct expectation_type *expectation_type_of(enum experiment_expectation_k
 /* These return whether any expectation of the experiment has the property. */
 bool expectation_any_examines(const struct experiment *experiment, enum expectation_input input);
 bool expectation_any_demands(const struct experiment *experiment, enum expectation_demand demand);
+
+/* Returns whether the expectation fails if acknowledged data is missing at the end of the run. */
+bool expectation_concerns_final_data(const struct experiment_expectation *expectation);
 
 #endif

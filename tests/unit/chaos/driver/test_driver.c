@@ -91,7 +91,7 @@ static void answers_of_etcd(void **state)
     struct history_operation none = judge_etcd(HISTORY_READ, 200, "{\"header\":{}}");
     assert_int_equal(none.outcome, HISTORY_OK);
     assert_int_equal(none.value, HISTORY_NIL);
-    assert_int_equal(judge_etcd(HISTORY_READ, 200, strange).value, DRIVER_STRANGE);
+    assert_int_equal(judge_etcd(HISTORY_READ, 200, strange).value, HISTORY_GARBAGE);
     assert_int_equal(judge_etcd(HISTORY_WRITE, 200, "{\"header\":{}}").outcome, HISTORY_OK);
     assert_int_equal(judge_etcd(HISTORY_CAS, 200, "{\"succeeded\":true}").outcome, HISTORY_OK);
     assert_int_equal(judge_etcd(HISTORY_CAS, 200, "{\"header\":{}}").outcome, HISTORY_MISMATCH);

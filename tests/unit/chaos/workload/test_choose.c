@@ -225,13 +225,13 @@ static void garbage_is_a_value_that_nobody_wrote(void **state)
         struct resp_reply reply = reply_of(RESP_BULK, texts[i]);
         struct history_operation read = judge(HISTORY_READ, 0, true, &reply, NULL);
         assert_int_equal(read.outcome, HISTORY_OK);
-        assert_int_equal(read.value, DRIVER_STRANGE);
+        assert_int_equal(read.value, HISTORY_GARBAGE);
         assert_memory_equal(read.reason, "unexpected reply '", 18);
     }
     struct resp_reply reply = {.kind = RESP_BULK, .text = "5\0x", .length = 3};
-    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, DRIVER_STRANGE);
+    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
     reply = (struct resp_reply){.kind = RESP_INTEGER, .integer = 5};
-    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, DRIVER_STRANGE);
+    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
     assert_string_equal(judge(HISTORY_READ, 0, true, &reply, NULL).reason, "unexpected reply :5");
     char big[200];
     memset(big, 'x', sizeof(big));

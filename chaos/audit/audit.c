@@ -1,0 +1,177 @@
+/* Decides what the cluster has to do and by when, and runs the stages of the audit. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/internal.h"
+#include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
+
+#define FIRST_PAUSE_NS (50 * NS_PER_MS)
+#define LONGEST_PAUSE_NS NS_PER_S
+#define REQUEST_NS (10 * NS_PER_S) /* A node may have to load its data first. */
+#define BRIEF_NS NS_PER_S
+
+uint64_t audit_now_ns(const struct audit *audit)
+{
+    return audit->setup.operations->now_ns(audit->setup.context);
+}
+
+const char *audit_node_name(const struct audit *audit, size_t node)
+{
+    return audit->experiment->cluster.nodes[node];
+}
+
+/* A node gets a brief time even after the deadline, which another one may have used up by hanging. */
+uint64_t audit_request_deadline_ns(const struct audit *audit,
+                                   const struct experiment_workload *workload)
+{
+    uint64_t now_ns = audit_now_ns(audit);
+    uint64_t until_ns =
+        now_ns + (workload->timeout_ns > REQUEST_NS ? workload->timeout_ns : REQUEST_NS);
+    uint64_t least_ns = now_ns + BRIEF_NS + 2 * audit->slowest_ns;
+    until_ns = until_ns < audit->deadline_ns ? until_ns : audit->deadline_ns;
+    return until_ns > least_ns ? until_ns : least_ns;
+}
+
+bool audit_send(struct audit *audit, size_t node, struct workload_request *request)
+{
+    uint64_t began_ns = audit_now_ns(audit);
+    uint64_t deadline_ns = audit_request_deadline_ns(audit, &audit->experiment->workload);
+    request->operation.outcome = HISTORY_FAIL;
+    if (!audit->is_interrupted)
+        audit->is_interrupted = audit->setup.operations->send(audit->setup.context, node, request,
+                                                              deadline_ns) == -ECANCELED;
+    if (audit->is_interrupted || !history_is_answered(&request->operation))
+        return false;
+    uint64_t took_ns = audit_now_ns(audit) - began_ns;
+    audit->slowest_ns = took_ns > audit->slowest_ns ? took_ns : audit->slowest_ns;
+    return true;
+}
+
+/* A cluster that is not required to serve gets little time, except for the final read of a set or a
+ * queue, without which there is no verdict. */
+static void set_deadline(struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    uint64_t within_ns = experiment->audit.within_ns, limit_ns = BRIEF_NS;
+    if (audit->running && (workload_type_of(experiment->workload.kind)->reads_final ||
+                           audit->findings->service_is_expected))
+        limit_ns = experiment->cluster.ready_within_ns;
+    if ((audit->has_nodes_down || !audit->has_served) && limit_ns < within_ns)
+        within_ns = limit_ns;
+    audit->deadline_ns = audit->findings->began_ns + within_ns;
+}
+
+bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
+{
+    const struct audit_setup *setup = &audit->setup;
+    node_set exited = setup->operations->find_exits(setup->context);
+    if (exited & audit->running) {
+        audit->running &= ~exited;
+        audit->has_nodes_down = true;
+        set_deadline(audit);
+    }
+    uint64_t now_ns = audit_now_ns(audit), until_ns = now_ns + audit->pause_ns;
+    if (audit->is_interrupted || now_ns >= deadline_ns)
+        return false;
+    if (audit->pause_ns < LONGEST_PAUSE_NS)
+        audit->pause_ns += audit->pause_ns / 4;
+    audit->is_interrupted =
+        setup->operations->wait(setup->context, until_ns < deadline_ns ? until_ns : deadline_ns,
+                                reason) < 0;
+    return !audit->is_interrupted;
+}
+
+void audit_report_outage(struct audit *audit, const char *reason)
+{
+    struct check_audit *findings = audit->findings;
+    if (findings->service != CHECK_SERVICE_RESUMED)
+        return;
+    findings->service = audit->has_nodes_down ? CHECK_SERVICE_NODES_DOWN
+                        : audit->has_served   ? CHECK_SERVICE_LOST
+                                              : CHECK_SERVICE_NEVER;
+    snprintf(findings->outage, sizeof(findings->outage), "%.1f s after the %s, %s",
+             (double)(audit_now_ns(audit) - (audit->faults_end_ns ?: findings->began_ns)) /
+                 (double)NS_PER_S,
+             audit->faults_end_ns ? "last fault" : "load",
+             audit->running ? reason : "no node was running");
+}
+
+static void study_periods(struct audit *audit)
+{
+    const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
+    for (const struct check_period *period = audit->setup.periods; period <= last; period++)
+        if (period->faulty && !period->only_restarting)
+            audit->faults_end_ns = period->end_ns;
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        bool runs = node_set_has(last->alive | last->restarting, node);
+        if (runs && last->membership[node] != CHECK_NO_MEMBER)
+            audit->running |= node_set_of(node);
+        if (last->membership[node] == CHECK_MEMBER)
+            audit->members |= node_set_of(node);
+        audit->has_nodes_down |= !runs && last->membership[node] != CHECK_NO_MEMBER;
+        for (const struct check_period *period = audit->setup.periods; period <= last; period++)
+            audit->had_restarts |= node_set_has(period->restarting, node);
+    }
+}
+
+static node_set find_serving_nodes(const struct audit *audit, const struct history *history)
+{
+    node_set nodes = 0;
+    for (size_t node = 0; history && node < audit->experiment->cluster.node_count; node++)
+        for (size_t i = 0; i < history->count && !node_set_has(nodes, node); i++)
+            if (history_is_answered(&history->operations[i]) &&
+                strcmp(history->operations[i].node, audit_node_name(audit, node)) == 0)
+                nodes |= node_set_of(node);
+    return nodes;
+}
+
+/* A scripted run may leave a store read-only on purpose, so reads are enough for it. */
+static void audit_workload(struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    const struct workload_type *type = workload_type_of(experiment->workload.kind);
+    bool has_data =
+        type->reads_final || (audit->writes.count && workload_has_reads(&experiment->workload));
+    if (type->drains)
+        audit_drain_queue(audit);
+    else if (has_data)
+        audit_replicas(audit);
+    if (!has_data || experiment->random_faults || audit->findings->service_is_expected)
+        audit_writes(audit);
+}
+
+int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
+{
+    const struct experiment *experiment = setup->experiment;
+    struct audit audit = {.setup = *setup,
+                          .experiment = experiment,
+                          .findings = findings,
+                          .pause_ns = FIRST_PAUSE_NS};
+    *findings = (struct check_audit){0};
+    if (!workload_has_clients(&experiment->workload) && !experiment->probe_count)
+        return 0;
+    findings->service = CHECK_SERVICE_RESUMED;
+    findings->service_is_expected = expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE);
+    findings->began_ns = audit_now_ns(&audit);
+    audit.served = find_serving_nodes(&audit, setup->history);
+    audit.has_served = audit.served || find_serving_nodes(&audit, setup->probes);
+    study_periods(&audit);
+    set_deadline(&audit);
+    writes_collect(&audit.writes, setup->history);
+    if (workload_has_clients(&experiment->workload))
+        audit_workload(&audit);
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        audit_probe(&audit, i);
+    findings->ended_ns = audit_now_ns(&audit);
+    for (size_t node = 0; node < experiment->cluster.node_count; node++) {
+        free(audit.copies[node].presence);
+        free(audit.copies[node].elements.items);
+    }
+    writes_free(&audit.writes);
+    if (!audit.is_interrupted)
+        return 0;
+    *findings = (struct check_audit){0};
+    return error_set(error, -ECANCELED, "interrupted");
+}

@@ -1,0 +1,50 @@
+/* The audit examines a cluster after the faults and the load have ended. A history shows only what
+ * clients happened to ask, so it can miss a replica that has lost data, or a cluster that has
+ * stopped serving for good.
+ *
+ * Theory of operation
+ *
+ * The audit reads every written key from every running member, and compares the values with the
+ * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
+ * makes sure that writes and probes succeed again. Writing comes last, because it could hide a loss.
+ *
+ * Its requests are not part of the history, except for the final read of a set or a queue. The
+ * module is pure, so real and simulated runs share it. */
+#ifndef SEVER_CHAOS_AUDIT_AUDIT_H
+#define SEVER_CHAOS_AUDIT_AUDIT_H
+
+#include "chaos/check/check.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/workload/workload.h"
+
+/* How the audit reaches the nodes. Each function that waits returns -ECANCELED if it is interrupted. */
+struct audit_operations {
+    uint64_t (*now_ns)(void *context);
+    /* Waits until then. `reason` tells the user what the audit is waiting for. */
+    int (*wait)(void *context, uint64_t until_ns, const char *reason);
+    /* Returns the nodes that have exited by themselves and are down now. */
+    node_set (*find_exits)(void *context);
+    /* Sets *leaders to those of `nodes` that report that they lead. Returns -EAGAIN with the reason
+     * if something else, such as a Redis Sentinel, disagrees with the only leader. */
+    int (*find_leaders)(void *context, node_set nodes, node_set *leaders, struct error *error);
+    /* Performs the request, and fills in its outcome. */
+    int (*send)(void *context, size_t node, struct workload_request *request, uint64_t deadline_ns);
+    /* Does the same for the probe with this index. It is used only if there are probes. */
+    int (*probe)(void *context, size_t probe, size_t node, struct workload_request *request,
+                 uint64_t deadline_ns);
+};
+
+struct audit_setup {
+    const struct experiment *experiment;
+    const struct audit_operations *operations;
+    void *context;
+    const struct check_period *periods; /* There is at least one. */
+    size_t period_count;
+    struct history *history;      /* The audit adds the final read to it. */
+    const struct history *probes; /* the history of the probes, if there are any */
+};
+
+/* Overwrites *findings. Returns 0, or -ECANCELED if it was interrupted. */
+int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error);
+
+#endif

@@ -1,0 +1,67 @@
+/* The state that the files of the audit share. */
+#ifndef SEVER_CHAOS_AUDIT_INTERNAL_H
+#define SEVER_CHAOS_AUDIT_INTERNAL_H
+
+#include "chaos/audit/audit.h"
+#include "chaos/check/data/writes.h"
+#include "proxy/base/monotonic.h"
+
+/* The result of the latest attempt to read all data of one node. */
+struct audit_copy {
+    bool is_garbage;
+    char reason[HISTORY_REASON_MAX]; /* why the read failed, or the garbage that it returned */
+    uint8_t *presence;               /* an enum writes_presence for each write */
+    uint64_t digest;                 /* Nodes with the same data have the same digest. */
+    struct writes_values elements;   /* the contents of the set, or of the key that was read last */
+};
+
+struct audit {
+    struct audit_setup setup;
+    const struct experiment *experiment;
+    struct check_audit *findings;
+    struct writes writes;
+    struct audit_copy copies[EXPERIMENT_NODES_MAX];
+    node_set running;           /* the possible members that are running or starting */
+    node_set members;           /* the nodes that are certainly members */
+    node_set served;            /* the nodes that have answered a client of the workload */
+    bool has_nodes_down;        /* A member was left down or paused, or has exited. */
+    bool had_restarts;          /* A node was restarted, so it may have lost data. */
+    bool has_served;            /* A client or a probe got a response during the run. */
+    uint64_t faults_end_ns;     /* when the last fault ended */
+    uint64_t deadline_ns;       /* The cluster must serve by this time. */
+    uint64_t pause_ns;          /* the next pause between two attempts */
+    uint64_t slowest_ns;        /* the longest time that a successful request of the audit took */
+    size_t unanswered_dequeues; /* Each of them may have removed a message. */
+    bool is_interrupted;
+};
+
+uint64_t audit_now_ns(const struct audit *audit);
+const char *audit_node_name(const struct audit *audit, size_t node);
+/* Returns the deadline for a request of this workload that begins now. */
+uint64_t audit_request_deadline_ns(const struct audit *audit,
+                                   const struct experiment_workload *workload);
+/* Performs the request, and returns whether the node gave a valid response. */
+bool audit_send(struct audit *audit, size_t node, struct workload_request *request);
+/* Pauses before another attempt. Returns false if the deadline has passed or the run was
+ * interrupted. */
+bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason);
+/* Records that the cluster does not serve, unless an earlier reason has been recorded. */
+void audit_report_outage(struct audit *audit, const char *reason);
+
+/* Reads the node's data into its copy, and returns whether all of it could be read. */
+bool audit_read_copy(struct audit *audit, size_t node);
+/* Takes all messages out of the queue, which is the history's final read. */
+void audit_drain_queue(struct audit *audit);
+/* Sets *leaders, and returns whether the cluster has a single one or needs none. */
+bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *error);
+/* Makes the elements the history's final read, which takes them over. */
+void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements);
+void audit_report_garbage(struct audit *audit, size_t node);
+
+/* Reads and compares the copies of all nodes. */
+void audit_replicas(struct audit *audit);
+/* These wait until a write succeeds, and until a probe does. */
+void audit_writes(struct audit *audit);
+void audit_probe(struct audit *audit, size_t probe);
+
+#endif

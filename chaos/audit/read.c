@@ -1,0 +1,213 @@
+/* Reads all data of one node, with the requests of the run's workload. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/internal.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/array.h"
+
+enum { KEYS_PER_TRANSACTION = 4 };
+
+/* Sends a read. If it fails, the node's copy keeps the reason. A request that only ran into the
+ * audit's deadline says less than an earlier failure. */
+static bool send_read(struct audit *audit, size_t node, struct workload_request *request)
+{
+    struct audit_copy *copy = &audit->copies[node];
+    if (audit_send(audit, node, request))
+        return true;
+    copy->is_garbage = request->operation.is_garbage;
+    if (copy->is_garbage || !copy->reason[0] || audit_now_ns(audit) < audit->deadline_ns)
+        memcpy(copy->reason, request->operation.reason, sizeof(copy->reason));
+    return false;
+}
+
+/* Compares the values with the writes to their key. Returns false if no client wrote one of them. */
+static bool compare(struct audit *audit, size_t node, unsigned key,
+                    const struct writes_values *values)
+{
+    struct audit_copy *copy = &audit->copies[node];
+    if (!copy->presence)
+        copy->presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
+    const int64_t *foreign = writes_compare(&audit->writes, key, values, copy->presence);
+    for (size_t i = 0; i < values->count; i++)
+        copy->digest += random_key_fold(key, (uint64_t)values->items[i]);
+    copy->is_garbage = foreign != NULL;
+    if (foreign)
+        snprintf(copy->reason, sizeof(copy->reason), "unexpected value '%" PRId64 "'", *foreign);
+    return !foreign;
+}
+
+/* Appends the elements that the final read returned to *elements, even if it failed later on. */
+static bool read_elements(struct audit *audit, size_t node, struct writes_values *elements)
+{
+    struct workload_request request = {
+        .operation = {.function = HISTORY_LIST, .key = HISTORY_SET_KEY}};
+    bool is_read = send_read(audit, node, &request);
+    audit->unanswered_dequeues += request.operation.outcome == HISTORY_UNKNOWN;
+    for (size_t i = 0; i < request.count; i++)
+        ARRAY_PUSH(elements->items, elements->count, elements->capacity, request.elements[i]);
+    workload_request_free(&request);
+    return is_read && compare(audit, node, 0, elements);
+}
+
+static struct workload_request request_for(const struct writes_entry *write, int64_t value)
+{
+    struct workload_request request = {.operation = {.function = write->read, .value = value}};
+    memcpy(request.operation.key, write->operation->key, HISTORY_KEY_MAX);
+    return request;
+}
+
+static bool read_key(struct audit *audit, size_t node, const struct writes_entry *write,
+                     struct writes_values *values)
+{
+    struct workload_request request = request_for(write, HISTORY_NIL);
+    bool is_read = send_read(audit, node, &request);
+    writes_values_of_read(&request.operation, values);
+    workload_request_free(&request);
+    return is_read && compare(audit, node, write->key, values);
+}
+
+/* A poll may end early, so this polls until nothing new comes. A log that is longer than all sends
+ * together has been read far enough. */
+static bool read_log(struct audit *audit, size_t node, const struct writes_entry *write,
+                     struct writes_values *values)
+{
+    bool is_read = true;
+    values->count = 0;
+    for (int64_t from = -1, next = 0;
+         is_read && next > from && values->count <= 2 * audit->writes.count;) {
+        struct workload_request request = request_for(write, from = next);
+        is_read = send_read(audit, node, &request);
+        for (size_t i = 0; i + 1 < request.count; i += 2) {
+            ARRAY_PUSH(values->items, values->count, values->capacity, request.elements[i + 1]);
+            next = request.elements[i] + (request.elements[i] < INT64_MAX);
+        }
+        workload_request_free(&request);
+    }
+    return is_read && compare(audit, node, write->key, values);
+}
+
+/* Reads some keys from *key on, and sets *key to the last of them. A bank is always read whole. */
+static bool read_transaction(struct audit *audit, size_t node, unsigned *key,
+                             struct writes_values *values)
+{
+    const struct txn_history *run = audit->setup.history->txns;
+    struct txn_history txns = {.lists = run->lists, .balances = run->balances};
+    struct workload_request request = {.operation = {.function = HISTORY_TXN}, .txns = &txns};
+    unsigned first = run->balances ? 1 : *key,
+             last = audit->writes.entries[audit->writes.count - 1].key;
+    if (run->balances)
+        last = audit->experiment->workload.keys;
+    else if (last >= first + KEYS_PER_TRANSACTION)
+        last = first + KEYS_PER_TRANSACTION - 1;
+    txn_begin(&txns, &(struct txn){0});
+    for (unsigned k = first; k <= last; k++) {
+        char name[HISTORY_KEY_MAX];
+        snprintf(name, sizeof(name), "k%u", k);
+        txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, name)});
+    }
+    bool is_read = send_read(audit, node, &request);
+    for (unsigned k = first; is_read && k <= last; k++) {
+        writes_values_of_step(&txns, &txns.operations[k - first], values);
+        is_read = compare(audit, node, k, values);
+    }
+    workload_request_free(&request);
+    txn_history_free(&txns);
+    *key = last;
+    return is_read;
+}
+
+bool audit_read_copy(struct audit *audit, size_t node)
+{
+    struct audit_copy *copy = &audit->copies[node];
+    bool is_read = true;
+    copy->digest = copy->elements.count = 0;
+    if (workload_type_of(audit->experiment->workload.kind)->reads_final)
+        return read_elements(audit, node, &copy->elements);
+    for (size_t i = 0; is_read && i < audit->writes.count;) {
+        const struct writes_entry *write = &audit->writes.entries[i];
+        unsigned key = write->key;
+        if (audit->setup.history->txns)
+            is_read = read_transaction(audit, node, &key, &copy->elements);
+        else
+            is_read = (write->read == HISTORY_POLL ? read_log : read_key)(audit, node, write,
+                                                                          &copy->elements);
+        i = writes_find_key(&audit->writes, key + 1);
+    }
+    return is_read;
+}
+
+void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements)
+{
+    struct history_final *final = &audit->setup.history->final;
+    if (!workload_type_of(audit->experiment->workload.kind)->reads_final || audit->is_interrupted)
+        return;
+    *final = (struct history_final){.read = true,
+                                    .at_ns = audit_now_ns(audit),
+                                    .values = elements->items,
+                                    .count = elements->count,
+                                    .unanswered = audit->unanswered_dequeues};
+    snprintf(final->node, sizeof(final->node), "%s", audit_node_name(audit, node));
+    *elements = (struct writes_values){0};
+}
+
+void audit_report_garbage(struct audit *audit, size_t node)
+{
+    audit->findings->found_garbage = true;
+    snprintf(audit->findings->violation, sizeof(audit->findings->violation),
+             "at the end, %s returned something that no client wrote: %s",
+             audit_node_name(audit, node), audit->copies[node].reason);
+}
+
+bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *error)
+{
+    *leaders = 0;
+    if (!audit->experiment->cluster.leader_line)
+        return true;
+    int code =
+        audit->setup.operations->find_leaders(audit->setup.context, audit->running, leaders, error);
+    audit->is_interrupted |= code == -ECANCELED;
+    if (node_set_count(*leaders) != 1)
+        code = error_set(error, -EAGAIN, "%zu nodes report that they are the leader",
+                         (size_t)node_set_count(*leaders));
+    return code == 0;
+}
+
+/* Returns whether the queue is empty now, or has returned garbage. */
+static bool try_drain(struct audit *audit, struct writes_values *messages, struct error *reason)
+{
+    node_set leaders;
+    if (!audit_find_leaders(audit, &leaders, reason))
+        return false;
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        if (!node_set_has(leaders ? leaders : audit->running, node))
+            continue;
+        if (read_elements(audit, node, messages)) {
+            audit->findings->read = node_set_of(node);
+        } else if (audit->copies[node].is_garbage) {
+            audit_report_garbage(audit, node);
+        } else {
+            error_set(reason, -EAGAIN, "the queue could not be drained on %s: %s",
+                      audit_node_name(audit, node), audit->copies[node].reason);
+            continue;
+        }
+        audit_set_final(audit, node, messages);
+        return true;
+    }
+    return false;
+}
+
+void audit_drain_queue(struct audit *audit)
+{
+    struct writes_values messages = {0};
+    struct error reason = {0};
+    while (!try_drain(audit, &messages, &reason)) {
+        if (!audit_retry(audit, audit->deadline_ns, reason.message)) {
+            audit_report_outage(audit, reason.message);
+            break;
+        }
+    }
+    free(messages.items);
+}

@@ -1,0 +1,259 @@
+/* Compares the data of all nodes with the acknowledged writes, and waits for replicas that lag.
+ *
+ * A write that every node lacks is lost. A node that lacks further writes is behind, which fails the
+ * run if that node has to serve all data, and is a warning otherwise.
+ *
+ * A set has its own checker, which counts the losses in the final read. That read comes from the
+ * node that the workload names, or from the leader, or from the most complete node. What it lacks is
+ * left to that checker, so that `lost at most N` keeps its meaning. */
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/internal.h"
+#include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
+
+/* If all nodes agree, none has anything to fetch from another. They get this much time for writes
+ * that become visible late. */
+#define VISIBLE_NS (2 * NS_PER_S)
+
+struct rules {
+    bool is_set;
+    bool expects_data;   /* Without such an expectation, the audit only asks for service. */
+    uint64_t tolerated;  /* the number of writes that may be lost */
+    uint64_t visible_ns; /* how long all nodes together may lack a write */
+    node_set named;      /* the workload's `final`, if it has one */
+};
+
+/* The result of reading each node once. */
+struct round {
+    node_set leaders, read, garbled;
+    node_set silent;    /* These members served during the run, but cannot be read now. */
+    node_set authority; /* the node whose read of a set counts, if there is one */
+    node_set behind;
+    bool disagree;
+    size_t lost, lost_example;
+    size_t missing[EXPERIMENT_NODES_MAX], example[EXPERIMENT_NODES_MAX];
+    bool is_usable;      /* The nodes that matter most have been read. */
+    struct error outage; /* It has a code if the cluster does not serve its data. */
+};
+
+static struct rules find_rules(const struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    struct rules rules = {.is_set = workload_type_of(experiment->workload.kind)->reads_final,
+                          .visible_ns = VISIBLE_NS};
+    for (size_t i = 0; i < experiment->expectation_count; i++) {
+        const struct experiment_expectation *expectation = &experiment->expectations[i];
+        if (!expectation_concerns_final_data(expectation))
+            continue;
+        uint64_t tolerated =
+            expectation->count && !expectation->at_most ? UINT64_MAX : expectation->count;
+        rules.expects_data = true;
+        rules.tolerated = tolerated > rules.tolerated ? tolerated : rules.tolerated;
+        rules.visible_ns += expectation->within_ns;
+    }
+    for (size_t node = 0; node < experiment->cluster.node_count; node++)
+        if (strcmp(audit_node_name(audit, node), experiment->workload.final) == 0)
+            rules.named = node_set_of(node);
+    return rules;
+}
+
+/* Returns the nodes that have to serve all data. A standby may refuse reads, and it cannot catch up
+ * while its source is down. */
+static node_set find_full_replicas(const struct audit *audit, const struct round *round,
+                                   bool excuses_standbys)
+{
+    const struct experiment *experiment = audit->experiment;
+    bool is_excused = excuses_standbys && system_type_of(experiment->cluster.system)->has_standbys;
+    return experiment->audit.is_replicated && !is_excused ? audit->members : round->leaders;
+}
+
+static void describe_unreadable(const struct audit *audit, node_set nodes, struct error *error)
+{
+    size_t node = nodes ? node_set_first(nodes) : 0;
+    error_set(error, -EAGAIN, "the data of %s could not be read: %s", audit_node_name(audit, node),
+              audit->copies[node].reason);
+}
+
+static void read_nodes(struct audit *audit, const struct rules *rules, struct round *round)
+{
+    struct error election = {0};
+    node_set nodes = rules->named ? rules->named : audit->running;
+    bool is_led = rules->named || !rules->expects_data ||
+                  audit_find_leaders(audit, &round->leaders, &election);
+    if (rules->is_set && is_led)
+        round->authority = rules->named || node_set_count(nodes) == 1 ? nodes : round->leaders;
+    node_set serving = audit->served | round->leaders | round->authority;
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        if (!node_set_has(nodes, node))
+            continue;
+        if (audit_read_copy(audit, node))
+            round->read |= node_set_of(node);
+        else if (audit->copies[node].is_garbage && rules->expects_data)
+            round->garbled |= node_set_of(node) & serving;
+        else
+            round->silent |= node_set_of(node) & serving & audit->members;
+    }
+    if (!round->read || (round->authority & ~round->read))
+        describe_unreadable(audit, round->authority ? round->authority : nodes, &round->outage);
+    else if (rules->is_set && !is_led)
+        round->outage = election;
+    round->is_usable = round->outage.code == 0;
+    node_set required = round->silent & find_full_replicas(audit, round, true);
+    if (round->is_usable && required)
+        describe_unreadable(audit, required, &round->outage);
+}
+
+/* A store that orders writes by its own clocks may settle on an older value. That counts as a loss
+ * only if a restart can have caused it, or if the nodes have not settled on the same data. */
+static void compare_nodes(const struct audit *audit, struct round *round)
+{
+    size_t node_count = audit->experiment->cluster.node_count;
+    node_set reference = round->authority ? round->authority : round->read;
+    for (size_t node = 0; node < node_count; node++)
+        round->disagree |=
+            node_set_has(round->read, node) &&
+            audit->copies[node].digest != audit->copies[node_set_first(round->read)].digest;
+    bool counts_outdated = audit->had_restarts || round->disagree;
+    for (size_t i = 0; round->read && i < audit->writes.count; i++) {
+        node_set lacking = 0;
+        for (size_t node = 0; node < node_count; node++) {
+            uint8_t presence =
+                node_set_has(round->read, node) ? audit->copies[node].presence[i] : WRITES_PRESENT;
+            if (presence == WRITES_PRESENT || (presence == WRITES_OUTDATED && !counts_outdated))
+                continue;
+            lacking |= node_set_of(node);
+            if (round->missing[node]++ == 0)
+                round->example[node] = i;
+        }
+        if ((lacking & reference) != reference)
+            round->behind |= lacking & audit->members;
+        else if (round->lost++ == 0)
+            round->lost_example = i;
+    }
+}
+
+/* Returns until when another round can change the result, and says what is being waited for. */
+static uint64_t find_end_of_wait(const struct audit *audit, const struct rules *rules,
+                                 const struct round *round, uint64_t readable_ns,
+                                 struct error *reason)
+{
+    uint64_t catch_up_ns = audit->experiment->audit.catch_up_ns, until_ns = 0;
+    if (round->garbled || (round->authority && round->lost > rules->tolerated))
+        return 0;
+    if (rules->expects_data && round->lost && !round->authority) {
+        error_set(reason, -EAGAIN, "every node lacks acknowledged writes");
+        until_ns =
+            readable_ns +
+            (round->disagree || catch_up_ns < rules->visible_ns ? catch_up_ns : rules->visible_ns);
+    }
+    if (rules->expects_data && (round->behind || (round->silent && !round->outage.code))) {
+        error_set(reason, -EAGAIN, "%s has not caught up",
+                  audit_node_name(audit, node_set_first(round->behind | round->silent)));
+        until_ns = readable_ns + catch_up_ns;
+    }
+    if (!round->outage.code)
+        return until_ns;
+    *reason = round->outage;
+    return until_ns > audit->deadline_ns ? until_ns : audit->deadline_ns;
+}
+
+static void describe_loss(const struct audit *audit, node_set nodes, size_t count, size_t example,
+                          const char *advice, char text[CHECK_AUDIT_TEXT_MAX])
+{
+    const struct writes_entry *write = &audit->writes.entries[example];
+    struct text out = {0};
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
+        if (node_set_has(nodes, node))
+            text_append(&out, "%s%s", out.length ? "," : "", audit_node_name(audit, node));
+    text_append(&out, " still lacked acknowledged data %.1f s after the load ended: ",
+                (double)(audit_now_ns(audit) - audit->findings->began_ns) / (double)NS_PER_S);
+    if (write->effect == HISTORY_ADDS)
+        text_append(&out, "the additions do not add up");
+    else
+        text_append(&out, "%zu write%s, such as %s%" PRId64, count, count == 1 ? "" : "s",
+                    write->effect == HISTORY_REMOVES ? "the removal of " : "", write->value);
+    if (write->key)
+        text_append(&out, " on key k%u", write->key);
+    snprintf(text, CHECK_AUDIT_TEXT_MAX, "%s%s", text_get(&out), advice);
+    text_free(&out);
+}
+
+/* Reports the nodes that lack data, and returns those that fail the run by being behind. */
+static node_set report_losses(struct audit *audit, const struct rules *rules,
+                              const struct round *round)
+{
+    struct check_audit *findings = audit->findings;
+    node_set full = find_full_replicas(audit, round, audit->has_nodes_down), failed = 0;
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
+        findings->lacking |= round->missing[node] ? node_set_of(node) : 0;
+        failed |=
+            round->missing[node] > rules->tolerated ? node_set_of(node) & round->behind & full : 0;
+    }
+    if (round->authority && round->lost > rules->tolerated)
+        return 0; /* The run fails anyway, so the other nodes got no time to catch up. */
+    if (round->silent && !round->outage.code) {
+        struct error silence = {0};
+        describe_unreadable(audit, round->silent, &silence);
+        snprintf(findings->warning, sizeof(findings->warning), "at the end, %s", silence.message);
+    }
+    if (round->behind) {
+        size_t node = node_set_first(failed ? failed : round->behind);
+        describe_loss(
+            audit, failed ? failed : round->behind, round->missing[node], round->example[node],
+            failed || audit->experiment->audit.is_replicated
+                ? ""
+                : "; if every node must serve all data, write 'audit: {replicated: true}'",
+            failed ? findings->violation : findings->warning);
+    }
+    /* A node that could not be read may have the only copy, but a leader must have everything. */
+    bool is_certain = (round->leaders & round->read) || (!audit->has_nodes_down && !round->silent);
+    if (round->lost && !rules->is_set)
+        describe_loss(audit, round->read, round->lost, round->lost_example, "",
+                      is_certain ? findings->violation : findings->warning);
+    return failed;
+}
+
+/* A node that fails the run provides the final read, so that the history file shows the failure. */
+static void conclude(struct audit *audit, const struct rules *rules, const struct round *round)
+{
+    node_set sources = round->garbled;
+    audit->findings->read = round->read;
+    if (round->garbled)
+        audit_report_garbage(audit, node_set_first(round->garbled));
+    else if (rules->expects_data)
+        sources = report_losses(audit, rules, round);
+    if (round->outage.code && audit_now_ns(audit) >= audit->deadline_ns)
+        audit_report_outage(audit, round->outage.message);
+    if (!sources && round->is_usable)
+        sources = round->authority ? round->authority : round->read;
+    if (!sources)
+        return;
+    size_t best = node_set_first(sources);
+    for (size_t node = best; node < audit->experiment->cluster.node_count; node++)
+        if (node_set_has(sources, node) && round->missing[node] < round->missing[best])
+            best = node;
+    audit_set_final(audit, best, &audit->copies[best].elements);
+}
+
+void audit_replicas(struct audit *audit)
+{
+    struct rules rules = find_rules(audit);
+    struct error reason = {0};
+    struct round round;
+    node_set ever_read = 0;
+    uint64_t readable_ns = 0; /* The time to catch up counts from the last node's first response. */
+    do {
+        round = (struct round){0};
+        read_nodes(audit, &rules, &round);
+        compare_nodes(audit, &round);
+        if (round.read & ~ever_read)
+            readable_ns = audit_now_ns(audit);
+        ever_read |= round.read;
+    } while (audit_retry(audit, find_end_of_wait(audit, &rules, &round, readable_ns, &reason),
+                         reason.message));
+    conclude(audit, &rules, &round);
+}

@@ -1,0 +1,122 @@
+/* Waits until writes and probes succeed again. A success just before the end of the load is proof
+ * enough, so a healthy run usually sends nothing here. */
+#include <errno.h>
+#include <string.h>
+
+#include "chaos/audit/internal.h"
+#include "chaos/experiment/type.h"
+
+#define RECENT_NS (500 * NS_PER_MS)
+enum { DRAWS_MAX = 10000 };
+
+static bool is_recent(const struct audit *audit, const struct history_operation *operation)
+{
+    return operation->invoke_ns >= audit->faults_end_ns &&
+           operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
+}
+
+/* Draws operations until one has the wanted function. A transaction also has to write. */
+static void choose(struct workload_client *client, const struct experiment_workload *workload,
+                   const struct history_operation *model, struct history_operation *operation)
+{
+    const struct history drawn = {.txns = client->txns};
+    unsigned key;
+    for (unsigned i = 0; i < DRAWS_MAX; i++, client->slot++) {
+        workload_choose(client, workload, operation, &key);
+        if (!model ||
+            (operation->function == model->function && !history_only_reads(&drawn, operation)))
+            return;
+    }
+}
+
+static bool try_write(struct audit *audit, struct workload_client *client,
+                      const struct history_operation *model, struct error *reason)
+{
+    bool is_served = false;
+    for (size_t node = 0; !is_served && node < audit->experiment->cluster.node_count; node++) {
+        struct workload_request request = {.txns = client->txns};
+        if (!node_set_has(audit->running, node))
+            continue;
+        choose(client, &audit->experiment->workload, model, &request.operation);
+        is_served = audit_send(audit, node, &request);
+        error_set(reason, -EAGAIN, "no node accepted the operation '%s'; on %s it failed with '%s'",
+                  history_function_name(request.operation.function), audit_node_name(audit, node),
+                  request.operation.reason);
+        workload_request_free(&request);
+    }
+    return is_served;
+}
+
+/* The model is the run's first acknowledged write, so the audit asks only for what once worked. */
+void audit_writes(struct audit *audit)
+{
+    const struct experiment *experiment = audit->experiment;
+    const struct history *history = audit->setup.history;
+    const struct history_operation *model = NULL;
+    if (audit->findings->service != CHECK_SERVICE_RESUMED)
+        return;
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (!history_is_acknowledged_write(history, operation))
+            continue;
+        if (is_recent(audit, operation))
+            return;
+        model = model ? model : operation;
+    }
+    struct txn_history txns = {0};
+    struct workload_client client;
+    struct error reason = {0};
+    workload_client_init(&client, 0, experiment->seed, experiment->workload.keys);
+    client.txns = history->txns ? &txns : NULL;
+    client.slot = experiment->duration_ns / workload_slot_ns(&experiment->workload);
+    for (size_t i = 0; i < audit->writes.count; i++) /* Its values must be new. */
+        while ((int64_t)(client.values * experiment->workload.clients) <
+                   audit->writes.entries[i].value &&
+               audit->writes.entries[i].effect != HISTORY_REMOVES)
+            client.values++;
+    while (!try_write(audit, &client, model, &reason)) {
+        if (!audit_retry(audit, audit->deadline_ns, reason.message)) {
+            audit_report_outage(audit, reason.message);
+            break;
+        }
+    }
+    workload_client_free(&client);
+    txn_history_free(&txns);
+}
+
+static bool try_probe(struct audit *audit, size_t probe, struct error *reason)
+{
+    const struct experiment_workload *workload = &audit->experiment->probes[probe].workload;
+    for (size_t node = 0; !audit->is_interrupted && node < audit->experiment->cluster.node_count;
+         node++) {
+        struct workload_request request = {.operation = {.outcome = HISTORY_FAIL}};
+        if (!node_set_has(audit->running, node) || node_set_has(workload->skipped_nodes, node))
+            continue;
+        audit->is_interrupted = audit->setup.operations->probe(
+                                    audit->setup.context, probe, node, &request,
+                                    audit_request_deadline_ns(audit, workload)) == -ECANCELED;
+        if (request.operation.outcome == HISTORY_OK)
+            return true;
+        error_set(reason, -EAGAIN, "the probe %s still failed on %s with '%s'", workload->probe,
+                  audit_node_name(audit, node), request.operation.reason);
+    }
+    return false;
+}
+
+/* A probe that has never succeeded is a broken test, which is reported elsewhere. */
+void audit_probe(struct audit *audit, size_t probe)
+{
+    const struct history *history = audit->setup.probes;
+    const struct history_operation *success = NULL;
+    struct error reason = {.message = "no node of a probe was running"};
+    for (size_t i = 0; i < history->count; i++)
+        if (history->operations[i].outcome == HISTORY_OK &&
+            strcmp(history->operations[i].key, audit->experiment->probes[probe].workload.probe) ==
+                0)
+            success = &history->operations[i];
+    if (!success || is_recent(audit, success))
+        return;
+    while (audit->findings->service == CHECK_SERVICE_RESUMED && !try_probe(audit, probe, &reason))
+        if (!audit_retry(audit, audit->deadline_ns, reason.message))
+            audit_report_outage(audit, reason.message);
+}

@@ -1,0 +1,78 @@
+/* Applies the audit's findings, and any garbage in the history, to the results of expectations. */
+#include "chaos/check/checker.h"
+#include "chaos/experiment/expect/type.h"
+
+void checker_serves_again(struct checker *checker)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    switch (audit ? audit->service : CHECK_SERVICE_NOT_AUDITED) {
+    case CHECK_SERVICE_RESUMED:
+        checker_conclude(checker, CAUSE_NONE, "the cluster served requests after the last fault");
+        break;
+    case CHECK_SERVICE_LOST:
+        checker_conclude(checker, CAUSE_VIOLATION,
+                         "%s; 'audit: {within: DURATION}' sets the time limit", audit->outage);
+        break;
+    case CHECK_SERVICE_NODES_DOWN:
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "nodes were left down, and %s",
+                         audit->outage);
+        break;
+    case CHECK_SERVICE_NEVER:
+        checker_untested(checker, CAUSE_NO_SERVICE, "the cluster never served, and %s",
+                         audit->outage);
+        break;
+    case CHECK_SERVICE_NOT_AUDITED:
+        checker_conclude(checker, CAUSE_ABORTED, "not checked: the audit did not take place");
+        break;
+    }
+}
+
+/* Sever reads the empty data before a run, so an earlier read has always been understood. */
+const struct history_operation *check_find_garbage(const struct history *history)
+{
+    bool was_understood[HISTORY_FUNCTIONS] = {false};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        if (operation->is_garbage &&
+            (was_understood[operation->function] || history_reads(operation->function)))
+            return operation;
+        was_understood[operation->function] |= history_is_answered(operation);
+    }
+    return NULL;
+}
+
+/* A checker's own failure keeps its summary, and gets the text of the garbage in addition. */
+static void report_violation(const struct checker *checker, struct check_result *result)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    const struct history_operation *garbage = check_find_garbage(checker->history);
+    bool has_failed = result->verdict == CHECK_FAIL;
+    bool audit_counts = audit && audit->violation[0] &&
+                        (audit->found_garbage ||
+                         (!has_failed && expectation_concerns_final_data(checker->expectation)));
+    if (!garbage && !audit_counts)
+        return;
+    check_result_set(result, CAUSE_VIOLATION, "%s%s", has_failed ? result->summary : "",
+                     has_failed ? "; " : "");
+    if (!garbage) {
+        check_result_append(result, "%s", audit->violation);
+        return;
+    }
+    check_result_append(result, "at %.2f s, %s returned something that no client wrote: %s",
+                        checker_time(checker, garbage->settled_ns), garbage->node, garbage->reason);
+    if (!has_failed)
+        check_result_add_evidence(result, (size_t)(garbage - checker->history->operations));
+}
+
+/* If no expectation fails for a cluster that has stopped serving, none may pass either. */
+void checker_apply_audit(const struct checker *checker, struct check_result *result)
+{
+    const struct check_audit *audit = checker->timeline->audit;
+    if (expectation_type_of(checker->expectation->kind)->input == INPUT_VALUES)
+        report_violation(checker, result);
+    if (!audit || audit->service != CHECK_SERVICE_LOST || result->cause > CAUSE_NO_SERVICE)
+        return;
+    if (!audit->service_is_expected || expectation_concerns_final_data(checker->expectation))
+        check_result_set(result, CAUSE_NO_SERVICE,
+                         "not tested: the cluster has stopped serving: %s", audit->outage);
+}

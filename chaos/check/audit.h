@@ -1,0 +1,33 @@
+/* The findings of the audit at the end of a run (chaos/audit), which the verdicts take into account. */
+#ifndef SEVER_CHAOS_CHECK_AUDIT_H
+#define SEVER_CHAOS_CHECK_AUDIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "chaos/experiment/node_set.h"
+
+enum check_service {
+    CHECK_SERVICE_NOT_AUDITED,
+    CHECK_SERVICE_RESUMED,
+    CHECK_SERVICE_LOST,
+    CHECK_SERVICE_NODES_DOWN, /* It does not serve, and need not, because nodes were left down. */
+    CHECK_SERVICE_NEVER,      /* It did not serve during the run either. */
+};
+
+enum { CHECK_AUDIT_TEXT_MAX = 448 };
+
+struct check_audit {
+    enum check_service service;
+    bool service_is_expected; /* The experiment has the expectation "serves again". */
+    bool found_garbage;       /* The violation is a value that no client wrote. */
+    uint64_t began_ns, ended_ns;
+    node_set read;    /* the nodes that returned all their data */
+    node_set lacking; /* those of them that lack acknowledged writes */
+    /* Each of these sentences is empty if there is nothing to report. */
+    char outage[CHECK_AUDIT_TEXT_MAX];    /* why the service has not resumed */
+    char violation[CHECK_AUDIT_TEXT_MAX]; /* lost or damaged data that fails the run */
+    char warning[CHECK_AUDIT_TEXT_MAX];
+};
+
+#endif

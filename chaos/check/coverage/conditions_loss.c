@@ -1,0 +1,122 @@
+/* The coverage condition that a loss of data could have been seen.
+ *
+ * If a node goes down and comes back without its data, a write that follows hides the loss. A read
+ * that returns such a write therefore proves nothing about the fault. */
+#include "chaos/check/coverage/conditions.h"
+#include "chaos/check/data/writes.h"
+#include "chaos/experiment/type.h"
+
+struct outage {
+    const struct writes *writes;
+    uint64_t down_ns, restart_ns;
+};
+
+static bool may_hide(const struct outage *outage, const struct writes_entry *write)
+{
+    const struct history_operation *operation = write->operation;
+    return write->effect == HISTORY_REPLACES && operation->outcome != HISTORY_FAIL &&
+           operation->settled_ns >= outage->restart_ns;
+}
+
+static bool is_at_risk(const struct outage *outage, const struct writes_entry *write)
+{
+    return write->operation->outcome == HISTORY_OK &&
+           write->operation->return_ns < outage->restart_ns;
+}
+
+static bool could_show_loss(const struct outage *outage, const char *name,
+                            const struct writes_values *values)
+{
+    const struct writes *writes = outage->writes;
+    unsigned key = history_key_number(name);
+    const struct writes_entry *seen =
+        values->count ? writes_find_value(writes, key, values->items[0]) : NULL;
+    if (seen && may_hide(outage, seen))
+        return false;
+    for (size_t i = writes_find_key(writes, key);
+         i < writes->count && writes->entries[i].key == key &&
+         writes->entries[i].operation->invoke_ns < outage->restart_ns;
+         i++)
+        if (is_at_risk(outage, &writes->entries[i]))
+            return true;
+    return false;
+}
+
+static bool was_read_back(const struct history *history, const struct outage *outage)
+{
+    const struct txn_history *txns = history->txns;
+    struct writes_values values = {0};
+    bool is_read = false;
+    for (size_t i = 0; !is_read && i < history->count; i++) {
+        const struct history_operation *read = &history->operations[i];
+        if (read->outcome != HISTORY_OK || read->invoke_ns < outage->down_ns)
+            continue;
+        if (history_reads(read->function)) {
+            writes_values_of_read(read, &values);
+            is_read = could_show_loss(outage, read->key, &values);
+        }
+        for (uint32_t k = 0; txns && !is_read && k < txns->txns[read->value].count; k++) {
+            const struct txn_operation *step =
+                &txns->operations[txns->txns[read->value].operation + k];
+            if (step->length == TXN_WRITES)
+                continue;
+            writes_values_of_step(txns, step, &values);
+            is_read = could_show_loss(outage, txn_key_name(txns, step->key), &values);
+        }
+    }
+    free(values.items);
+    return is_read;
+}
+
+/* The audit sees the loss of a key that was never overwritten afterwards. */
+static bool is_covered(const struct checker *checker, const struct outage *outage)
+{
+    const struct writes *writes = outage->writes;
+    bool is_audited = checker->timeline->audit && checker->timeline->audit->read, has_risk = false;
+    for (size_t i = 0; i < writes->count;) {
+        bool at_risk = false, is_hidden = false;
+        for (unsigned key = writes->entries[i].key;
+             i < writes->count && writes->entries[i].key == key; i++) {
+            at_risk |= is_at_risk(outage, &writes->entries[i]);
+            is_hidden |= may_hide(outage, &writes->entries[i]);
+        }
+        if (at_risk && !is_hidden && is_audited)
+            return true;
+        has_risk |= at_risk;
+    }
+    return !has_risk || was_read_back(checker->history, outage);
+}
+
+/* Each scripted restart has to be covered, but one is enough among random ones. */
+bool coverage_loss_could_be_seen(struct coverage *coverage)
+{
+    const struct checker *checker = &coverage->checker;
+    const struct check_period *periods = checker->timeline->periods;
+    struct writes writes = {0};
+    uint64_t uncovered_ns = 0;
+    if (!workload_type_of(coverage->workload->kind)->overwrites ||
+        !expectation_concerns_final_data(checker->expectation))
+        return true;
+    for (size_t i = 1; i < checker->timeline->count; i++) {
+        node_set restarted = periods[i].restarting & ~periods[i - 1].restarting;
+        size_t down = i;
+        if (!restarted)
+            continue;
+        while (down > 0 && !(periods[down - 1].alive & restarted))
+            down--;
+        if (!writes.count)
+            writes_collect(&writes, checker->history);
+        bool covered = is_covered(
+            checker, &(struct outage){&writes, periods[down].begin_ns, periods[i].begin_ns});
+        uncovered_ns = covered ? 0 : periods[i].begin_ns;
+        if (covered == checker->expectation->random_faults)
+            break;
+    }
+    writes_free(&writes);
+    return !uncovered_ns ||
+           coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
+                            "no read could have shown a loss of data in the restart at %.2f s, "
+                            "because no key was read before it was overwritten; use more 'keys', "
+                            "and write 'audit: {read_back: true}'",
+                            checker_time(checker, uncovered_ns));
+}

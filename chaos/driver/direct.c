@@ -1,0 +1,214 @@
+#include "chaos/driver/direct.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "proxy/base/monotonic.h"
+
+#define ASK_TIMEOUT_NS NS_PER_S
+#define REPORT_NS (2 * NS_PER_S)
+enum { PAUSE_MS = 50 };
+
+struct visit {
+    const struct workload_setup *setup;
+    const struct driver *driver;
+    size_t node;
+    int abort_fd;
+    uint64_t since_ns; /* as driver_place has it */
+    uint64_t deadline_ns;
+    int code;
+    struct error error;
+    struct text status;
+    struct workload_request *request;
+};
+
+static const struct address *direct_address(const struct workload_setup *setup, size_t node)
+{
+    if (setup->locate)
+        return setup->locate(setup->context, node);
+    return setup->direct ? &setup->direct[node] : &setup->targets[node];
+}
+
+/* timeout_ns: at most, and not beyond the deadline. Returns visit->code. */
+static int make_visit(struct visit *visit, size_t node, uint64_t timeout_ns, uint64_t deadline_ns,
+                      void (*ask)(struct visit *visit, void *client))
+{
+    const struct workload_setup *setup = visit->setup;
+    uint64_t until_ns = monotonic_now_ns() + timeout_ns;
+    struct driver_place place = {
+        .target = direct_address(setup, node),
+        .abort_fd = visit->abort_fd,
+        .node_count = setup->node_count,
+        .sentinel_port = setup->sentinel_port,
+        .programs = setup->programs,
+        .workload = setup->workload,
+        .node = node,
+        .prefix = setup->prefix,
+        .since_ns = visit->since_ns,
+    };
+    visit->node = node;
+    visit->deadline_ns = until_ns < deadline_ns ? until_ns : deadline_ns;
+    visit->code = setup->go_to_node ? setup->go_to_node(setup->context, node, &visit->error) : 0;
+    if (visit->code < 0)
+        return visit->code;
+    void *client = visit->driver->open(&place);
+    ask(visit, client);
+    visit->driver->close(client);
+    return visit->code;
+}
+
+/* 0, or -ECANCELED. */
+static int pause_between(int abort_fd)
+{
+    struct pollfd wait = {.fd = abort_fd, .events = POLLIN};
+    return poll(&wait, 1, PAUSE_MS) == 1 ? -ECANCELED : 0;
+}
+
+/* What was said before the time ran out tells more than that it did. */
+static void note(struct error *said, const struct error *now, uint64_t deadline_ns)
+{
+    if (now->message[0] && (!said->message[0] || monotonic_now_ns() < deadline_ns))
+        *said = *now;
+}
+
+static void report_when_due(const struct workload_setup *setup, const struct error *said,
+                            uint64_t *reported_ns)
+{
+    if (!setup->on_waiting || monotonic_now_ns() - *reported_ns < REPORT_NS)
+        return;
+    *reported_ns = monotonic_now_ns();
+    setup->on_waiting(setup->waiting_context, said);
+}
+
+/* ---- before ---------------------------------------------------------------------------------- */
+
+static void ask_prepare(struct visit *visit, void *client)
+{
+    const struct experiment_workload *workload = visit->setup->workload;
+    bool keyed = workload->kind == EXPERIMENT_REGISTER || workload->kind == EXPERIMENT_KV;
+    unsigned keys = keyed ? workload->keys : 0;
+    visit->code = visit->driver->prepare(client, keys, visit->setup->nodes[visit->node],
+                                         visit->deadline_ns, &visit->error);
+}
+
+int direct_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
+                   struct error *error)
+{
+    struct visit visit = {.setup = setup, .driver = driver_of(setup->system), .abort_fd = abort_fd};
+    uint64_t patience_ns = visit.driver->patience_ns ? visit.driver->patience_ns : ASK_TIMEOUT_NS;
+    struct error said = {0};
+    uint64_t reported_ns = monotonic_now_ns();
+    for (;;) {
+        for (size_t i = 0; i < setup->node_count; i++) {
+            int code = make_visit(&visit, i, patience_ns, deadline_ns, ask_prepare);
+            if (code == -ECANCELED)
+                return error_set(error, code, "interrupted");
+            if (code == -EEXIST)
+                return error_set(error, code, "%s", visit.error.message);
+            if (code == 1)
+                return 0;
+            note(&said, &visit.error, deadline_ns);
+        }
+        report_when_due(setup, &said, &reported_ns);
+        if (monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -ETIMEDOUT, "the workload could not start: %s",
+                             said.message[0] ? said.message : "no node answered the initial read");
+        if (pause_between(abort_fd) < 0)
+            return error_set(error, -ECANCELED, "interrupted");
+    }
+}
+
+/* ---- after ----------------------------------------------------------------------------------- */
+
+static void ask_role(struct visit *visit, void *client)
+{
+    visit->code = visit->driver->read_status(client, visit->deadline_ns, &visit->status);
+}
+
+static void perform(struct visit *visit, void *client)
+{
+    visit->code = driver_perform(visit->driver, client, visit->request, true, visit->deadline_ns);
+}
+
+int direct_send(const struct workload_setup *setup, const struct driver *driver, size_t node,
+                struct workload_request *request, uint64_t deadline_ns)
+{
+    struct visit visit = {
+        .setup = setup, .driver = driver, .abort_fd = setup->abort_fd, .request = request};
+    int code = make_visit(&visit, node, deadline_ns, deadline_ns, perform);
+    if (visit.error.code)
+        driver_refuse(&request->operation, visit.error.message);
+    return code;
+}
+
+static void ask_to_end(struct visit *visit, void *client)
+{
+    visit->code = visit->driver->end_given_up(client, visit->deadline_ns);
+}
+
+void direct_end_abandoned(const struct workload_setup *setup, node_set nodes)
+{
+    struct visit visit = {
+        .setup = setup, .driver = driver_of(setup->system), .abort_fd = setup->abort_fd};
+    for (size_t i = 0; visit.driver->end_given_up && i < setup->node_count; i++)
+        if (node_set_has(nodes, i))
+            make_visit(&visit, i, ASK_TIMEOUT_NS, UINT64_MAX, ask_to_end);
+}
+
+/* By its name, too: sentinels can be told to go by names. */
+static bool means(const struct workload_setup *setup, const char *status, size_t node)
+{
+    struct address address;
+    size_t length = strlen(setup->nodes[node]);
+    if (strncmp(status, setup->nodes[node], length) == 0 && status[length] == ':')
+        return true;
+    return address_parse(status, &address, NULL) == 0 &&
+           (address_same_host(&address, &setup->targets[node]) ||
+            address_same_host(&address, direct_address(setup, node)));
+}
+
+/* More than half of the sentinels must respond, and all of those must name the leader. */
+static int check_sentinels(const struct workload_setup *setup, node_set answered,
+                           char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
+{
+    for (size_t i = 0; i < setup->node_count; i++)
+        if (node_set_has(answered, i) && !means(setup, masters[i], leader))
+            return error_set(error, -EAGAIN, "the sentinel of %s does not name %s as master",
+                             setup->nodes[i], setup->nodes[leader]);
+    if (2 * node_set_count(answered) <= setup->node_count)
+        return error_set(error, -EAGAIN, "%zu of %zu nodes answer", node_set_count(answered),
+                         setup->node_count);
+    return 0;
+}
+
+int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint64_t since_ns,
+                        node_set *leaders, struct error *error)
+{
+    struct visit visit = {.setup = setup,
+                          .driver = driver_of(setup->system),
+                          .abort_fd = setup->abort_fd,
+                          .since_ns = since_ns};
+    char masters[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX];
+    node_set answered = 0;
+    for (size_t i = 0; i < setup->node_count && visit.code != -ECANCELED; i++) {
+        text_clear(&visit.status);
+        if (!node_set_has(nodes, i) ||
+            make_visit(&visit, i, ASK_TIMEOUT_NS, UINT64_MAX, ask_role) < 0)
+            continue;
+        const char *status = text_get(&visit.status);
+        answered |= node_set_of(i);
+        node_set_put(leaders, i,
+                     resp_info_has_line(status, visit.status.length, setup->leader_line));
+        resp_info_field(status, visit.status.length, "sentinel_master", masters[i],
+                        sizeof(masters[i]));
+    }
+    text_free(&visit.status);
+    if (visit.code == -ECANCELED)
+        return visit.code;
+    if (!setup->sentinel_port || node_set_count(*leaders) != 1)
+        return 0;
+    return check_sentinels(setup, answered, masters, node_set_first(*leaders), error);
+}

@@ -1,0 +1,42 @@
+#include "chaos/experiment/audit.h"
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/reader.h"
+#include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
+
+#define WITHIN_NS (30 * NS_PER_S)
+#define WARNING_NS (10 * NS_PER_S) /* the time to catch up if the result is only a warning */
+#define LONGEST_NS (3600 * NS_PER_S)
+
+/* A replay depends on the exact operations of its clients. Every replay and shrunk file has
+ * `paths`, and one that does not mention `read_back` was recorded without those reads. */
+int experiment_read_audit(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"within", "catch_up", "replicated", "read_back"};
+    const struct experiment *experiment = reader->experiment;
+    const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
+    struct experiment_audit *audit = &reader->experiment->audit;
+    uint64_t ready_ns = experiment->cluster.ready_within_ns;
+    bool is_replay =
+        !experiment->nemesis.is_random && (experiment->random_faults || experiment->file_directory);
+    *audit = (struct experiment_audit){
+        .within_ns = ready_ns > WITHIN_NS ? ready_ns : WITHIN_NS,
+        .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
+        .reads_back = !is_replay,
+    };
+    map = map ? map : &empty;
+    int result = reader_check_map(reader, map, "the audit", keys, 4, 0);
+    if (!result && (node = document_get(map, "within")))
+        result =
+            reader_duration(reader, node, "within", 100 * NS_PER_MS, LONGEST_NS, &audit->within_ns);
+    if (!result && (node = document_get(map, "replicated")))
+        result = reader_flag(reader, node, "replicated", &audit->is_replicated);
+    if (!result && (node = document_get(map, "read_back")))
+        result = reader_flag(reader, node, "read_back", &audit->reads_back);
+    audit->catch_up_ns =
+        audit->is_replicated || audit->within_ns < WARNING_NS ? audit->within_ns : WARNING_NS;
+    if (!result && (node = document_get(map, "catch_up")))
+        result = reader_duration(reader, node, "catch_up", 0, LONGEST_NS, &audit->catch_up_ns);
+    return result;
+}

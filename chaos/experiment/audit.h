@@ -1,0 +1,22 @@
+/* The options of the audit (chaos/audit), which are the `audit` section of an experiment. */
+#ifndef SEVER_CHAOS_EXPERIMENT_AUDIT_H
+#define SEVER_CHAOS_EXPERIMENT_AUDIT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct document_node;
+struct reader;
+
+struct experiment_audit {
+    uint64_t within_ns;   /* how long the cluster may take to serve again after the load */
+    uint64_t catch_up_ns; /* how long a replica may lack data */
+    bool is_replicated;   /* Every member has to serve all data. */
+    bool
+        reads_back; /* After a fault that can lose data, keys are read before they are overwritten. */
+};
+
+/* Reads the section after the cluster. `map` is NULL if the file leaves the section out. */
+int experiment_read_audit(const struct reader *reader, const struct document_node *map);
+
+#endif

@@ -1,0 +1,96 @@
+/* Lets the audit (chaos/audit) reach real nodes, with the drivers of the load. */
+#include <errno.h>
+#include <poll.h>
+
+#include "chaos/audit/audit.h"
+#include "chaos/cluster/load.h"
+#include "chaos/driver/direct.h"
+#include "chaos/run/load.h"
+#include "proxy/base/monotonic.h"
+
+#define PROGRESS_NS (2 * NS_PER_S)
+
+struct access {
+    const struct load *load;
+    const struct workload_setup *setup;
+    struct nemesis *nemesis;
+    uint64_t began_ns;
+    struct error progress; /* what the audit is doing */
+};
+
+static uint64_t now_ns(void *context)
+{
+    (void)context;
+    return monotonic_now_ns();
+}
+
+static void show_progress(const struct access *access)
+{
+    if (monotonic_now_ns() - access->began_ns >= PROGRESS_NS)
+        access->setup->on_waiting(access->setup->waiting_context, &access->progress);
+}
+
+static int wait_until(void *context, uint64_t until_ns, const char *reason)
+{
+    struct access *access = context;
+    struct pollfd interruption = {.fd = access->setup->abort_fd, .events = POLLIN};
+    error_set(&access->progress, -EAGAIN, "%s", reason);
+    show_progress(access);
+    uint64_t from_ns = monotonic_now_ns(), left_ns = until_ns > from_ns ? until_ns - from_ns : 0;
+    return poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1) == 1 ? -ECANCELED : 0;
+}
+
+static node_set find_exits(void *context)
+{
+    const struct access *access = context;
+    return nemesis_find_late_exits(access->nemesis);
+}
+
+static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
+{
+    const struct access *access = context;
+    return direct_find_leaders(access->setup, nodes, access->began_ns, leaders, error);
+}
+
+static int send_request(void *context, size_t node, struct workload_request *request,
+                        uint64_t deadline_ns)
+{
+    const struct access *access = context;
+    show_progress(access);
+    return direct_send(access->setup, driver_of(access->setup->system), node, request, deadline_ns);
+}
+
+static int send_probe(void *context, size_t probe, size_t node, struct workload_request *request,
+                      uint64_t deadline_ns)
+{
+    const struct access *access = context;
+    struct workload_setup setup = *access->setup;
+    setup.programs = cluster_probe_programs(access->load->cluster, probe);
+    return direct_send(&setup, &driver_probe, node, request, deadline_ns);
+}
+
+int load_audit(struct load *load, const struct workload_setup *setup, struct nemesis *nemesis,
+               struct error *error)
+{
+    static const struct audit_operations operations = {.now_ns = now_ns,
+                                                       .wait = wait_until,
+                                                       .find_exits = find_exits,
+                                                       .find_leaders = find_leaders,
+                                                       .send = send_request,
+                                                       .probe = send_probe};
+    const struct periods *periods = nemesis_periods(nemesis);
+    struct access access = {.load = load,
+                            .setup = setup,
+                            .nemesis = nemesis,
+                            .began_ns = monotonic_now_ns(),
+                            .progress = {.message = "the audit is reading the data of each node"}};
+    struct audit_setup audit = {.experiment = load->experiment,
+                                .operations = &operations,
+                                .context = &access,
+                                .periods = periods->items,
+                                .period_count = periods->count,
+                                .history = &load->history,
+                                .probes = &load->probe_history};
+    direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
+    return audit_run(&audit, &load->audit, error);
+}

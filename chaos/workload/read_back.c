@@ -1,0 +1,90 @@
+#include "chaos/workload/read_back.h"
+
+#include "chaos/experiment/step/step.h"
+#include "chaos/experiment/type.h"
+
+enum { ANY_NODE = EXPERIMENT_NODES_MAX };
+
+void read_back_free(struct read_back *state)
+{
+    hash_table_free(&state->written_ns);
+    hash_table_free(&state->read_ns);
+}
+
+bool read_back_follows(const struct experiment *experiment, const struct experiment_step *step)
+{
+    return experiment->audit.reads_back && step_can_lose_data(step) &&
+           workload_type_of(experiment->workload.kind)->overwrites &&
+           workload_has_reads(&experiment->workload);
+}
+
+void read_back_note_fault(struct read_back *state, node_set nodes, uint64_t now_ns)
+{
+    for (size_t node = 0; node <= ANY_NODE; node++)
+        if (node == ANY_NODE || node_set_has(nodes, node))
+            state->fault_ns[node] = now_ns;
+}
+
+static int64_t place_of(unsigned key, size_t node)
+{
+    return (int64_t)key * (ANY_NODE + 1) + (int64_t)node;
+}
+
+static bool is_unread_on(const struct read_back *state, unsigned key, size_t node)
+{
+    int64_t fault_ns = (int64_t)state->fault_ns[node];
+    return hash_table_get(&state->written_ns, key, INT64_MAX) < fault_ns &&
+           hash_table_get(&state->read_ns, place_of(key, node), 0) < fault_ns;
+}
+
+static bool is_unread(const struct read_back *state, const char *name, size_t node)
+{
+    unsigned key = history_key_number(name);
+    return is_unread_on(state, key, ANY_NODE) || is_unread_on(state, key, node);
+}
+
+void read_back_apply(const struct read_back *state, size_t node,
+                     struct history_operation *operation, struct txn_history *txns)
+{
+    const struct history_write_type *write = history_write_type_of(operation->function);
+    for (uint32_t i = 0; txns && i < txns->txns[txns->count - 1].count; i++) {
+        struct txn_operation *step = &txns->operations[txns->txns[txns->count - 1].operation + i];
+        if (step->length != TXN_WRITES || !is_unread(state, txn_key_name(txns, step->key), node))
+            continue;
+        *step = (struct txn_operation){.key = step->key};
+        operation->replaces_write = true;
+    }
+    if (write->effect != HISTORY_REPLACES || !is_unread(state, operation->key, node))
+        return;
+    operation->function = write->read;
+    operation->value = operation->expected = HISTORY_NIL;
+    operation->replaces_write = true;
+}
+
+static void note_access(struct read_back *state, size_t node, const char *name, bool reads,
+                        int64_t at_ns)
+{
+    unsigned key = history_key_number(name);
+    if (!reads)
+        hash_table_at(&state->written_ns, key, at_ns);
+    for (unsigned i = 0; reads && i < 2; i++) {
+        int64_t *read_ns = hash_table_at(&state->read_ns, place_of(key, i ? ANY_NODE : node), 0);
+        *read_ns = at_ns > *read_ns ? at_ns : *read_ns;
+    }
+}
+
+void read_back_note_response(struct read_back *state, size_t node,
+                             const struct history_operation *operation,
+                             const struct txn_history *txns)
+{
+    int64_t at_ns = (int64_t)operation->invoke_ns;
+    if (operation->outcome != HISTORY_OK)
+        return;
+    if (!txns)
+        note_access(state, node, operation->key, history_reads(operation->function), at_ns);
+    for (uint32_t i = 0; txns && i < txns->txns[operation->value].count; i++) {
+        const struct txn_operation *step =
+            &txns->operations[txns->txns[operation->value].operation + i];
+        note_access(state, node, txn_key_name(txns, step->key), step->length != TXN_WRITES, at_ns);
+    }
+}

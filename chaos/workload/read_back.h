@@ -1,0 +1,35 @@
+/* After a fault that can lose data, clients read each key before they overwrite it. Otherwise the
+ * next write would hide the loss.
+ *
+ * A key may be overwritten again once any node has returned it since the fault. A client of a node
+ * that the fault has hit needs that response from its own node. Until then, the client sends a read
+ * in place of the write. Keys that were never written have nothing to lose.
+ *
+ * All clients of a workload share one struct read_back. Threads must hold a lock to use it. */
+#ifndef SEVER_CHAOS_WORKLOAD_READ_BACK_H
+#define SEVER_CHAOS_WORKLOAD_READ_BACK_H
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/node_set.h"
+#include "chaos/history/txn.h"
+
+/* A zeroed struct is ready for use. */
+struct read_back {
+    uint64_t fault_ns[EXPERIMENT_NODES_MAX + 1]; /* the last fault of each node, and then of any */
+    struct hash_table written_ns;                /* when each key was first written */
+    struct hash_table read_ns; /* when the latest successful read of a key on a node began */
+};
+void read_back_free(struct read_back *state);
+
+/* Returns whether the clients of this experiment read their keys back after this step. */
+bool read_back_follows(const struct experiment *experiment, const struct experiment_step *step);
+void read_back_note_fault(struct read_back *state, node_set nodes, uint64_t now_ns);
+/* Turns the operation that a client of `node` has chosen into a read if it could hide a loss. A
+ * transaction is the last one of `txns`, which is NULL in other workloads. */
+void read_back_apply(const struct read_back *state, size_t node,
+                     struct history_operation *operation, struct txn_history *txns);
+void read_back_note_response(struct read_back *state, size_t node,
+                             const struct history_operation *operation,
+                             const struct txn_history *txns);
+
+#endif
