@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs the packages of SOURCE's lock file into FOLDER, unless they are there. What makes that
-# impossible is kept in FOLDER/skipped, and what needs them is skipped with those words.
-#   usage: tests/npm-install.sh SOURCE FOLDER
+# Installs the packages of SOURCE's lock file into DIRECTORY, unless they are installed. If that is
+# impossible, it writes the reason to DIRECTORY/skipped, and the tests that need them are skipped.
+#   usage: tests/npm-install.sh SOURCE DIRECTORY
 set -eu
 mkdir -p "$2"
 cp "$1"/* "$2"

@@ -1,6 +1,6 @@
 #!/bin/bash
-# Runs test programs, at most JOBS at a time, each under a time limit; shows the output of those that
-# fail; ends with "N passed, N failed". What is counted are the tests of their cmocka groups.
+# Runs up to JOBS test programs at a time, each with a time limit, and shows the output of those
+# that fail. The last line, "N passed, N failed", counts individual cmocka tests.
 #   usage: tests/run.sh [-n TIMES] [-j JOBS] [-t SECONDS] [-l LABEL] PROGRAM...
 set -u
 times=1 jobs=1 limit=300 label=tests
@@ -17,8 +17,8 @@ shift $((OPTIND - 1))
 [ $# -gt 0 ] || { echo "$label: no test programs" >&2; exit 1; }
 [[ $times =~ ^[1-9][0-9]*$ ]] || { echo "$label: TIMES must be a positive number, not '$times'" >&2; exit 1; }
 
-# Root runs some tests as an ordinary user, too, who must be able to reach what was built. Where a
-# folder above keeps others out, as /root does, the tree is shown at /mnt, to these tests alone.
+# Root runs some tests as an ordinary user, who needs access to the build. If a parent directory
+# such as /root denies that, the tree is bind-mounted at /mnt in a private mount namespace.
 tree=$PWD
 if [ "$(id -u)" = 0 ] && [ "$tree" != /mnt ] &&
     ! setpriv --reuid=65534 --regid=65534 --clear-groups test -x "$tree/tests/run.sh" &&
@@ -44,12 +44,14 @@ run_one() { # PROGRAM INDEX
     echo "$? $(tail -1 "$logs/$2.time")" >"$logs/$2.status"
 }
 
-tests_of() { # PATTERN LOG: in all groups of a program
+# Sums a test count over all cmocka groups of a program.
+tests_of() { # PATTERN LOG
     sed -n "s/^$1\$/\1/p" "$2" | awk '{ sum += $1 } END { print sum + 0 }'
 }
 
-# One line for a shell in the tree: what the run had that tests ask for, the one test that failed or
-# was not finished, and the seed, where the test tells it ("to repeat: PROGRAM ARGUMENTS").
+# Prints a shell command that reproduces a failure. It has the relevant environment, the name of the
+# test if only one failed or did not finish, and any arguments that the test printed as "to repeat:
+# PROGRAM ARGUMENTS".
 how_to_repeat() { # PROGRAM LOG
     local name only
     only=$(awk '!/^\[ .* \] / { next } { name = substr($0, 14) }
@@ -75,7 +77,8 @@ finish() { # PROGRAM INDEX
         return
     fi
     [ "$status" = 124 ] && echo "timed out after $limit s" >>"$logs/$2.log"
-    # An assertion that fails jumps out of its test and frees nothing: those leaks would hide it.
+    # A failed assertion leaves its test without freeing memory. Those leak reports would bury the
+    # failure.
     [ "$failed" = 0 ] || sed -i '/^==[0-9]*==ERROR: LeakSanitizer/,/^SUMMARY: /{/^SUMMARY: /!d}' "$logs/$2.log"
     [ "$failed" -gt 0 ] || failed=1
     total_failed=$((total_failed + failed))
@@ -93,7 +96,8 @@ while [ "$next" -lt "${#programs[@]}" ] || [ "$running" -gt 0 ]; do
         index_of[$!]=$next
         next=$((next + 1)) running=$((running + 1))
     done
-    wait -n -p pid # whichever ends first: none waits for a place behind a long one
+    # Wait for any program, so that a slow one does not hold up the queue.
+    wait -n -p pid
     finish "${programs[${index_of[$pid]}]}" "${index_of[$pid]}"
     running=$((running - 1))
 done

@@ -1,6 +1,6 @@
 #!/bin/bash
-# The section lab-adopted, for labs.sh to source: one veth pair before it is adopted, and with one end
-# or both adopted, in each way. eBPF is for root.
+# This is the section lab-adopted, which labs.sh sources. It measures a veth pair with neither, one
+# or both ends adopted, by each method. The eBPF method needs root.
 
 adopted_targets=('not adopted' 'ebpf, one end' 'ebpf, both ends' 'nftables, one end' 'nftables, both ends')
 

@@ -1,10 +1,12 @@
-/* What a lab's link is compared with: a veth pair between two network namespaces, in a user
- * namespace that the caller owns, so that an ordinary user has it, too.
- *   cable pair     with offloads, as it comes
- *   cable plain    without: packets have wire size
- *   cable alone    one namespace and no cable; another program brings one
- * Prints "near PID" and "far PID", processes to enter the namespaces by (the far end
- * has 10.78.0.2), and stays until it is ended; then all is gone. */
+/* Creates a veth pair between two network namespaces, as the baseline for a lab's link. It uses a
+ * user namespace, so it does not need root.
+ *
+ *   cable pair     keeps the default offloads
+ *   cable plain    turns offloads off, so that packets have their wire size
+ *   cable alone    creates one namespace, which another program will connect
+ *
+ * It prints "near PID" and "far PID", which name a process in each namespace. The far end has the
+ * address 10.78.0.2. The namespaces are removed when the program is stopped. */
 #include <errno.h>
 #include <fcntl.h>
 #include <net/if.h>
@@ -40,7 +42,7 @@ static void write_file(const char *path, const char *text)
     close(fd);
 }
 
-/* One's own ids alone may be mapped without privilege. */
+/* An unprivileged process may map only its own IDs. */
 static void enter_user_namespace(void)
 {
     unsigned uid = geteuid(), gid = getegid();
@@ -54,8 +56,8 @@ static void enter_user_namespace(void)
     write_file("/proc/self/gid_map", map);
 }
 
-/* A process that waits in a network namespace of its own, and ends with this one. It has its own
- * mounts, too: the generators enter only what is made like a node (wire/lab_entry.h). */
+/* Starts a child that waits in a new network namespace until this process ends. It also gets a
+ * mount namespace, because the generators enter it like a lab node (wire/lab_entry.h). */
 static pid_t start_end(void)
 {
     int ready[2];
@@ -170,7 +172,7 @@ static void configure(pid_t pid, const char *address, bool plain)
     close(fd);
 }
 
-/* Its ends are reaped here: whose they would be otherwise may take its time. */
+/* Waits for a signal and then reaps the children, because init may be slow to do so. */
 static void await_end(const pid_t ends[ENDS])
 {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP};

@@ -1,5 +1,5 @@
-/* What a reading of the wall clock costs, and a system call, in this process as it was started. The
- * best of many short rounds: a busy machine spoils most of them, not all. */
+/* Measures the cost of reading the wall clock and of a system call. It reports the best of many
+ * short rounds, because a busy machine disturbs most of them. */
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>

@@ -1,13 +1,16 @@
 # shellcheck shell=bash disable=SC2154
-# The section `clocks` of run.sh: a reading of the wall clock, and redis-server, under each means.
+# This is the section `clocks` of run.sh. It measures clock reads and redis-server under each way of
+# faking the time.
 clock_targets=(native replaced 'replaced, drift' preloaded libfaketime)
 
-start_redis() { # NAME COMMAND...: what starts a program under its clock
+# Starts redis-server through a wrapper command that sets up its clock.
+start_redis() { # NAME COMMAND...
     start "$@" redis-server --port 0 --unixsocket "$work/$1.sock" --save ''
     while [ ! -S "$work/$1.sock" ]; do kill -0 "${pid[$1]}" && sleep 0.05 || return; done
 }
 
-redis_turn() { # NAME CORE: prints the server's processor time for a request in ns, and SET/s
+# Prints the server's CPU time per request in nanoseconds, and its SETs per second.
+redis_turn() { # NAME CORE
     local requests=20000 before after rate
     read -r before _ <"/proc/${pid[$1]}/schedstat"
     rate=$(taskset -c "$2" redis-benchmark -s "$work/$1.sock" -t set -n $requests -P 16 --csv |
@@ -16,8 +19,8 @@ redis_turn() { # NAME CORE: prints the server's processor time for a request in 
     [ -n "$rate" ] && ((after > before)) && echo "$(((after - before) / requests)) $rate"
 }
 
-# SET/s varies too much to show a cost. So the server takes short turns with a native one, all on one
-# core, and their processor times are compared. The row of "native" tells how exact that is.
+# SET/s varies too much to show the overhead. So the server alternates with a native one on the same
+# core, and their CPU times are compared. The row "native" shows the measurement error.
 measure_redis() { # TARGET COMMAND...
     local core turn plain_ns ns rate
     core=$(awk '/^Cpus_allowed_list/ { print $2 + 0 }' /proc/self/status)
@@ -54,7 +57,8 @@ measure_clocks() { # TARGET
         ;;
     esac
     "${under[@]}" "$build/bench/clock" | while read -r metric value; do record clocks "$1" "$metric" "$value"; done
-    # Under libfaketime redis-server does not start. No two servers are equally fast: so there are several.
+    # redis-server does not start under libfaketime. Speed varies between processes, so five are
+    # measured.
     [ "$1" = libfaketime ] || ! command -v redis-server >/dev/null ||
         for _ in 1 2 3 4 5; do measure_redis "$1" "${under[@]}"; done
 }

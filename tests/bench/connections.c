@@ -1,5 +1,5 @@
-/* Connections per second, from connect to the other side's FIN, `count` at a time: connect, one
- * byte there and back, FIN there and back. One thread is the client, one the server. */
+/* Measures connections per second, with `count` open at a time. Each one connects, echoes one byte,
+ * and exchanges FINs. One thread is the client and another is the server. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 
 enum {
     EVENTS_MAX = 64,
-    SOURCES = 16, /* client addresses, so that ports in TIME_WAIT don't run out */
+    SOURCES = 16, /* With several client addresses, TIME_WAIT does not exhaust the ports. */
 };
 
 struct client {
@@ -37,7 +37,7 @@ static int new_epoll(void)
     return epoll;
 }
 
-/* Events that are there within timeout_ms (-1: wait). */
+/* Returns the number of events. A timeout of -1 waits indefinitely. */
 static int wait_for(int epoll, struct epoll_event *events, int timeout_ms)
 {
     int count = epoll_wait(epoll, events, EVENTS_MAX, timeout_ms);

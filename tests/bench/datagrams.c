@@ -1,7 +1,7 @@
-/* Datagrams per second, one way, with at most `count` messages on their way: one thread receives
- * what there is and sends as many again, so that nobody is flooded. What has not come within 20 ms
- * of silence is lost, and replaced. A message is one datagram of `bytes`, or with -g so many as one
- * super-packet (UDP_SEGMENT, and UDP_GRO at the receiver). */
+/* Measures datagrams per second in one direction, with at most `count` messages in flight, so that
+ * nothing is flooded. One thread sends a new message for each one that it receives. After 20 ms of
+ * silence, the missing messages count as lost and are replaced. A message is one datagram of
+ * `bytes`, or with -g a GSO packet of several (UDP_SEGMENT and UDP_GRO). */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
@@ -18,12 +18,12 @@ enum { BATCH = 64, MESSAGE_BYTES = 65536, SILENCE_US = 20000, BUFFER_BYTES = 4 <
 struct flow {
     int near, far;
     unsigned window, bytes, segments;
-    uint64_t sent, received, lost; /* datagrams */
+    uint64_t sent, received, lost; /* These count datagrams. */
     struct mmsghdr outgoing[BATCH], incoming[BATCH];
     struct iovec out, in[BATCH];
 };
 
-/* Fills the window up. */
+/* Sends until the window is full. */
 static void send_some(struct flow *flow)
 {
     for (;;) {
@@ -33,7 +33,7 @@ static void send_some(struct flow *flow)
             return;
         int sent = sendmmsg(flow->near, flow->outgoing, room < BATCH ? (unsigned)room : BATCH, 0);
         if (sent < 0 && errno == ECONNREFUSED)
-            continue; /* an old datagram's, from before the far end was there */
+            continue; /* The error is for a datagram sent before the receiver existed. */
         if (sent < 0)
             load_fail("sendmmsg");
         flow->sent += (unsigned)sent * flow->segments;

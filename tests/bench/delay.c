@@ -1,9 +1,10 @@
-/* How exactly a proxy delays: 1,000 messages a second one way, each with the time at which it was
- * sent; the error is the time until it is at the receiver's socket, by the kernel's stamp, less
- * what the proxy was asked to add. What loopback or the cable takes is in it: compare with the same
- * measurement without a proxy. How long the machine takes to run the reader comes on top: that is
- * told apart (read_), for no proxy can do anything about it. With -u the messages are datagrams:
- * TCP on a slow link has a window, and would wait for it. */
+/* Measures how accurately a proxy delays. It sends 1,000 timestamped messages per second in one
+ * direction. The error is the time until the kernel's receive timestamp, minus the configured
+ * delay. It includes the latency of loopback or the veth pair, so compare it with a run without a
+ * proxy.
+ *
+ * The read_ metrics add the time to schedule the reader, which no proxy can influence. With -u the
+ * messages are datagrams, which do not wait for TCP's window on a slow link. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -17,8 +18,8 @@
 #include "tests/bench/lib/samples.h"
 
 #define INTERVAL_NS NS_PER_MS
-#define PATIENCE_NS (2 * NS_PER_S)
-enum { IGNORED = 20 }; /* first messages */
+#define TIMEOUT_NS (2 * NS_PER_S)
+enum { IGNORED = 20 }; /* This many messages are ignored as a warm-up. */
 
 struct receiver {
     int far;
@@ -27,20 +28,20 @@ struct receiver {
     atomic_size_t received;
 };
 
-/* One message, and when the kernel had it (0: it did not stamp it yet); false at the end of the
- * stream. */
+/* Receives one message and its kernel timestamp, which is 0 until timestamping is active. Returns
+ * false at the end of the stream. */
 static bool receive_one(int fd, int64_t *sent_ns, int64_t *arrived_ns)
 {
     union {
-        struct cmsghdr header; /* for its alignment */
+        struct cmsghdr header; /* This aligns the buffer. */
         char bytes[CMSG_SPACE(sizeof(struct timespec))];
-    } told;
+    } control;
     for (size_t length = 0; length < sizeof(*sent_ns);) {
         struct iovec vector = {(char *)sent_ns + length, sizeof(*sent_ns) - length};
         struct msghdr message = {.msg_iov = &vector,
                                  .msg_iovlen = 1,
-                                 .msg_control = &told,
-                                 .msg_controllen = sizeof(told)};
+                                 .msg_control = &control,
+                                 .msg_controllen = sizeof(control)};
         ssize_t got = recvmsg(fd, &message, 0);
         if (got <= 0)
             return false;
@@ -99,7 +100,7 @@ int main(int argc, char **argv)
         int64_t now_ns = wall_now_ns();
         load_send(near, &now_ns, sizeof(now_ns));
     }
-    uint64_t deadline_ns = monotonic_now_ns() + options.delay_ns + PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + options.delay_ns + TIMEOUT_NS;
     while (receiver.received < count && monotonic_now_ns() < deadline_ns)
         load_wait_until(due_ns += INTERVAL_NS);
     errno = 0;

@@ -1,11 +1,14 @@
-/* How fast histories are judged, and in how much memory:
- *   histories logs FILE...      the check of each alone, in this process
- *   histories generated         the same of made ones that ask for a search, or fail
+/* Measures the speed and memory use of the history checkers.
+ *
+ *   histories logs FILE...
+ *       Times only the check of each file, in this process.
+ *   histories generated
+ *       Does the same for generated histories that need a search or that fail.
  *   histories -n N program SEVER FILE
- *                               the whole of `sever check` on N operations of 100 clients on one
- *                               register, each value written once; FILE is made for it
- *   histories verdicts SEVER FOLDER
- *                               `sever check` on each file that FOLDER/verdicts.tsv names */
+ *       Writes N operations of 100 clients on one register to FILE, with unique values,
+ *       and times a whole run of `sever check`.
+ *   histories verdicts SEVER DIRECTORY
+ *       Runs `sever check` on each file that DIRECTORY/verdicts.tsv lists. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -27,40 +30,40 @@
 
 enum { FILE_MAX = 1 << 30, ROUNDS = 5, CLIENTS = 100 };
 #define TIMED_LEAST_NS UINT64_C(20000000)
-#define TIMED_MOST_NS UINT64_C(2000000000) /* no round begins later */
-/* What a check may take of time and memory, the whole program's, before it counts as unknown. */
+#define TIMED_MOST_NS UINT64_C(2000000000) /* No round starts after this time. */
+/* A check that exceeds this time or this total memory counts as unknown. */
 #define TIME_MAX "10s"
 enum { TIME_MAX_S = 10, MEMORY_MAX_MIB = 1024 };
 
 /* ---- the check alone ---- */
 
-struct judged { /* one of them has operations */
+struct input { /* Only one of the two histories has operations. */
     struct history registers;
     struct kv_history strings;
 };
 
-static enum check_verdict judge(const struct judged *judged)
+static enum check_verdict check_input(const struct input *input)
 {
     struct check_linearizable result;
     struct kv_registers registers = {0};
-    if (judged->strings.count)
-        check_kv(&judged->strings, NULL, &registers, &result);
+    if (input->strings.count)
+        check_kv(&input->strings, NULL, &registers, &result);
     else
-        check_linearizable(&judged->registers, NULL, &result);
+        check_linearizable(&input->registers, NULL, &result);
     enum check_verdict verdict = result.verdict;
     kv_registers_free(&registers);
     check_linearizable_free(&result);
     return verdict;
 }
 
-/* The best of several: many of a short one. */
-static double time_ms(const struct judged *judged, enum check_verdict *verdict)
+/* Returns the best time of several rounds. A quick check gets more rounds. */
+static double time_ms(const struct input *input, enum check_verdict *verdict)
 {
     uint64_t least_ns = UINT64_MAX, spent_ns = 0;
     for (int round = 0; spent_ns < TIMED_LEAST_NS || (round < ROUNDS && spent_ns < TIMED_MOST_NS);
          round++) {
         uint64_t begin_ns = monotonic_now_ns();
-        *verdict = judge(judged);
+        *verdict = check_input(input);
         uint64_t took_ns = monotonic_now_ns() - begin_ns;
         least_ns = took_ns < least_ns ? took_ns : least_ns;
         spent_ns += took_ns;
@@ -72,18 +75,18 @@ static double time_file_ms(const char *path)
 {
     struct text text = {0};
     struct error error = {0};
-    struct judged judged = {0};
+    struct input input = {0};
     enum check_verdict verdict;
     char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     int code = text_file_read(path, FILE_MAX, &text, &error);
-    if (!code && kv_parse(text_get(&text), text.length, path, &judged.strings, NULL) < 0)
-        code = history_parse_jepsen(text_get(&text), text.length, path, &judged.registers, &error);
+    if (!code && kv_parse(text_get(&text), text.length, path, &input.strings, NULL) < 0)
+        code = history_parse_jepsen(text_get(&text), text.length, path, &input.registers, &error);
     errno = 0;
     if (code)
         load_fail(error_text(&error, message, sizeof(message)));
-    double took_ms = time_ms(&judged, &verdict);
-    history_free(&judged.registers);
-    kv_history_free(&judged.strings);
+    double took_ms = time_ms(&input, &verdict);
+    history_free(&input.registers);
+    kv_history_free(&input.strings);
     text_free(&text);
     return took_ms;
 }
@@ -105,7 +108,7 @@ static void time_logs(char **paths, size_t count)
     free(times);
 }
 
-/* values: how many are written again and again; 0: each once. */
+/* `values` is the number of distinct values to write, or 0 to make each write unique. */
 static struct history make_history(unsigned clients, unsigned operations, unsigned values)
 {
     struct generator generator = {.clients = clients,
@@ -121,7 +124,7 @@ static struct history make_history(unsigned clients, unsigned operations, unsign
     return history;
 }
 
-/* The last read sees what one in the middle saw. */
+/* Makes the last read return the value of a read from the middle of the history. */
 static void make_stale(struct history *history)
 {
     size_t late = history->count - 1, early = history->count / 2;
@@ -145,16 +148,16 @@ static void time_generated(void)
                  {"stale_read_of_million_ms", CLIENTS, 1000000, 0, true}};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         enum check_verdict verdict;
-        struct judged judged = {
+        struct input input = {
             .registers = make_history(cases[i].clients, cases[i].operations, cases[i].values)};
         if (cases[i].stale)
-            make_stale(&judged.registers);
-        double took_ms = time_ms(&judged, &verdict);
+            make_stale(&input.registers);
+        double took_ms = time_ms(&input, &verdict);
         errno = 0;
         if (verdict != (cases[i].stale ? CHECK_FAIL : CHECK_PASS))
             load_fail(cases[i].name);
         printf("%s %.3f\n", cases[i].name, took_ms);
-        history_free(&judged.registers);
+        history_free(&input.registers);
     }
 }
 
@@ -162,7 +165,7 @@ static void time_generated(void)
 
 struct run {
     double wall_s, cpu_s, peak_mib;
-    int code; /* the program's; -1: a signal ended it */
+    int code; /* the exit status, or -1 if a signal ended the program */
 };
 
 static pid_t start_child(void)
@@ -173,8 +176,8 @@ static pid_t start_child(void)
     return child;
 }
 
-/* Children begin with the memory of who starts them, and it counts as theirs: so what is large is
- * made in a child as well. */
+/* A child's peak memory includes what it inherits, so large histories are generated in a separate
+ * child. */
 static struct run await_child(pid_t child, uint64_t begin_ns)
 {
     struct rusage usage;
@@ -236,8 +239,8 @@ struct tally {
     double slowest_s, peak_mib;
 };
 
-static void judge_file(const char *sever, const char *path, const char *expected,
-                       struct tally *tally)
+static void check_listed_file(const char *sever, const char *path, const char *expected,
+                              struct tally *tally)
 {
     struct run run = run_check(sever, path);
     bool late = run.wall_s > TIME_MAX_S || run.peak_mib > MEMORY_MAX_MIB;
@@ -255,13 +258,13 @@ static void judge_file(const char *sever, const char *path, const char *expected
                 run.wall_s, run.peak_mib);
 }
 
-/* A line has the file first and its verdict last, with tabs between. Where nothing was acknowledged
- * it is "unknown": such a file doesn't count. */
-static void judge_folder(const char *sever, const char *folder)
+/* Each line has tab-separated fields, with the file first and its verdict last. Files with the
+ * verdict "unknown" have no acknowledged operation, and are not counted. */
+static void check_directory(const char *sever, const char *directory)
 {
     struct tally tally = {0};
     char path[4096], line[1024];
-    snprintf(path, sizeof(path), "%s/verdicts.tsv", folder);
+    snprintf(path, sizeof(path), "%s/verdicts.tsv", directory);
     FILE *list = fopen(path, "r");
     if (!list)
         load_fail(path);
@@ -270,8 +273,8 @@ static void judge_folder(const char *sever, const char *folder)
         const char *verdict = strrchr(line, '\t');
         if (!verdict || strcmp(verdict + 1, "unknown") == 0)
             continue;
-        snprintf(path, sizeof(path), "%s/%.*s", folder, (int)strcspn(line, "\t"), line);
-        judge_file(sever, path, verdict + 1, &tally);
+        snprintf(path, sizeof(path), "%s/%.*s", directory, (int)strcspn(line, "\t"), line);
+        check_listed_file(sever, path, verdict + 1, &tally);
     }
     fclose(list);
     printf("files %zu\nunknown %zu\ndiffering %zu\nslowest_s %.3f\npeak_mib %.1f\n", tally.files,
@@ -292,7 +295,7 @@ int main(int argc, char **argv)
     else if (strcmp(what, "program") == 0 && count == 2)
         time_program(arguments[0], arguments[1], options.count);
     else if (strcmp(what, "verdicts") == 0 && count == 2)
-        judge_folder(arguments[0], arguments[1]);
+        check_directory(arguments[0], arguments[1]);
     else
         load_fail("which histories? See the head of histories.c");
     return 0;

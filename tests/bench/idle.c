@@ -1,5 +1,5 @@
-/* User memory of the proxy for one idle connection: `count` connections, each proven by a byte. And
- * what it has before the first: a table of fixed size is there, not in what is added. */
+/* Measures the proxy's user memory per idle connection. It opens `count` connections and sends one
+ * byte through each. It also reports the initial memory, which includes any fixed-size tables. */
 #include <stdio.h>
 
 #include "proxy/base/monotonic.h"

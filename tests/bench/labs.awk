@@ -1,4 +1,4 @@
-# The tables of labs (labs.sh), for report.awk.
+# Prints the tables for the sections of labs.sh, as a part of report.awk.
 function total(section, target, metric,    key, i, sum) {
     key = section SUBSEP target SUBSEP metric
     for (i = 1; i <= count[key]; i++) sum += values[key, i]
@@ -29,8 +29,8 @@ function lab_packets_row(target, title) {
         lab_packets_cells("lab-packets-64-50", target), lab_packets_cells("lab-packets-1200-50", target)
 }
 function lab_delay_row(target, title) { delay_cells("lab-delay", target, title) }
-# Of what was asked, in how many of 100 measurements the figure lies within this of it: 99. Losses of
-# a Gilbert-Elliott link come together, so that their number varies more.
+# Returns the half-width of the 99% confidence interval around the configured loss rate.
+# Gilbert-Elliott losses come in bursts, so their count varies more.
 function lab_loss_bound(target, asked, n,    part, memory) {
     memory = lab_asked(target, part) > 1 ? 1 - part[2] - part[3] : 0
     return 2.576 * sqrt(asked * (1 - asked) / n * (1 + memory) / (1 - memory))
@@ -51,7 +51,8 @@ function lab_loss_row(target,    part, n, lost, bursts, seen, bound, good) {
         printf "   severd counts %d lost and %d dropped otherwise", total("lab-loss", target, "severd_loss"), total("lab-loss", target, "severd_other")
     printf "\n"
 }
-# What TCP delivers, with the headers that the link counts: 1448 bytes in packets of 1500.
+# Returns TCP's throughput including the headers, which the link counts. A packet of 1500 bytes
+# carries 1448.
 function lab_rate(target) { return median("lab-rate", target, "gbit_per_s") * 1e9 * 1500 / 1448 }
 function lab_rate_row(target) {
     if (!has("lab-rate", target, "gbit_per_s")) { if (has("lab-rate", target, "failed")) printf "%-34s failed\n", target; return }

@@ -1,25 +1,30 @@
 #!/bin/bash
-# The sections of labs, for run.sh to source: a lab's links beside a veth pair between two network
-# namespaces (with offloads and without), and beside the user-mode networks of Debian, which lead from
-# a namespace to the host. One lab has them all: n0 sends to one node for each kind of link. What the
-# load generators do goes into the namespaces by -N and -F; congestion control is cubic everywhere,
-# for what a kernel has as its default differs. All works for an ordinary user as for root.
+# These are the lab sections, which run.sh sources. They compare a lab's links with a veth pair
+# (with and without offloads), and with Debian's user-mode networks from a namespace to the host.
+# There is one lab, in which n0 sends to a different node for each kind of link. The load generators
+# enter the namespaces with -N and -F. They always use cubic, because the default congestion control
+# differs between kernels. They do not need root.
 #
-# Sets: ends[TARGET], the generators' options for where the ends are; asked[TARGET], what a link was
-# asked to do (the report compares); lab_node[TARGET], the node that n0 sends to; lab_main, the control
-# port of the lab that has them. lab_control is that of the last severd here.
+# This file sets these variables:
+#   ends[TARGET]      the generator options that select the two ends
+#   asked[TARGET]     the link's configured loss or rate, for the report
+#   lab_node[TARGET]  the node that n0 sends to
+#   lab_main          the control port of that lab
+#   lab_control       the control port of the severd that was started last
 
 declare -A ends asked lab_pid lab_address lab_node
 lab_sections=(lab-throughput lab-rtt lab-packets lab-delay lab-loss lab-rate lab-64 lab-adopted)
 lab_peers=(lab veth veth-plain pasta slirp4netns adopted)
-# Neighbours in this list are on different workers: targets that are measured for speed have odd places.
+# Adjacent nodes are on different workers. The targets of speed measurements have odd indexes.
 lab_nodes=(n0 plain loss1 single loss10 delay1 bursts delay10 rate100 delay100 pad rate1000)
-LAB_DATAGRAMS=150000 # sent through a lossy link for each second of the measurement
+# This many datagrams cross a lossy link for each second of the measurement.
+LAB_DATAGRAMS=150000
 LAB_MANY=64
 # shellcheck source=tests/bench/adopted.sh
 . "$here/adopted.sh"
 
-lab_read() { # JSON of GET /v1/lab: lab_pid and lab_address by the node's name
+# Fills lab_pid and lab_address, by node name, from the response to GET /v1/lab.
+lab_read() { # JSON
     local name number address
     while read -r name number address; do
         lab_pid[$name]=$number lab_address[$name]=$address
@@ -27,20 +32,23 @@ lab_read() { # JSON of GET /v1/lab: lab_pid and lab_address by the node's name
         sed -n 's/^"name":"\([^"]*\)".*"pid":\([0-9]*\),.*"addresses":\["\([0-9.]*\)".*/\1 \2 \3/p')
 }
 
-lab_names() { # NAME...: as JSON
+# Prints the names as a JSON array.
+lab_names() { # NAME...
     local list
     printf -v list '"%s",' "$@"
     printf '[%s]' "${list%,}"
 }
 
-lab_severd() { # PEER [OPTION...]: severd without a ruleset; its port is in lab_control
+# Starts severd without a ruleset, and sets lab_control to its port.
+lab_severd() { # PEER [OPTION...]
     new_port lab_control
     start "$1" "$build/bin/severd" --die-with-parent --listen "127.0.0.1:$lab_control" --workers "$workers" \
         --seed "$seed" --run-dir "$work/$1" "${@:2}"
     await_listening "$1" "$lab_control"
 }
 
-lab_target() { # TARGET NODE FAULT: a fault of the API without its place, or nothing
+# Defines a target. FAULT has the JSON members of a fault, or is empty.
+lab_target() { # TARGET NODE FAULT
     port[$1]=$sink
     lab_node[$1]=$2
     ends[$1]="-N ${lab_pid[n0]} -F ${lab_pid[$2]} -a ${lab_address[$2]} -k cubic"
@@ -72,7 +80,7 @@ peer_lab() {
     }
     lab_read "$lab"
     lab_target lab plain ''
-    # A fault that means single packets, and changes none of them.
+    # This fault forces per-packet processing, but changes no packet.
     lab_target 'lab single packets' single '"type": "duplicate", "probability": 0, "link": "n0<->single"'
     lab_delayed 'lab 1 ms' delay1 1000000
     lab_delayed 'lab 10 ms' delay10 10000000
@@ -86,7 +94,8 @@ peer_lab() {
     port['lab of 64']=$sink
 }
 
-cable() { # PEER KIND: starts it; the namespaces are in lab_pid[near] and lab_pid[far]
+# Starts cable.c, and sets lab_pid[near] and lab_pid[far] to processes in its namespaces.
+cable() { # PEER KIND
     local name number deadline=$((SECONDS + 10))
     start "$1" "$build/bench/cable" "$2"
     until grep -qs ^near "$work/$1.log"; do
@@ -108,7 +117,7 @@ veth() { # PEER KIND
 peer_veth() { veth veth pair; }
 peer_veth-plain() { veth veth-plain plain; }
 
-# A namespace whose network another program makes; the host's loopback is its gateway 10.0.2.2.
+# Starts a user-mode network for the namespace. Its gateway 10.0.2.2 leads to the host's loopback.
 lab_user_network() { # PEER COMMAND...
     local peer=$1 deadline=$((SECONDS + 5))
     shift
@@ -134,14 +143,16 @@ peer_pasta() {
         -t none -u none -T none -U none "${lab_pid[near]}"
 }
 
-peer_slirp4netns() { # with the MTU that rootless containers give it
+# This uses the same MTU as rootless containers.
+peer_slirp4netns() {
     has slirp4netns || { absent[slirp4netns]=1; return; }
     cable slirp4netns-space alone || return 1
     lab_user_network slirp4netns slirp4netns -c --mtu=65520 "--userns-path=/proc/${lab_pid[near]}/ns/user" \
         "${lab_pid[near]}" tap0
 }
 
-lab_targets_of() { # SECTION: one a line
+# Prints the section's targets, one per line.
+lab_targets_of() { # SECTION
     local cables=(lab veth 'lab single packets' veth-plain)
     case $1 in
     lab-throughput | lab-rtt) printf '%s\n' "${cables[@]}" pasta slirp4netns ;;
@@ -154,11 +165,13 @@ lab_targets_of() { # SECTION: one a line
     esac
 }
 
-of_lab_peer() { # TARGET: -p PID, of those that are processes
+# Prints "-p PID" if the target is a process.
+of_lab_peer() { # TARGET
     case $1 in veth*) ;; *) of_peer "$1" ;; esac
 }
 
-# The receiver reads, as the nodes of a cluster do; and then, for comparison, has the bytes thrown away.
+# The receiver first reads the data, as real nodes do. For comparison, it then lets the kernel
+# discard the data.
 measure_lab-throughput() {
     # shellcheck disable=SC2046,SC2086
     measure lab-throughput "$1" throughput -r ${ends[$1]} -c "$sink" -s "${seconds}s" $(of_lab_peer "$1")
@@ -169,7 +182,8 @@ measure_lab-rtt() {
     # shellcheck disable=SC2046,SC2086
     measure lab-rtt "$1" roundtrip ${ends[$1]} -c "$sink" -s "${seconds}s" $(of_lab_peer "$1")
 }
-measure_lab-packets() { # a flood, and so many as are received; alone, and 50 at a time as one super-packet
+# Measures a flood and a windowed flow, with single datagrams and with GSO packets of 50.
+measure_lab-packets() {
     local bytes segments
     for bytes in 64 1200; do
         for segments in 1 50; do
@@ -187,7 +201,8 @@ measure_lab-delay() {
     # shellcheck disable=SC2086
     measure lab-delay "$1" delay ${ends[$1]} -u -c "$sink" -s "${seconds}s" -d "${delay_ns[$1]:-0}ns"
 }
-lab_dropped() { # TARGET: what severd has dropped on its link, by loss and otherwise
+# Prints how many packets severd has dropped on the link for the loss fault, and for other reasons.
+lab_dropped() { # TARGET
     request GET "$lab_main" /v1/links "" | tr -d "\n " | sed "s/{\"link\"/\n&/g" |
         sed -n "s/^{\"link\":\"n0->${lab_node[$1]}\".*\"dropped\":{\([^}]*\)}.*/\1/p" | tr -d \" | tr , "\n" |
         awk -F : "\$1 == \"loss\" { loss = \$2; next } { other += \$2 } END { print loss + 0, other + 0 }"
@@ -202,25 +217,29 @@ measure_lab-loss() {
     record lab-loss "$1" severd_loss $((${after% *} - ${before% *}))
     record lab-loss "$1" severd_other $((${after#* } - ${before#* }))
 }
-measure_lab-rate() { # the warm-up: until TCP has found the rate
+# The warm-up lets TCP converge on the rate.
+measure_lab-rate() {
     # shellcheck disable=SC2086
     measure lab-rate "$1" throughput ${ends[$1]} -c "$sink" -s "${seconds}s" -w 1s
 }
 
-lab_timed() { # METRIC METHOD PATH BODY: the answer is in $work/answer
+# Times an API request, and saves the response in $work/answer.
+lab_timed() { # METRIC METHOD PATH BODY
     local begin=${EPOCHREALTIME/./}
     request "$2" "$lab_control" "$3" "$4" >"$work/answer" || return 1
     record lab-64 'lab of 64' "$1" "$(awk -v us="$((${EPOCHREALTIME/./} - begin))" 'BEGIN { print us / 1000 }')"
 }
 
-lab_memory() { # METRIC PID: of its own, in MiB, the rings apart, and all that it has mapped
+# Records the anonymous memory, which excludes the rings, and the total resident memory, in MiB.
+lab_memory() { # METRIC PID
     awk -v own="$1_own_mib" -v all="$1_mib" '
         $1 == "RssAnon:" { print own, $2 / 1024 }
         $1 == "VmRSS:" { print all, $2 / 1024 }' "/proc/$2/status" |
         while read -r name value; do record lab-64 'lab of 64' "$name" "$value"; done
 }
 
-lab_faults() { # 1 ms on each link
+# Prints faults that add 1 ms to each link.
+lab_faults() {
     awk -v nodes="$LAB_MANY" 'BEGIN {
         printf "{\"faults\": ["
         for (i = 1; i <= nodes; i++)
@@ -230,7 +249,8 @@ lab_faults() { # 1 ms on each link
         printf "]}" }'
 }
 
-measure_lab-64() { # 64 nodes, a fault on each of their 4,032 links
+# Measures 64 nodes with a fault on each of their 4,032 links.
+measure_lab-64() {
     local target='lab of 64' names i
     for ((i = 1; i <= LAB_MANY; i++)); do names+=("n$i"); done
     printf 'bench: %-11s round %d  %s\n' lab-64 "$round" "$target" >&2

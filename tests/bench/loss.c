@@ -1,8 +1,7 @@
-/* What a lossy link really loses: `count` numbered datagrams one way, and which of them have come.
- * At most WINDOW are under way, so that no queue is ever full: what does not come the link has
- * lost. The first go alone until one has come: what a kernel held while it was looking for the
- * receiver's Ethernet address may come behind others. Prints how many were sent and lost, and in
- * how many bursts. */
+/* Measures the actual loss of a link by sending `count` numbered datagrams. At most WINDOW are in
+ * flight, so no queue overflows and every loss is the link's. Datagrams are sent singly until one
+ * arrives, because the kernel can reorder those that wait for ARP. It prints the numbers of sent
+ * datagrams, lost datagrams and loss bursts. */
 #include <errno.h>
 #include <stdio.h>
 #include <sys/socket.h>
@@ -24,7 +23,7 @@ struct flow {
     struct iovec vectors[BATCH];
 };
 
-/* Fills the window up. */
+/* Sends until the window is full. */
 static void send_some(struct flow *flow)
 {
     while (flow->sent < flow->count && flow->sent < flow->expected + flow->window) {
@@ -40,7 +39,7 @@ static void send_some(struct flow *flow)
     }
 }
 
-/* All below `number` that have not come are lost: the link keeps order. */
+/* Counts the missing datagrams before `number` as lost, because the link does not reorder. */
 static void miss_until(struct flow *flow, uint64_t number)
 {
     flow->bursts += number > flow->expected;
@@ -52,7 +51,7 @@ static void receive_some(struct flow *flow)
 {
     int got = recvmmsg(flow->far, flow->messages, BATCH, MSG_WAITFORONE, NULL);
     if (got < 0 && errno == EAGAIN)
-        miss_until(flow, flow->sent); /* silence: all that is under way is lost */
+        miss_until(flow, flow->sent); /* After a timeout, everything in flight counts as lost. */
     else if (got < 0 && errno != EINTR)
         load_fail("recvmmsg");
     for (int i = 0; i < got; i++) {

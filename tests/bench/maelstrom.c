@@ -1,13 +1,12 @@
-/* A node for `sever maelstrom test -w echo --node-count 2` that costs next to nothing, so that what
- * is measured is the network: it sends the other node some messages, and returns each that it
- * gets. */
+/* This minimal node lets `sever maelstrom test -w echo --node-count 2` measure the network alone.
+ * It sends some messages to the other node, and sends back each one that it receives. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "chaos/maelstrom/raw.h"
 
-enum { UNDER_WAY = 100 };
+enum { IN_FLIGHT = 100 };
 
 static void pass_on(int self)
 {
@@ -29,7 +28,7 @@ static void take(const char *line)
     printf("{\"src\":\"n%d\",\"dest\":%.*s,\"body\":{\"in_reply_to\":%.*s,\"type\":%s%.*s}}\n",
            self, RAW_PRINT(raw_member(raw_of(line), "src")), RAW_PRINT(raw_member(body, "msg_id")),
            echo.length ? "\"echo_ok\",\"echo\":" : "\"init_ok\"", RAW_PRINT(echo));
-    for (int i = 0; i < UNDER_WAY && !echo.length; i++)
+    for (int i = 0; i < IN_FLIGHT && !echo.length; i++)
         pass_on(self);
 }
 

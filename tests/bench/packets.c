@@ -1,7 +1,6 @@
-/* Packets per second, one way: one thread sends UDP datagrams of `bytes` as fast as it can, one
- * counts what arrives. With -g the sender hands the kernel so many at once as one super-packet
- * (UDP_SEGMENT), and the receiver takes them so (UDP_GRO). What is sent and does not arrive found
- * no room somewhere: sent and received are two figures. */
+/* Measures packets per second in one direction. One thread sends UDP datagrams of `bytes` as fast
+ * as it can, and another counts those that arrive. With -g they travel as GSO packets (UDP_SEGMENT
+ * and UDP_GRO). Full queues drop packets, so both the sent and the received rate are reported. */
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/udp.h>
@@ -19,7 +18,7 @@ enum { BATCH = 32, MESSAGE_BYTES = 65536, BUFFER_BYTES = 4 << 20 };
 static struct {
     int near, far;
     unsigned bytes, segments;
-    _Atomic uint64_t sent, received; /* packets */
+    _Atomic uint64_t sent, received; /* These count packets. */
 } flow;
 
 static void *send_all(void *context)

@@ -1,15 +1,16 @@
 #!/bin/bash
-# The proxies under test, for run.sh to source: for each PEER, peer_PEER starts it fresh in front of
-# the load generators' port and waits until it listens. All get as many workers as the machine has
-# cores (BENCH_WORKERS), their largest sensible buffers, and no logging.
+# Defines the proxies under test, for run.sh to source. Each peer_PEER function starts a new proxy
+# in front of the load generators' port, and waits until it listens. All proxies get one worker per
+# core (BENCH_WORKERS), their largest sensible buffers, and no logging.
 #
-# Sets: pid[PEER]; port[TARGET], the TCP port of a target, and udp[TARGET]; refused[TARGET] when the
-# peer has refused the target's fault. A peer that is not there is in absent[PEER].
+# The functions set pid[PEER], and the TCP and UDP ports in port[TARGET] and udp[TARGET]. They set
+# refused[TARGET] if the proxy refuses the target's fault, and absent[PEER] if it is not installed.
 
 declare -A pid port udp refused absent delay_ns
 
 next_port=20000
-new_port() { # VARIABLE: a port below the ephemeral ones that nobody is bound to
+# Sets the variable to a free port below the ephemeral range.
+new_port() { # VARIABLE
     local hex
     while :; do
         next_port=$((next_port + 1))
@@ -19,7 +20,8 @@ new_port() { # VARIABLE: a port below the ephemeral ones that nobody is bound to
     printf -v "$1" %s "$next_port"
 }
 
-await_listening() { # PEER PORT: fails when the peer has ended before
+# Waits until the peer listens on the port. Fails if it exits first.
+await_listening() { # PEER PORT
     local hex deadline=$((SECONDS + 10))
     printf -v hex ':%04X 0*:0000 0A' "$2"
     until grep -qsE "$hex" /proc/net/tcp; do
@@ -32,7 +34,7 @@ await_listening() { # PEER PORT: fails when the peer has ended before
     done
 }
 
-# In a session of its own, so that its workers can be ended with it.
+# Starts the peer in a new session, so that its workers can be stopped with it.
 start() { # PEER COMMAND...
     local peer=$1
     shift
@@ -49,7 +51,8 @@ stop() { # PEER
     kill -KILL -- "-$process" 2>/dev/null || :
 }
 
-request() { # METHOD PORT PATH BODY: prints the answer; fails unless it is 2xx
+# Sends an HTTP request and prints the response. Fails unless the status is 2xx.
+request() { # METHOD PORT PATH BODY
     local connection answer
     exec {connection}<>"/dev/tcp/127.0.0.1/$2" || return 1
     printf '%s %s HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\nContent-Length: %d\r\nConnection: close\r\n\r\n%s' \
@@ -66,7 +69,8 @@ peer_direct() {
     port[direct]=$sink udp[direct]=$sink
 }
 
-severd_route() { # TARGET PROTOCOL FAULT: a route, and on it a fault of severd's API without its place
+# Creates a route with a fault. FAULT has the fault's JSON members, except for the route.
+severd_route() { # TARGET PROTOCOL FAULT
     local name=$1 listen spread=
     new_port listen
     [ "${BENCH_SPREAD:-1}" = 1 ] && [ "$2" = tcp ] && spread=', "spread": true'
@@ -100,7 +104,8 @@ peer_severd() {
     severd_route 'severd slicer' tcp '"type": "slicer", "average_bytes": 16384, "variation_bytes": 8192, "delay_ns": 0'
 }
 
-haproxy_with() { # PEER SETTING: splices
+# Starts HAProxy with splicing turned on.
+haproxy_with() { # PEER SETTING
     has haproxy || { absent[$1]=1; return; }
     new_port "port[$1]"
     cat >"$work/$1.cfg" <<CONFIG
@@ -126,7 +131,8 @@ CONFIG
 }
 
 peer_haproxy() { haproxy_with haproxy ''; }
-peer_haproxy-1m() { haproxy_with haproxy-1m 'tune.pipesize 1048576'; } # not its default
+# This variant has larger pipes than HAProxy's default.
+peer_haproxy-1m() { haproxy_with haproxy-1m 'tune.pipesize 1048576'; }
 
 peer_nginx() {
     local module=/usr/lib/nginx/modules/ngx_stream_module.so

@@ -1,6 +1,8 @@
-# The tables of `make bench` from lines "SECTION<tab>TARGET<tab>METRIC<tab>VALUE", one a round; with
-# -v json=FILE also everything as JSON there. A value is the median over the rounds.
-BEGIN { FS = "\t"; FLOW_BITS = 512 * 1048576 * 8 } # what severd holds of one direction: FAULT-MODEL, Limits
+# Prints the tables of `make bench`. The input has a line "SECTION<tab>TARGET<tab>METRIC<tab>VALUE"
+# for each round, and the tables show the medians. With -v json=FILE it also writes all results as
+# JSON.
+# FLOW_BITS is the most that severd buffers in one direction (see Limits in FAULT-MODEL).
+BEGIN { FS = "\t"; FLOW_BITS = 512 * 1048576 * 8 }
 $1 == "asked" { asked[$2] = $4; next }
 $1 ~ /^lab-/ { any_lab = 1 }
 {
@@ -58,7 +60,7 @@ function split_row(title, name) {
     printf "%-44s %9s %9s\n", title, cell("split", "severd", name "_p50_us", "%.0f", 1), \
         cell("split", "severd", name "_p99_us", "%.0f", 1)
 }
-# at_most: 1 when value may not exceed limit, 0 when it may not fall short of it.
+# The limit is a maximum if at_most is 1, and a minimum if it is 0.
 function goal(title, value, at_most, limit, format) {
     if (!goal_heading++) print "\ngoal" sprintf("%66s %9s", "measured", "asked")
     print goal_cells(title, value, at_most, limit, format)
@@ -69,8 +71,9 @@ function goal_cells(title, value, at_most, limit, format,    met) {
         at_most ? "at_most" : "at_least", limit, met ? "true" : "false")
     return sprintf("%-60s %9s  %s %-9s %s", title, sprintf(format, value), at_most ? "<=" : ">=", sprintf(format, limit), met ? "met" : "MISSED")
 }
-# Checkers of histories. Debian has none of their peers: without PORCUPINE_TEST, Porcupine's figures are
-# those measured before, on its own test data. Elle's is that of its README.
+# Prints a row for a history checker. Debian has no other checker to compare with. Without
+# PORCUPINE_TEST, Porcupine's figures are earlier measurements on its own test data. Elle's figure
+# is from its README.
 function checker_row(title, target, metric, at_most, limit, format, peer,    cells) {
     if (has("checkers", target, metric)) {
         cells = goal_cells(title, median("checkers", target, metric), at_most, limit, format)

@@ -1,5 +1,5 @@
-/* Round trips of one byte on one connection: the client sends it, the other end sends it back. And
- * the proxy's CPU time for one, which says more than the time where cores are few and busy. */
+/* Measures round trips of one byte on one connection. It also reports the proxy's CPU time per
+ * round trip, which is more reliable than latency on a small, busy machine. */
 #include <stdio.h>
 
 #include "proxy/base/monotonic.h"

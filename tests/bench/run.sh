@@ -1,27 +1,28 @@
 #!/bin/bash
-# make bench: severd beside its peers on this machine. Each section measures every target once a
-# round, in rounds that start one target later each time, and the table has the median over rounds.
-# Progress goes to standard error, the table to standard output.
-#   usage: tests/bench/run.sh [--json] BUILD_FOLDER
+# `make bench` compares severd with other proxies on this machine. Each section measures every
+# target once per round, and each round starts one target later. The table shows the medians.
+# Progress goes to standard error, and the table to standard output.
+#   usage: tests/bench/run.sh [--json] BUILD_DIRECTORY
 # Environment:
-#   BENCH_ROUNDS=3 BENCH_SECONDS=2       how often, and for how long each time
+#   BENCH_ROUNDS=3 BENCH_SECONDS=2       the number of rounds, and the length of each measurement
 #   BENCH_ONLY=throughput,rtt,...        sections: throughput streams rtt connections datagrams
 #                                        delay split memory checkers simulation maelstrom clocks disks
-#                                        raft labs, or of it: lab-throughput lab-rtt lab-packets lab-delay
-#                                        lab-loss lab-rate lab-64 lab-adopted
+#                                        raft labs, or these parts of labs: lab-throughput lab-rtt
+#                                        lab-packets lab-delay lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
-#   BENCH_SPREAD=0                       severd's TCP routes on one worker each, not spread like the peers'
+#   BENCH_SPREAD=0                       keeps each of severd's TCP routes on one worker
 #   BENCH_READ=0                         the sink of a route has the kernel discard the bytes instead of
 #                                        reading them (labs are measured both ways)
-#   BENCH_SEED=N                         severd's, which decides what is lost [another one each time]
+#   BENCH_SEED=N                         severd's seed, which decides what is lost [new for each run]
 #   BENCH_JSON=FILE                      everything measured, as JSON (--json: on standard output)
 #   BENCH_ENDURANCE=1                    adds 10 million writes to raftkv to the section raft
 #   ETCD_SERVER=PROGRAM                  the etcd that raftkv is compared with [etcd]
 #   TOXIPROXY_SERVER=PROGRAM             measures Toxiproxy too
-#   PORCUPINE_TEST=PROGRAM               measures Porcupine too: what `go test -c` has left in its sources
-#   BENCH_HISTORIES=FOLDER               judges these recorded histories, too: a line of FOLDER/verdicts.tsv has
-#                                        a file first and last pass, fail or unknown (nothing was acknowledged);
-#                                        FOLDER/kv/c10-ok.txt, c50-ok.txt and c50-bad.txt, Porcupine's, are timed
+#   PORCUPINE_TEST=PROGRAM               measures Porcupine too (built by `go test -c` in its sources)
+#   BENCH_HISTORIES=DIRECTORY            also checks the histories in DIRECTORY/verdicts.tsv. Each line
+#                                        begins with a file and ends with pass, fail or unknown (nothing
+#                                        was acknowledged). Porcupine's c10-ok.txt, c50-ok.txt and
+#                                        c50-bad.txt in DIRECTORY/kv are timed.
 set -u
 here=$(cd "$(dirname "$0")" && pwd)
 json=${BENCH_JSON:-}
@@ -79,7 +80,8 @@ measure() { # SECTION TARGET GENERATOR ARGUMENT...
     generator=
 }
 
-of_peer() { # TARGET: -p PID, for what is not direct
+# Prints "-p PID" if the target goes through a proxy.
+of_peer() { # TARGET
     local peer=${1%% *}
     [ -z "${pid[$peer]:-}" ] || echo "-p ${pid[$peer]}"
 }
@@ -101,7 +103,9 @@ measure_connections() {
     # shellcheck disable=SC2046
     measure connections "$1" connections -c "${port[$1]}" -s "${seconds}s" $(of_peer "$1")
 }
-measure_memory() { # of a fresh process, and last: to end so many takes some of them long; socat's connections are processes: fewer will do
+# Measures a new process. This section runs last, because some proxies are slow to close so many
+# connections. socat gets fewer, because it forks for each one.
+measure_memory() {
     local count=4000
     [ "$1" != socat ] || count=200
     stop "$1"
@@ -118,14 +122,15 @@ measure_delay() {
     [ "$1" != 'bare sleep' ] || { measure_sleep delay; return; }
     measure delay "$1" delay -c "${port[$1]}" -s "${seconds}s" -d "${delay_ns[$1]:-0}ns"
 }
-start_without_routes() { # LEVEL: severd, with this log
+start_without_routes() { # LOG_LEVEL
     new_port control
     stop severd
     start severd "$build/bin/severd" --die-with-parent --listen "127.0.0.1:$control" --log-level "$1" \
         --workers "$workers" --run-dir "$work/severd"
     await_listening severd "$control"
 }
-measure_split() { # and once more for what severd says of itself: to tell of each connection takes time
+# severd's own timings come from a second run, because debug logging of each connection is slow.
+measure_split() {
     start_without_routes info || return
     measure split "$1" split -c "$control" -s "${seconds}s"
     start_without_routes debug || return
@@ -137,11 +142,14 @@ measure_split() { # and once more for what severd says of itself: to tell of eac
     record_quantiles "$1" published
 }
 
-porcupine_ms() { # BENCHMARK: the best of many, as ours is
+# Prints the best time of many runs, as histories.c does for Sever.
+porcupine_ms() { # BENCHMARK
     (cd "${PORCUPINE_TEST%/*}" && "./${PORCUPINE_TEST##*/}" -test.run '^$' -test.bench "^Benchmark$1\$" -test.benchtime 1x -test.count 20) |
         awk '$4 == "ns/op" && (!best || $3 < best) { best = $3 } END { if (!best) exit 1; print best / 1e6 }'
 }
-measure_porcupine() { # on the same histories; and each log by itself, for a few long ones make the mean
+# Times Porcupine on the same histories. Each log is also compared separately, because a few long
+# ones dominate the mean.
+measure_porcupine() {
     local log name ms
     printf 'bench: %-11s round %d  %s\n' checkers "$round" porcupine >&2
     for name in c10-ok:Kv10ClientsOk c50-ok:Kv50ClientsOk c50-bad:Kv50ClientsBad; do
@@ -170,7 +178,8 @@ measure_checkers() { # TARGET
     esac
 }
 
-measure_simulation() { # EXPERIMENT: how many runs of it a second, with their verdicts
+# Measures simulated runs per second, including their checks.
+measure_simulation() { # EXPERIMENT
     local begin=${EPOCHREALTIME/./} count=200 file=$here/../../examples/$1 TIMEFORMAT='%U %S' speed
     printf 'bench: %-11s round %d  %s\n' simulation "$round" "$1" >&2
     if { time "$build/bin/sever" sim "$file" --search "$count" --quiet >"$work/failure" 2>&1; } 2>"$work/cpu"; then
@@ -186,7 +195,8 @@ measure_simulation() { # EXPERIMENT: how many runs of it a second, with their ve
     fi
 }
 
-measure_maelstrom() { # start: a whole test of 1 ms; messages: how many a second arrive
+# The target `start` times a whole test of 1 ms, and `messages` counts the deliveries per second.
+measure_maelstrom() {
     local limit=$seconds begin count
     [ "$1" = messages ] || limit=0.001
     printf 'bench: %-11s round %d  %s\n' maelstrom "$round" "$1" >&2
@@ -214,7 +224,8 @@ measure_disks() {
     fi
 }
 
-record_quantiles() { # TARGET NAME: of the sorted numbers in the file of that name
+# Records the quantiles of the sorted numbers in $work/NAME.
+record_quantiles() { # TARGET NAME
     local p50 p99
     read -r p50 p99 < <(awk '{ v[NR] = $1 } END { if (NR) print v[int((NR * 50 + 99) / 100)], v[int((NR * 99 + 99) / 100)] }' \
         "$work/$2")
@@ -223,7 +234,8 @@ record_quantiles() { # TARGET NAME: of the sorted numbers in the file of that na
     record split "$1" "${2}_p99_us" "$p99"
 }
 
-checkers_targets() { # one a line
+# Prints the targets of the section `checkers`, one per line.
+checkers_targets() {
     local name
     printf '%s\n' 'etcd logs' '10000 operations' '1000000 operations' transactions verdicts generated
     [ -z "${PORCUPINE_TEST:-}" ] || echo porcupine
@@ -234,7 +246,8 @@ checkers_targets() { # one a line
     done
 }
 
-targets_of() { # SECTION: one a line, of those that have a port
+# Prints the section's targets that have a port, one per line.
+targets_of() { # SECTION
     local target list=("${peers[@]}")
     case $1 in
     lab-*) mapfile -t list < <(lab_targets_of "$1") ;;
@@ -260,7 +273,8 @@ targets_of() { # SECTION: one a line, of those that have a port
 run_section() { # SECTION
     local list i count=$rounds
     mapfile -t list < <(targets_of "$1")
-    [ "$1" != memory ] || count=1 # it does not vary
+    # Memory use does not vary between rounds.
+    [ "$1" != memory ] || count=1
     for ((round = 1; round <= count; round++)); do
         for ((i = 0; i < ${#list[@]}; i++)); do
             "measure_$1" "${list[(i + round - 1) % ${#list[@]}]}"
@@ -268,7 +282,8 @@ run_section() { # SECTION
     done
 }
 
-is_wanted() { # SECTION...: any of them
+# Succeeds if any of the sections is selected.
+is_wanted() { # SECTION...
     local section
     for section in "$@"; do
         [[ -n $only && ,$only, != *,$section,* ]] || return 0
@@ -297,7 +312,8 @@ done
     exit 2
 }
 new_port sink
-port['bare sleep']=$sink # it has none, and is measured
+# This target needs no port, but only targets with one are measured.
+port['bare sleep']=$sink
 ! is_wanted "${sections[@]}" || start_peers "${peers[@]}"
 ! is_wanted "${lab_sections[@]}" || start_peers "${lab_peers[@]}"
 for peer in "${!absent[@]}"; do record note "$peer" absent 1; done

@@ -1,5 +1,5 @@
-/* How late this machine wakes a thread that sleeps for 1 ms at a time, with the least timer slack
- * and without a socket: what no proxy's delay on it can be better than. */
+/* Measures how late a thread wakes from a 1 ms sleep, with minimal timer slack and no socket. This
+ * is the baseline for the accuracy of a proxy's delay on this machine. */
 #include <sys/prctl.h>
 
 #include "proxy/base/monotonic.h"

@@ -1,9 +1,11 @@
-/* How long a split of 100 nodes takes in severd, from POST /v1/partitions: until it is in force,
- * which is when the last tick has come across it, and until the caller has the answer; when the
- * first tick was sent that it held; and how long the heal takes. `count` connections are live; on
- * the last one a tick goes across every 100 us: the time when it was sent. Each split is proven: no
- * tick that was sent after the answer comes before the heal, and then they come. -c: the control
- * port of a severd without a ruleset; -l: the upstream of its routes */
+/* Measures how long severd takes to partition 100 nodes that have `count` open connections. The
+ * last connection carries a timestamp (a tick) every 100 us.
+ *
+ * Times count from POST /v1/partitions until the last tick crosses, until the first blocked tick
+ * was sent, and until the response arrives. Healing is timed too. Each partition is verified: ticks
+ * sent after the response must arrive only after the heal.
+ *
+ * Option -c is the control port of a severd without a ruleset, and -l is its routes' upstream. */
 #include <errno.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -22,15 +24,16 @@ enum {
     SOURCE = 0x101, /* node 0 is 127.0.1.1 */
 };
 #define TICK_NS (100 * NS_PER_US)
-#define SETTLE_NS (2 * NS_PER_MS) /* until what had crossed before the cut has been read */
+#define SETTLE_NS (2 * NS_PER_MS) /* This allows time to read the ticks from before the cut. */
 
 static struct wire_client *client;
 static int near, far;               /* the connection across the split */
 static _Atomic uint64_t crossed_ns; /* when the last tick came */
 static _Atomic uint64_t sent_ns;    /* when it was sent */
-static _Atomic uint64_t held_ns;    /* when the first one was sent that came after this was 0 */
+/* the send time of the first tick to arrive since this was reset */
+static _Atomic uint64_t held_ns;
 
-static json_t *ask(const char *method, const char *path, json_t *body)
+static json_t *call_api(const char *method, const char *path, json_t *body)
 {
     struct error error = {0};
     json_t *answer = NULL;
@@ -60,13 +63,13 @@ static void set_ruleset(uint16_t upstream_port)
                                         node_name(i), "enabled", 1));
     }
     json_t *body = json_pack("{s:o, s:o}", "nodes", nodes, "routes", routes);
-    json_decref(ask("PUT", "/v1/ruleset", body));
+    json_decref(call_api("PUT", "/v1/ruleset", body));
     json_decref(body);
 }
 
 static void read_ports(uint16_t ports[NODES])
 {
-    json_t *answer = ask("GET", "/v1/routes", NULL);
+    json_t *answer = call_api("GET", "/v1/routes", NULL);
     for (size_t i = 0; i < NODES; i++) {
         json_t *route = json_array_get(json_object_get(answer, "routes"), i);
         const char *name = json_string_value(json_object_get(route, "name"));
@@ -91,7 +94,7 @@ static json_t *new_group(int first, int end)
 static int64_t timed(const char *method, const char *path, json_t *body)
 {
     uint64_t begin_ns = monotonic_now_ns();
-    json_decref(ask(method, path, body));
+    json_decref(call_api(method, path, body));
     return (int64_t)(monotonic_now_ns() - begin_ns);
 }
 

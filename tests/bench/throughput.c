@@ -1,7 +1,6 @@
-/* Bytes per second through `count` streams, and the proxy's CPU time for them, and that of the
- * ends. One thread for each stream writes 256 KiB at a time; one has the kernel throw the bytes
- * away (MSG_TRUNC), so that on few cores the reader is not what limits the proxies, or, with -r,
- * really reads them. */
+/* Measures bytes per second through `count` streams, and the CPU time of the proxy and of the ends.
+ * Each stream has a thread that writes 256 KiB at a time. The receiver lets the kernel discard the
+ * data (MSG_TRUNC), so that it is not the bottleneck on few cores. With -r it reads the data. */
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdatomic.h>

@@ -1,9 +1,9 @@
-// Prints how many simulated seconds the page's engine plays, records and judges in a CPU second,
-// once it is warm.   usage: node wasm.js BUILD/wasm EXAMPLE
+// Prints how many simulated seconds the WebAssembly engine runs, records and checks per CPU second,
+// after a warm-up.   usage: node wasm.js BUILD/wasm EXAMPLE
 import {readFileSync} from 'node:fs';
 import {Engine} from 'chaos/web/wasm/engine';
 
-const [folder, example] = process.argv.slice(2);
+const [directory, example] = process.argv.slice(2);
 
 function measure(engine: Engine, seeds: number): number {
   const before = process.cpuUsage();
@@ -18,8 +18,8 @@ function measure(engine: Engine, seeds: number): number {
   return Math.round(1000 * simulatedMs / (user + system));
 }
 
-const examples = readFileSync(`${folder}/examples.json`, 'utf8');
-void Engine.load(readFileSync(`${folder}/sim.wasm`), examples).then((engine) => {
+const examples = readFileSync(`${directory}/examples.json`, 'utf8');
+void Engine.load(readFileSync(`${directory}/sim.wasm`), examples).then((engine) => {
   measure(engine, 20);
   console.log(String(measure(engine, 30)));
 });

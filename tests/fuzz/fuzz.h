@@ -1,4 +1,4 @@
-/* What the fuzzers share: a condition that must hold, and an input that is taken bit by bit. */
+/* Provides assertions and input helpers for the fuzzers. */
 #ifndef SEVER_TESTS_FUZZ_FUZZ_H
 #define SEVER_TESTS_FUZZ_FUZZ_H
 
@@ -18,23 +18,23 @@ static inline void require(int condition)
         abort();
 }
 
-/* Nothing was written, not even padding. */
+/* Compares all bytes, including padding, to show that a structure was not written to. */
 static inline int same_bytes(const void *a, const void *b, size_t size)
 {
     return memcmp(a, b, size) == 0;
 }
 
-/* Whoever is refused is told why. */
+/* Requires that a failure has a matching error code and a message. */
 static inline void require_reason(int code, const struct error *error)
 {
     require(code < 0 && error->code == code && error->message[0] != '\0');
     require(memchr(error->message, '\0', sizeof(error->message)) != NULL);
 }
 
-/* Where a reader that fuzz_is_read looks at writes its reason. */
+/* Pass this to a parser whose result goes to fuzz_is_read. */
 static struct error fuzz_error;
 
-/* Whether it was read; when it was not, there is a reason. fuzz_error is empty afterwards. */
+/* Returns whether parsing succeeded, and requires an error message if not. Clears fuzz_error. */
 static inline bool fuzz_is_read(int code)
 {
     if (code < 0)
@@ -43,8 +43,8 @@ static inline bool fuzz_is_read(int code)
     return code == 0;
 }
 
-/* A copy of exactly this size with a NUL behind it, so that a step too far is seen. The caller
- * frees it. */
+/* Returns a NUL-terminated copy with no spare room, so that the sanitizer detects an overread. The
+ * caller frees it. */
 static inline char *fuzz_copy_text(const uint8_t *bytes, size_t size)
 {
     char *text = malloc(size + 1);
@@ -55,7 +55,7 @@ static inline char *fuzz_copy_text(const uint8_t *bytes, size_t size)
     return text;
 }
 
-/* Cuts off the first line, without its newline. The caller frees it. */
+/* Consumes the first line and returns it without its newline. The caller frees it. */
 static inline char *fuzz_take_line(const uint8_t **bytes, size_t *size)
 {
     const uint8_t *newline = *size ? memchr(*bytes, '\n', *size) : NULL;

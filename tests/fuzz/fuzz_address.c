@@ -1,5 +1,5 @@
-/* A text as an address, an address with a name for a host, and a host alone: refused with a reason
- * and without a trace, or one whose text is read as the same address again. */
+/* Fuzzes the parsers of addresses, named addresses and hosts. Invalid text must give an error and
+ * leave the output unchanged. A valid address must survive formatting and parsing again. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/base/address.h"
@@ -43,7 +43,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         require(named.length > 0 || (name[0] && strlen(name) < sizeof(name)));
         require(named.length == 0 || (plain && is_same(&named, &address) && !name[0]));
     } else {
-        require(!plain); /* a name is all that it takes besides */
+        require(!plain); /* This parser must accept every plain address too. */
     }
     if (fuzz_is_read(address_parse_host(text, &host, &fuzz_error)))
         require(address_port(&host) == 0 && address_same_host(&host, &host));

@@ -1,5 +1,5 @@
-/* Messages between apkv's nodes, each after its length as u32. Whatever comes, the replica must
- * survive it, and what it writes down must lead another one to the same state. */
+/* Fuzzes the messages between apkv nodes. Each is preceded by its length as a u32. The replica must
+ * not crash, and loading its persisted changes must reproduce its state. */
 #include <stdint.h>
 #include <stdlib.h>
 
@@ -18,7 +18,7 @@ static uint64_t digest_of(const struct replica *replica)
     return replica_get_status(replica, 1).digest;
 }
 
-/* In two ways: by what was written down at once, and by what is when the journal is renewed. */
+/* Restores one copy from the incremental changes and one from a full save, and compares them. */
 static void check_copies(const struct replica *replica, const struct bytes *changes)
 {
     struct replica *first = create(2), *second = create(3);

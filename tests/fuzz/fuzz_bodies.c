@@ -1,11 +1,11 @@
-/* The bodies of the native API: the first byte says which one, the rest is what a client sent. It
- * is refused with a reason and changes nothing, or it is decoded; what is decoded, and is valid, is
- * told again as JSON and understood as the same. */
+/* Fuzzes the request bodies of the native API. The first byte selects the kind of body. An invalid
+ * body must give an error and change nothing. A valid one must survive a round trip through
+ * JSON. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/wire/codec.h"
 
-/* What stands already: nodes for partitions and clocks, a route and faults to patch. */
+/* This initial ruleset has nodes for partitions and clocks, and a route and faults to patch. */
 static struct ruleset before;
 
 static void add_node(const char *name)
@@ -60,18 +60,18 @@ static bool is_valid(const struct ruleset *ruleset)
     return code == 0;
 }
 
-/* What becomes of a ruleset with the new thing in it, which is freed. */
+/* Checks the JSON round trip of the changed ruleset if it is valid, and frees it. */
 static void check_ruleset(struct ruleset *changed)
 {
     if (is_valid(changed)) {
         struct ruleset again;
         struct error error = {0};
-        json_t *told = wire_encode_ruleset(changed);
-        require(wire_decode_ruleset(told, &again, &error) == 0 && is_valid(&again));
-        json_t *told_again = wire_encode_ruleset(&again);
-        require(json_equal(told, told_again));
-        json_decref(told);
-        json_decref(told_again);
+        json_t *encoded = wire_encode_ruleset(changed);
+        require(wire_decode_ruleset(encoded, &again, &error) == 0 && is_valid(&again));
+        json_t *encoded_again = wire_encode_ruleset(&again);
+        require(json_equal(encoded, encoded_again));
+        json_decref(encoded);
+        json_decref(encoded_again);
         ruleset_free(&again);
     }
     ruleset_free(changed);
@@ -143,7 +143,7 @@ static void try_fault(json_t *json, struct error *error)
     check_ruleset(&changed);
 }
 
-/* The same patch for a fault of every type. */
+/* Applies the same patch to a fault of each type. */
 static void try_fault_patch(json_t *json, struct error *error)
 {
     for (size_t i = 0; i < before.fault_count; i++) {

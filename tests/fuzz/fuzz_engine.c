@@ -1,6 +1,6 @@
-/* A line with a word of `severctl adopt`, then what an engine answers. They are refused with a
- * reason, or give targets whose names are fit for a ruleset and for the next request. No engine is
- * asked. */
+/* The input is a line with an argument of `severctl adopt`, followed by a container runtime's
+ * response. Each must give an error, or targets whose names are valid in a ruleset and in the next
+ * request. No runtime is contacted. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/adopt/target.h"

@@ -12,8 +12,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 const char *__lsan_default_suppressions(void);
 
-/* libfyaml 0.7 leaks the text of a scalar of many quotes. That what it gives us is given back is
- * seen by the unit tests, which suppress nothing. */
+/* libfyaml 0.7 leaks the text of a scalar with many quotes. The unit tests suppress nothing, so
+ * they still check that Sever frees libfyaml's objects. */
 const char *__lsan_default_suppressions(void)
 {
     return "leak:libfyaml";

@@ -1,6 +1,6 @@
-/* The history readers on any bytes. What our own reader takes must be written and read again to the
- * same text, and with a blank at the end of each line, for which it takes the slow way by JSON, it
- * must say the same. */
+/* Fuzzes the history readers. A history in Sever's format must survive being written and read
+ * again. It must also give the same result with a space after each line, which forces the slower
+ * JSON parser. */
 #include <assert.h>
 #include <stddef.h>
 #include <stdint.h>

@@ -1,10 +1,10 @@
-/* An nsswitch.conf, as a host may have it: what the nodes of a lab get in its place looks host
- * names up in files first, and is the same otherwise. */
+/* Fuzzes the rewriting of the host's nsswitch.conf for lab nodes. The result must look up host
+ * names in files first, and be unchanged otherwise. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/lab/hosts.h"
 
-/* Its first line that begins so; NULL: none. */
+/* Returns the first line with this prefix, or NULL. */
 static const char *find_line(const char *text, const char *begin)
 {
     for (const char *line = text; line; line = strchr(line, '\n')) {
@@ -25,7 +25,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         require(before && after && before - given == after - text_get(&fixed));
         require(strncmp(given, text_get(&fixed), (size_t)(before - given)) == 0);
         require(strcmp(before + strcspn(before, "\n"), after + strcspn(after, "\n")) == 0);
-        require(!hosts_fix_switch(text_get(&fixed), &twice)); /* it is fixed */
+        require(!hosts_fix_switch(text_get(&fixed), &twice)); /* A second pass changes nothing. */
     }
     require(twice.length == 0);
     text_free(&fixed);

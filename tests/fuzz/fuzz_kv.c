@@ -1,4 +1,5 @@
-/* Histories of strings on any bytes: what is refused says where and why; what is read is judged. */
+/* Fuzzes the reader of string histories. An error must have a location and a message. A valid
+ * history is passed to the checker. */
 #include "chaos/check/kv/kv.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/histories.h"

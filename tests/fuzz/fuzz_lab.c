@@ -1,12 +1,11 @@
-/* Labs as JSON: the first byte says what it is, the rest is what a client, or a severd, sent. It is
- * refused with a reason and changes nothing, or it is decoded; then it is told again as JSON, and
- * that is understood as the same. */
+/* Fuzzes the JSON messages about labs. The first byte selects the kind of message. An invalid one
+ * must give an error and change nothing. A valid one must survive a round trip through JSON. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/wire/codec.h"
 #include "proxy/wire/lab.h"
 
-/* What is decoded, with room for any of it, and what it must be where nothing was. */
+/* These can hold any decoded message. `untouched` is the expected content after an error. */
 static union thing {
     struct wire_lab_wanted wanted;
     struct wire_lab_member member;
@@ -50,12 +49,12 @@ static json_t *encode(unsigned kind, const union thing *from)
 static void check_again(unsigned kind)
 {
     struct error error = {0};
-    json_t *told = encode(kind, &thing);
-    require(decode(kind, told, &again, &error) == 0);
-    json_t *told_again = encode(kind, &again);
-    require(json_equal(told, told_again));
-    json_decref(told);
-    json_decref(told_again);
+    json_t *encoded = encode(kind, &thing);
+    require(decode(kind, encoded, &again, &error) == 0);
+    json_t *encoded_again = encode(kind, &again);
+    require(json_equal(encoded, encoded_again));
+    json_decref(encoded);
+    json_decref(encoded_again);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)

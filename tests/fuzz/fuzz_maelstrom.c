@@ -1,6 +1,7 @@
-/* Any lines from Maelstrom's nodes. The first byte chooses the workload, and the rest of the first
- * line is tried as a command line. A line that begins with a quote is the members of an answer to
- * the latest request; any other comes as it is. There must be a verdict, and JSON that tells it. */
+/* Fuzzes the output of Maelstrom nodes. The first byte selects the workload, and the rest of the
+ * first line is parsed as a command line. A line that begins with a quote supplies the members of a
+ * response to the latest request. Other lines are passed on unchanged. Every run must produce a
+ * verdict and a JSON report. */
 #include <errno.h>
 #include <jansson.h>
 
@@ -55,14 +56,14 @@ static void deliver(void *context, size_t node, const char *line, size_t length)
                raw_of("\"msg_id\":1"));
 }
 
-static void obey(void *context, size_t node, enum maelstrom_order order)
+static void control_node(void *context, size_t node, enum maelstrom_order order)
 {
     (void)context;
     (void)node;
     (void)order;
 }
 
-/* What jansson takes is JSON to us too, and the same in canonical form. */
+/* Our parser must accept the JSON that jansson accepts, and its canonical form must be equal. */
 static void compare_with_jansson(struct raw line)
 {
     json_t *theirs = json_loadb(line.at, line.length, JSON_REJECT_DUPLICATES, NULL);
@@ -123,7 +124,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
     free(words);
     require(parse(usual, &options) == 0);
     options.workload = rows[(uint8_t)(bytes[0] - '0') % (sizeof(rows) / sizeof(rows[0]))];
-    test = maelstrom_create(&options, &(struct maelstrom_hooks){.order = obey, .deliver = deliver});
+    test = maelstrom_create(&options,
+                            &(struct maelstrom_hooks){.order = control_node, .deliver = deliver});
     play(newline + 1, text + size);
     maelstrom_destroy(test);
     maelstrom_options_free(&options);

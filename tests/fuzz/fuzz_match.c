@@ -1,14 +1,15 @@
-/* A match expression, on the first line, and bytes behind it, as an IP packet that may be cut short
- * and as the payload of datagrams. The expression is refused with a reason, or it is compiled; then
- * it judges every packet, the same one twice alike, and reads nothing that isn't there. */
+/* The first line is a match expression. The rest serves as a possibly truncated IP packet and as a
+ * datagram's payload. The expression must compile or give an error. Matching must be deterministic
+ * and must not read out of bounds. */
 #include "tests/fuzz/fuzz.h"
 
 #include "proxy/match/match.h"
 
-static void judge_packet(const struct match_program *program, const uint8_t *bytes, size_t size)
+static void try_packet(const struct match_program *program, const uint8_t *bytes, size_t size)
 {
     uint32_t length = size > 0 ? (uint32_t)(size + bytes[size - 1]) : 0;
-    char *packet = fuzz_copy_text(bytes, size); /* of this size on the heap */
+    /* The copy lets the sanitizer detect an overread. */
+    char *packet = fuzz_copy_text(bytes, size);
     bool whole = match_packet(program, packet, (uint32_t)size, (uint32_t)size);
     require(whole == match_packet(program, packet, (uint32_t)size, (uint32_t)size));
     match_packet(program, packet, (uint32_t)size, length);
@@ -16,7 +17,7 @@ static void judge_packet(const struct match_program *program, const uint8_t *byt
     free(packet);
 }
 
-static void judge_datagram(const struct match_program *program, const uint8_t *bytes, size_t size)
+static void try_datagram(const struct match_program *program, const uint8_t *bytes, size_t size)
 {
     static const char *const texts[] = {"127.0.0.1:5353", "[::1]:53", "unix:/x"};
     unsigned char *room = malloc(IP_HEADER_ROOM + size);
@@ -52,8 +53,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
         require_reason(code, &error);
         require(program == NULL);
     } else {
-        judge_packet(program, bytes, size);
-        judge_datagram(program, bytes, size);
+        try_packet(program, bytes, size);
+        try_datagram(program, bytes, size);
         match_destroy(program);
     }
     free(expression);

@@ -1,6 +1,6 @@
-/* A virtio-net header and any bytes as an Ethernet frame, through all that reads or changes
- * packets: what is said of a frame lies within it, checksums that were made right are right,
- * segments put together are the super-packet, and an answer is a packet that makes sense. */
+/* Passes a virtio-net header and an arbitrary Ethernet frame to all code that reads or changes
+ * packets. Parsed offsets must lie within the frame, repaired checksums must be correct, segments
+ * must add up to their GSO packet, and generated responses must be valid. */
 #include "tests/fuzz/fuzz.h"
 
 #include <errno.h>
@@ -17,7 +17,7 @@
 #include "proxy/packet/respond.h"
 #include "proxy/packet/segment.h"
 
-/* Exactly as long, so that a byte too far is seen. */
+/* The copy has no spare room, so that the sanitizer detects an overrun. */
 static unsigned char *copy_bytes(const void *bytes, size_t size)
 {
     unsigned char *copy = malloc(size ? size : 1);
@@ -47,7 +47,7 @@ static void require_frame(const struct frame *frame, uint32_t length)
             (frame->payload > frame->transport && frame->payload <= frame->transport_end));
 }
 
-static bool sums_up(const unsigned char *bytes, const struct frame *frame)
+static bool has_valid_checksums(const unsigned char *bytes, const struct frame *frame)
 {
     uint32_t length = frame->transport_end - frame->transport;
     uint64_t sum = frame->protocol == IPPROTO_ICMP || frame->protocol == IPPROTO_IGMP
@@ -57,14 +57,14 @@ static bool sums_up(const unsigned char *bytes, const struct frame *frame)
     return internet_checksum_fold(sum) == 0xffff;
 }
 
-/* An answer or a segment: a packet as long as it says, with right checksums. */
+/* Requires that a generated response or segment has the correct length and checksums. */
 static void require_packet(const unsigned char *bytes, uint32_t length)
 {
     struct frame frame;
     frame_parse(bytes, length, &frame);
     require_frame(&frame, length);
     require(frame_is_ip(&frame) && frame.network_end == length && frame.payload);
-    require(sums_up(bytes, &frame));
+    require(has_valid_checksums(bytes, &frame));
     if (frame.kind == FRAME_IPV4)
         require(internet_checksum(bytes + frame.network, (size_t)(bytes[frame.network] & 15) * 4) ==
                 0);
@@ -84,7 +84,7 @@ static void check_repair(const unsigned char *input, uint32_t length)
     checksum_repair(again, &after);
     require(same_bytes(bytes, again, length));
     if (frame.transport && !frame.fragment && !frame.routed && frame.protocol == IPPROTO_TCP)
-        require(sums_up(bytes, &frame));
+        require(has_valid_checksums(bytes, &frame));
     free(again);
     free(bytes);
 }
@@ -178,7 +178,7 @@ static void check_answers(const unsigned char *input, uint32_t length)
     require(respond_reject(answer, &frame, second) == 0);
 }
 
-/* A cable in 10.64.0.0/10, and one other node: who has sent the frame. */
+/* Uses a cable in 10.64.0.0/10 and one other node, which is the frame's sender. */
 static void check_far_end(const unsigned char *input, uint32_t length)
 {
     enum { SENDER = 1, HOST, PEERS, WORLD };

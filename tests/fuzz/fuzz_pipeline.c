@@ -1,5 +1,5 @@
-/* The fault pipeline under virtual time, driven by the input: which faults, in which order, with
- * which parameters, what is pushed, how late it is run, what changes. The invariants are those of
+/* Runs the fault pipeline in virtual time. The input chooses the faults, their order and
+ * parameters, the traffic, the scheduling delays and the rule changes. The invariants are in
  * tests/unit/proxy/fault/trial.h. */
 #include "tests/fuzz/fuzz.h"
 #include "tests/unit/proxy/fault/trial.h"

@@ -1,5 +1,5 @@
-/* Any bytes, shown as text: nothing is left that a terminal acts on, what is plain stays so, and a
- * JSON text stays the same JSON. */
+/* Fuzzes the escaping of text for terminals. No control sequence may remain, plain text must be
+ * unchanged, and JSON must keep its value. */
 #include "tests/fuzz/fuzz.h"
 
 #include <jansson.h>
@@ -12,7 +12,7 @@ static void require_plain(const struct text *text, enum plain_kind kind)
         unsigned char byte = (unsigned char)text->data[i];
         bool apart = byte == '\n' || byte == '\t';
         require(byte >= ' ' ? byte != 0x7f : apart && kind == PLAIN_LINES);
-        require(byte != 0xc2 || (unsigned char)text->data[i + 1] >= 0xa0); /* C1 */
+        require(byte != 0xc2 || (unsigned char)text->data[i + 1] >= 0xa0); /* C1 controls */
     }
 }
 

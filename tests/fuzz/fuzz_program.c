@@ -1,4 +1,4 @@
-/* A file that a node executes, as the clock's tracer looks at it. */
+/* Fuzzes the clock tracer's inspection of a file that a node executes. */
 #include "tests/fuzz/fuzz.h"
 
 #include <elf.h>

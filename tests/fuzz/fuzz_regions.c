@@ -1,5 +1,5 @@
-/* Any bytes as a file of regions: refused with a reason, or faults that severd's decoder takes,
- * each of a name of its own, and no more than a ruleset may have. */
+/* Fuzzes the parser of region files. It must give an error, or faults that severd can decode. Their
+ * names must be unique, and their number must fit into a ruleset. */
 #include "tests/fuzz/fuzz.h"
 
 #include "ctl/input/regions_text.h"
@@ -23,7 +23,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
             struct ruleset_fault fault;
             if (fuzz_is_read(wire_decode_fault(json, NULL, &fault, &fuzz_error)))
                 ruleset_add_fault(&ruleset, &fault);
-            else /* of two names of 63 */
+            else /* Two names of 63 characters can make the fault's name too long. */
                 require(strlen(json_string_value(json_object_get(json, "name"))) >=
                         RULESET_FAULT_NAME_MAX);
         }

@@ -1,5 +1,5 @@
-/* RESP commands as they come off a socket: parsed one after the other; what is a data command is
- * encoded and applied, so that the state machine's decoder sees it too. */
+/* Parses the input as a stream of RESP commands. Data commands are also encoded and applied, which
+ * covers the state machine's decoder. */
 #include <stdint.h>
 #include <stdlib.h>
 

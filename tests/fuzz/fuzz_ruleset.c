@@ -1,5 +1,5 @@
-/* Any bytes as a ruleset document: refused with a reason, or decoded; and when the ruleset is
- * valid, encoding and decoding it again gives the same document. */
+/* Fuzzes the ruleset decoder. A refusal must have an error message, and a valid ruleset must
+ * survive being encoded and decoded again. */
 #include <stdint.h>
 #include <stdlib.h>
 

@@ -1,5 +1,5 @@
-/* Any text as a shell script: the stages of its pipelines lie inside it, and a value that is
- * substituted into it is either quoted or refused with a reason. */
+/* Treats the input as a shell script. The stages of its pipelines must lie within the text, and a
+ * substituted value must be either quoted or refused with an error. */
 #include "tests/fuzz/fuzz.h"
 
 #include "chaos/experiment/shell.h"

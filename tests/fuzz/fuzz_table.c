@@ -1,5 +1,5 @@
-/* Any bytes as a table's text, of both kinds: refused with a reason and a place, or a table that
- * the whole ruleset's check takes as well, and that reads the same when it is written out. */
+/* Parses the input as both kinds of table. An error must have a location and a message. A parsed
+ * table must be valid in a ruleset, and must survive being written and read again. */
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,5 @@
-/* Any bytes as each of the bodies that clients of Toxiproxy send, and as a configuration file:
- * refused with a reason, or decoded; and what is decoded can be told again, is understood again,
- * and is the same. */
+/* Decodes the input as each Toxiproxy request body and as a configuration file. A refusal must have
+ * an error message, and a decoded value must survive a round trip through JSON. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -51,7 +50,7 @@ static void try_proxies(const json_t *json)
     free(proxies);
 }
 
-/* What is shown of a toxic makes the same one, toxicity apart, which is shown as 32 bits. */
+/* A toxic must survive the round trip, except that its toxicity is rounded to 32 bits. */
 static void check_round_trip(const struct ruleset_fault *toxic)
 {
     struct ruleset_fault again;

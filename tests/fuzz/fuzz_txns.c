@@ -1,12 +1,12 @@
-/* Histories of transactions on any bytes: what is refused says where and why; what is read is
- * judged, and a model never holds where a weaker one doesn't. */
+/* Fuzzes the reader and the checker of transaction histories. An error must have a location and a
+ * message. A history must never satisfy one model while it violates a weaker one. */
 #include <string.h>
 
 #include "chaos/check/txn/txn.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/lib/histories.h"
 
-/* Behind "cobra" stand the logs of a folder, apart by "====". */
+/* An input that begins with "cobra" holds Cobra's log files, separated by "====". */
 static int parse(const char *text, size_t size, struct txn_history *history, struct error *error)
 {
     if (size < 5 || memcmp(text, "cobra", 5) != 0)

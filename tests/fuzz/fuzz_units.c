@@ -1,6 +1,6 @@
-/* A text as a duration, an offset, a probability, a rate, a size, a drift, a number, as every
- * parameter of every fault, and as a link. What is read is in its range, and its shortest text is
- * read as the same value again. */
+/* Parses the input as a duration, offset, probability, rate, size, drift, number and link, and as
+ * every fault parameter. A parsed value must be in range, and must survive formatting and parsing
+ * again. */
 #include "tests/fuzz/fuzz.h"
 
 #include <inttypes.h>

@@ -1,6 +1,6 @@
-/* A command line of severctl, a word a line: its options, a fault in words, a change of one, groups
- * of nodes. Each is refused with a reason, or makes a body; and what severd's decoder takes of it
- * is a fault of the type that was asked for. */
+/* The input is a severctl command line, with one argument per line. It is parsed as options, a
+ * fault, a change to a fault, and groups of nodes. Each must give an error or a request body. A
+ * fault that severd can decode must have the requested type. */
 #include "tests/fuzz/fuzz.h"
 
 #include "ctl/input/fault_words.h"

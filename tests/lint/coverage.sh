@@ -1,5 +1,5 @@
 #!/bin/sh
-# Line coverage by folder, from gcov's notes of a CONFIG=coverage build.  usage: coverage.sh BUILD
+# Prints the line coverage of a CONFIG=coverage build by directory.  usage: coverage.sh BUILD
 set -eu
 find "$1/obj/proxy" "$1/obj/ctl" "$1/obj/chaos" "$1/obj/examples" -name '*.gcda' -print0 |
     xargs -0 gcov --no-output --relative-only 2>/dev/null |

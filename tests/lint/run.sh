@@ -1,10 +1,11 @@
 #!/bin/bash
-# make lint: every standard that a machine can hold, as one list of "file:line: what" findings.
-#   usage: tests/lint/run.sh [CHECK...]   all of them; LINT_FAST=1: all but clang-tidy
-# LINT_SINCE=COMMIT: of the C files, the slow checks read only those that differ from it.
+# `make lint` runs the static checks, and prints their findings as "file:line: message".
+#   usage: tests/lint/run.sh [CHECK...]
+# All checks run by default. LINT_FAST=1 skips clang-tidy. With LINT_SINCE=COMMIT, the slow checks
+# read only the C files that have changed since that commit.
 set -u
 cd "$(dirname "$0")/../.."
-# One that isn't there would find nothing.
+# A missing tool would report no findings, and so appear to pass.
 for tool in clang-format clang-tidy cppcheck flake8 mypy node npm git pkg-config; do
     command -v "$tool" >/dev/null || { echo "lint: $tool is missing" >&2; exit 1; }
 done
@@ -17,11 +18,12 @@ chosen=("${sources[@]}")
     git ls-files -o --exclude-standard '*.c' '*.h')
 failed=0
 only=" $* "
-is_asked() { [[ $only =~ ^\ *$ || $only == *" $1 "* ]]; }
+is_selected() { [[ $only =~ ^\ *$ || $only == *" $1 "* ]]; }
 
-check() { # NAME COMMAND...: prints findings, counts them
+# Runs one check, and prints and counts its findings.
+check() { # NAME COMMAND...
     local name=$1 begin=${EPOCHREALTIME/./} count
-    is_asked "$name" || return
+    is_selected "$name" || return
     shift
     "$@" >"$findings" 2>&1
     count=$(grep -c . "$findings")
@@ -40,14 +42,16 @@ messages() {
     git ls-files 'chaos/*.c' 'ctl/*.c' 'proxy/*.c' | xargs python3 tests/lint/messages.py chaos/doc/TROUBLESHOOTING.md
 }
 packages=$(pkg-config --cflags cmocka jansson libcurl libmicrohttpd libfyaml libpq libnl-route-3.0 libpcap fuse3 2>/dev/null)
-# How far the analyzer follows each function: ten times less than by default takes a fifth of the time,
-# and finds 37 of 38 defects that it found of 90 planted ones.
+# The analyzer explores a tenth of its default number of nodes per function, which is five times as
+# fast. Of 90 planted defects, it then finds 37 instead of 38.
 nodes='--extra-arg=-Xclang --extra-arg=-analyzer-config --extra-arg=-Xclang --extra-arg=max-nodes=20000'
-tidy_some() { # CHECKS added to .clang-tidy's; files on standard input
+# Runs clang-tidy on the files listed on standard input. CHECKS is added to those in .clang-tidy.
+tidy_some() { # CHECKS
     xargs -r -P "$(nproc)" -n 4 sh -c 'clang-tidy --quiet --checks="'"$1"'" '"$nodes"' "$@" -- -I. -D_GNU_SOURCE -std=c11 '"$packages"' 2>/dev/null' tidy |
         grep -E '(warning|error):' | sed "s|^$PWD/||" | sort -u
 }
-tidy() { # the path-sensitive analyzer, ten times the rest, is for what ships
+# The path-sensitive analyzer takes ten times as long as the other checks, so it skips the tests.
+tidy() {
     printf '%s\n' "${chosen[@]}" | grep '\.c$' | grep -v '^tests/' | tidy_some ''
     printf '%s\n' "${chosen[@]}" | grep '^tests/.*\.c$' | tidy_some '-clang-analyzer-*'
 }
@@ -58,7 +62,8 @@ static() {
     rm "$findings.c"
     printf '%s\n' "${chosen[@]}" | grep -E '^(proxy|ctl|chaos|examples|tests/lib)/.*\.c$' | cppcheck_some
 }
-cppcheck_some() { # files on standard input
+# Runs cppcheck on the files listed on standard input.
+cppcheck_some() {
     xargs -r cppcheck --quiet --std=c11 --enable=warning,portability --inline-suppr \
         --suppressions-list=tests/lint/cppcheck.txt --template='{file}:{line}: {message} [{id}]' \
         --include=tests/lint/cppcheck.h -j "$(nproc)" -I. -D_GNU_SOURCE 2>&1
@@ -76,7 +81,8 @@ typescript() {
     { [ -z "${LINT_SINCE:-}" ] && git ls-files '*.ts' || git diff --name-only --diff-filter=d "$LINT_SINCE" -- '*.ts'
         git ls-files -o --exclude-standard '*.ts'; } | xargs -r $tools/eslint --config build/node/eslint.config.mjs
 }
-python() { # what ships is typed, too
+# Python files outside tests/ are also type-checked.
+python() {
     git ls-files '*.py' | xargs flake8 --max-line-length 100 2>&1
     git ls-files '*.py' | grep -v '^tests/' | xargs -n 1 mypy --strict --no-error-summary 2>&1
 }
@@ -88,8 +94,8 @@ check kinds kinds
 check sizes sizes
 check messages messages
 check shell shell
-! is_asked typescript || tests/npm-install.sh tests/browser/tools build/node || exit 1
-if is_asked typescript && [ -f build/node/skipped ]; then
+! is_selected typescript || tests/npm-install.sh tests/browser/tools build/node || exit 1
+if is_selected typescript && [ -f build/node/skipped ]; then
     echo "  lint  typescript   SKIPPED: $(cat build/node/skipped)"
 else
     check typescript typescript

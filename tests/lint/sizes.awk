@@ -1,6 +1,6 @@
-# Functions up to 70 lines, files up to 900 (aim at 400), comments up to 100 columns: all other lines
-# are the formatter's.
-# First file: exceptions, "<path>[:<function>] <reason>".
+# Limits functions to 70 lines, files to 900 lines (aim for 400), and comments to 100 columns.
+# clang-format limits the other lines. The first argument lists exceptions as "<path>[:<function>]
+# <reason>".
 BEGIN { function_max = 70; file_max = 900 }
 FNR == 1 { file_number++ }
 file_number == 1 { if ($0 !~ /^#/ && NF > 1) excepted[$1] = 1; next }
@@ -8,7 +8,8 @@ FNR == 1 { finish(); file = FILENAME; lines = 0; candidate = "" }
 { lines = FNR }
 /^ *(\/\*|\*)/ && length($0) > 100 {
     line = $0
-    gsub(/[\200-\277]/, "", line) # UTF-8: what follows a character's first byte
+    # UTF-8 continuation bytes take no column.
+    gsub(/[\200-\277]/, "", line)
     if (length(line) > 100)
         print FILENAME ":" FNR ": a comment of more than 100 columns"
 }

@@ -118,7 +118,7 @@ static void take_option(int option, struct load_options *options)
     }
 }
 
-/* Both are in one user namespace, or in none of their own. */
+/* Enters the user namespace of the two ends, if they have one. It must be the same for both. */
 static void join_ends(const struct load_options *options)
 {
     struct error error = {0};
@@ -153,7 +153,7 @@ void load_options_parse(int argc, char **argv, struct load_options *options)
     if (options->connect_port == 0)
         options->connect_port = options->listen_port;
     join_ends(options);
-    prctl(PR_SET_PDEATHSIG, SIGKILL); /* forgotten with another user namespace */
+    prctl(PR_SET_PDEATHSIG, SIGKILL); /* Entering a user namespace clears this setting. */
 }
 
 void load_thread(void *(*run)(void *), void *context)

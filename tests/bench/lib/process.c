@@ -9,7 +9,7 @@
 
 #include "tests/bench/lib/load.h"
 
-/* Reads a file of /proc/PID. False when the process is gone. */
+/* Reads a file in /proc/PID. Returns false if the process has ended. */
 static bool read_file(const char *pid, const char *name, char *text, size_t size)
 {
     char path[64];
@@ -33,10 +33,10 @@ static bool read_stat(const char *pid, struct process_stat *stat)
     char text[1024];
     if (!read_file(pid, "stat", text, sizeof(text)))
         return false;
-    char *at = strrchr(text, ')'); /* the name before it may hold anything */
+    char *at = strrchr(text, ')'); /* The process name may contain any character. */
     if (!at || strlen(at) < 4)
         return false;
-    at += 3; /* behind ") S": field 4 is the parent, 14 and 15 the times */
+    at += 3; /* Skip ") S". Field 4 is the parent, and fields 14 and 15 are the CPU times. */
     stat->pid = (pid_t)strtol(pid, NULL, 10);
     stat->parent = (pid_t)strtol(at, &at, 10);
     for (int field = 5; field < 14; field++)

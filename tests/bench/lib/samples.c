@@ -25,7 +25,7 @@ static int compare(const void *left, const void *right)
     return a < b ? -1 : a > b;
 }
 
-/* The smallest value that `permille` of all do not exceed, in us. */
+/* Returns a percentile in microseconds, by the nearest-rank method. */
 static double percentile_us(const struct samples *samples, size_t permille)
 {
     size_t rank = (samples->count * permille + 999) / 1000;

@@ -1,4 +1,4 @@
-/* Measured times, and their percentiles. */
+/* Collects measured times and prints their percentiles. */
 #ifndef SEVER_TESTS_BENCH_SAMPLES_H
 #define SEVER_TESTS_BENCH_SAMPLES_H
 
@@ -6,14 +6,15 @@
 #include <stdint.h>
 
 struct samples {
-    int64_t *values; /* ns; may be negative (early) */
+    int64_t *values; /* nanoseconds, which are negative for an early event */
     size_t count, capacity;
 };
 
-void samples_create(struct samples *samples, size_t capacity); /* for the rest of the program */
-void samples_add(struct samples *samples, int64_t value_ns);   /* above capacity: not kept */
-/* Prints "PREFIXp50_us 12.3" and so on, for p50, p99 and p99.9, the smallest and the largest. Sorts
- * the values; without any it ends the program. */
+void samples_create(struct samples *samples, size_t capacity); /* The memory is never freed. */
+/* Values beyond the capacity are dropped. */
+void samples_add(struct samples *samples, int64_t value_ns);
+/* Sorts the values, and prints p50, p99, p99.9, the minimum and the maximum as lines such as
+ * "PREFIXp50_us 12.3". Exits if there are no values. */
 void samples_print(struct samples *samples, const char *prefix);
 
 #endif

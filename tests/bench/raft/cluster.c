@@ -15,7 +15,7 @@
 #include "tests/bench/lib/load.h"
 #include "tests/bench/lib/process.h"
 
-enum { PATIENCE_S = 20 };
+enum { TIMEOUT_S = 20 };
 
 /* Runs a shell command, in which $0 is the server's program, and frees it. */
 static pid_t spawn(const struct cluster *cluster, struct text *command)
@@ -93,7 +93,7 @@ static bool try_once(const struct cluster *cluster, unsigned node, enum operatio
 static void wait_to_retry(uint64_t begin_ns)
 {
     errno = 0;
-    if (monotonic_now_ns() - begin_ns > PATIENCE_S * NS_PER_S)
+    if (monotonic_now_ns() - begin_ns > TIMEOUT_S * NS_PER_S)
         load_fail("the cluster does not serve requests");
     load_wait_until(monotonic_now_ns() + NS_PER_MS);
 }
