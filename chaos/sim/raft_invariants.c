@@ -458,7 +458,7 @@ static void check_read(struct raft_monitor *monitor, const struct raft_read *rea
     const struct node *node = monitor->node;
     bool confirms = monitor->before.role == RAFT_LEADER && !node->options->lease_reads;
     for (const struct request *request = node->first_request; request; request = request->next) {
-        if (request->kind != REQUEST_READ || request->state != REQUEST_ASKED ||
+        if (request->kind != REQUEST_READ || request->state != REQUEST_SENT ||
             request->batch != read->request)
             continue;
         if (read->index < tree->commit_count &&

@@ -351,7 +351,7 @@ static bool advance(const struct raftkv *raftkv, struct connection *connection)
         raftkv->outlet.answer(raftkv->outlet.context, connection->number,
                               bytes_get(&client->session.out), bytes_length(&client->session.out));
     bytes_consume(&client->session.out, bytes_length(&client->session.out));
-    return client_can_go_on(client, was_full);
+    return client_has_work(client, was_full);
 }
 
 /* True when that made new requests, or more can be answered. */
@@ -398,7 +398,7 @@ static bool turn(void *context, struct sim_time time, int *status)
             raft_monitor_apply(&raftkv->monitor);
         if (++rounds == ROUNDS_MAX)
             node_fail(node, "is stuck in a busy loop");
-        again = !node->ended && (respond_clients(raftkv) || node_can_go_on(node));
+        again = !node->ended && (respond_clients(raftkv) || node_has_work(node));
     }
     if (node->snapshots.busy && node->now_ns >= raftkv->job_due_ns)
         raftkv->job_due_ns = node->now_ns + 1 + random_next(&raftkv->random) % FILE_OPERATION_NS;

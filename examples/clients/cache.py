@@ -13,7 +13,7 @@ Cache = dict[int, tuple[float, Any]]  # maps a key to its expiry time and value
 caches: list[Cache] = [{}, {}]
 
 
-def ask(message: dict[str, Any]) -> dict[str, Any]:
+def forward(message: dict[str, Any]) -> dict[str, Any]:
     """Forwards a request to the client and returns its response."""
     assert client.stdin and client.stdout
     print(json.dumps(message), file=client.stdin, flush=True)
@@ -26,7 +26,7 @@ def read(kept: Cache, key: int, message: dict[str, Any]) -> dict[str, Any]:
     now = time.monotonic()
     if now < kept.get(key, (0, None))[0]:
         return {"type": "read_ok", "value": kept[key][1]}
-    answer = ask(message)
+    answer = forward(message)
     if answer["type"] == "read_ok":
         kept[key] = now + ttl, answer["value"]
     return answer
@@ -38,6 +38,6 @@ for cache, message in zip(itertools.cycle(caches), map(json.loads, sys.stdin)): 
         answer = read(cache, body["key"], message)
     else:
         cache.pop(body.get("key"), None)  # the other cache is not invalidated
-        answer = ask(message)
+        answer = forward(message)
     answer["in_reply_to"] = body["msg_id"]
     print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)

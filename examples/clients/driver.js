@@ -5,16 +5,16 @@ const lines = require('node:readline')
 
 const [host, port] = process.argv.slice(2)
 const server = net.connect({ host, port }).setEncoding('utf8')
-let said = ''; let heard // the partial response, and the callback that waits for it
+let received = ''; let onResponse // the partial response, and the callback that waits for it
 
 server.on('error', (error) => { console.error(error.message); process.exit(1) }) // sever restarts it
 server.on('data', (text) => {
-  said += text
-  const [head, value, end] = said.split('\r\n')
-  if (head[0] === '$' && head !== '$-1' ? end !== undefined : value !== undefined) heard(head[0] === '$' ? value || null : head)
+  received += text
+  const [head, value, end] = received.split('\r\n')
+  if (head[0] === '$' && head !== '$-1' ? end !== undefined : value !== undefined) onResponse(head[0] === '$' ? value || null : head)
 })
 const call = (...words) => new Promise((resolve) => {
-  said = ''; heard = resolve
+  received = ''; onResponse = resolve
   server.write(`*${words.length}\r\n` + words.map((word) => `$${`${word}`.length}\r\n${word}\r\n`).join(''))
 })
 

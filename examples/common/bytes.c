@@ -9,7 +9,7 @@
 
 #include "proxy/base/text.h"
 
-enum { BYTES_KEEP = 64 * 1024 }; /* an empty queue larger than this gives its memory back */
+enum { BYTES_KEEP = 64 * 1024 }; /* A larger buffer is freed when the queue becomes empty. */
 
 void bytes_make_room(struct bytes *bytes, size_t room)
 {

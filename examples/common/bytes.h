@@ -11,7 +11,7 @@
 
 struct bytes {
     uint8_t *data;
-    size_t start, end, capacity; /* content: data[start] to data[end - 1] */
+    size_t start, end, capacity; /* The content is data[start] to data[end - 1]. */
 };
 
 static inline size_t bytes_length(const struct bytes *bytes)
@@ -19,15 +19,17 @@ static inline size_t bytes_length(const struct bytes *bytes)
     return bytes->end - bytes->start;
 }
 
-/* The content; NULL is possible while empty. Valid until the next append or reserve. */
+/* Returns the content, which is valid until the next append or reserve. It may be NULL if the queue
+ * is empty. */
 static inline const uint8_t *bytes_get(const struct bytes *bytes)
 {
     return bytes->data ? bytes->data + bytes->start : NULL;
 }
 
-void bytes_make_room(struct bytes *bytes, size_t room); /* for bytes_reserve */
+/* This is the slow path of bytes_reserve. */
+void bytes_make_room(struct bytes *bytes, size_t room);
 
-/* Room for at least `room` bytes at the returned place; then bytes_commit what was filled. */
+/* Returns space for at least `room` more bytes. Call bytes_commit with the number written. */
 static inline uint8_t *bytes_reserve(struct bytes *bytes, size_t room)
 {
     if (bytes->capacity - bytes->end < room)
@@ -42,7 +44,8 @@ void bytes_append_format(struct bytes *bytes, const char *format, ...)
 void bytes_consume(struct bytes *bytes, size_t length);
 void bytes_free(struct bytes *bytes);
 
-/* Little endian, `count` bytes of value. Inline: with a constant count each is one move. */
+/* Appends the low `count` bytes of the value in little-endian order. It is inline so that a
+ * constant count compiles to one move. */
 static inline void bytes_append_number(struct bytes *bytes, uint64_t value, unsigned count)
 {
     uint64_t encoded = htole64(value);

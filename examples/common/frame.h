@@ -42,7 +42,8 @@ struct frame {
 void frame_write_hello(struct bytes *out, const char *name, const char *cluster,
                        const char *address);
 void frame_write_ack(struct bytes *out, uint64_t received);
-void frame_write_part(struct bytes *out, const void *part, size_t length); /* FRAME_PART_MAX */
+/* A part has at most FRAME_PART_MAX bytes. */
+void frame_write_part(struct bytes *out, const void *part, size_t length);
 
 /* Write the payload of any other frame between these two calls. */
 size_t frame_begin(struct bytes *out, enum frame_kind kind);

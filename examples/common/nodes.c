@@ -31,7 +31,7 @@ int nodes_add(const struct node_option *node, struct node_option *nodes, uint8_t
     return 0;
 }
 
-/* One NAME=HOST:PORT of so many bytes. */
+/* Parses one NAME=HOST:PORT. */
 static int parse_node(const char *text, size_t length, struct node_option *node,
                       struct error *error)
 {

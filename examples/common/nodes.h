@@ -14,14 +14,14 @@ enum node_link { NODE_LINK_DOWN, NODE_LINK_CONNECTING, NODE_LINK_UP };
 
 struct node_option {
     char name[NODE_NAME_MAX + 1];
-    struct address address; /* where it listens for its peers; of this node: not used */
+    struct address address; /* its address for peers, which is unused for the local node */
 };
 
-/* Takes the length bytes of text as a node's name: name holds NODE_NAME_MAX + 1. 0, or -EINVAL with
- * what to write instead, at the option place. The same of the next two. */
+/* Checks a node name and copies it to `name`, which has NODE_NAME_MAX + 1 bytes. `place` names the
+ * option in an error. All three functions return 0 or -EINVAL. */
 int nodes_parse_name(const char *text, size_t length, char *name, const char *place,
                      struct error *error);
-/* Adds the nodes of "NAME=HOST:PORT,..." to the *count that nodes (NODES_MAX) holds. */
+/* Parses "NAME=HOST:PORT,..." and appends the nodes to an array with room for NODES_MAX. */
 int nodes_parse(const char *text, struct node_option *nodes, uint8_t *count, struct error *error);
 int nodes_add(const struct node_option *node, struct node_option *nodes, uint8_t *count,
               struct error *error);

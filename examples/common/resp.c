@@ -16,7 +16,8 @@ bool resp_is_word(const struct resp_argument *argument, const char *word)
            strncasecmp((const char *)argument->bytes, word, argument->length) == 0;
 }
 
-/* Length of the line at bytes without its "\r\n" (or "\n"), *used with it; -1: not there yet. */
+/* Returns the length of the first line without its "\r\n" or "\n", or -1 if it is incomplete. *used
+ * includes the line ending. */
 static long find_line(const uint8_t *bytes, size_t length, size_t *used)
 {
     const uint8_t *end = length ? memchr(bytes, '\n', length) : NULL;
@@ -35,7 +36,7 @@ static int fail(const char **problem, const char *text)
     return -EINVAL;
 }
 
-/* "<prefix><number>\r\n": 1 with the value, 0: more bytes needed, -EINVAL. */
+/* Parses "<prefix><number>\r\n". Returns 1 on success, 0 if more bytes are needed, or -EINVAL. */
 static int parse_number(const uint8_t *bytes, size_t length, int64_t maximum, int64_t *value,
                         size_t *used)
 {
@@ -63,7 +64,7 @@ static bool is_blank(uint8_t byte)
     return byte == ' ' || (byte >= '\t' && byte <= '\r');
 }
 
-/* The value of a hexadecimal digit; 16: it is none. */
+/* Returns the value of a hexadecimal digit, or 16 for any other byte. */
 static unsigned hex_digit(uint8_t byte)
 {
     if (byte >= '0' && byte <= '9')
@@ -72,7 +73,7 @@ static unsigned hex_digit(uint8_t byte)
     return letter < 6 ? letter + 10 : 16;
 }
 
-/* What stands for one byte between double quotes: how many there are, at least 1. */
+/* Decodes one possibly escaped byte of a double-quoted word. Returns the number of bytes read. */
 static size_t unescape(const uint8_t *at, size_t left, uint8_t *byte)
 {
     static const char names[] = "nrtba", meanings[] = "\n\r\t\b\a";
@@ -88,8 +89,8 @@ static size_t unescape(const uint8_t *at, size_t left, uint8_t *byte)
     return 2;
 }
 
-/* One word from at on, its quotes taken off, to *out: how many bytes of the line it takes; 0 when a
- * quote is not closed, or closed within the word. */
+/* Copies one word to *out without its quotes. Returns the number of bytes read, or 0 if a quote is
+ * not closed or is closed in the middle of the word. */
 static size_t take_word(const uint8_t *at, size_t left, uint8_t **out)
 {
     uint8_t quote = 0;
@@ -138,7 +139,7 @@ static int parse_inline(const uint8_t *bytes, size_t length, struct resp_command
     }
 }
 
-/* One "$<length>\r\n<bytes>\r\n". */
+/* Parses "$<length>\r\n<bytes>\r\n". */
 static int parse_bulk(const uint8_t *bytes, size_t length, struct resp_argument *argument,
                       size_t *used, const char **problem)
 {
@@ -203,7 +204,7 @@ void resp_write_simple(struct bytes *out, const char *text)
     write_line(out, '+', text);
 }
 
-/* ":12", "$5" or "*3", and the end of the line. */
+/* Writes a line such as ":12", "$5" or "*3". */
 static void write_number(struct bytes *out, char kind, int64_t value)
 {
     char *line = (char *)bytes_reserve(out, TEXT_DECIMAL_MAX + 2);

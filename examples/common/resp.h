@@ -17,37 +17,38 @@ enum {
 };
 
 struct resp_argument {
-    const uint8_t *bytes; /* into the parsed buffer, or the command's words */
+    const uint8_t *bytes; /* This points into the input or into the command's `words`. */
     size_t length;
 };
 
 struct resp_command {
-    size_t count; /* 0: an empty line, to be skipped */
+    size_t count; /* This is 0 for an empty line, which the caller skips. */
     struct resp_argument arguments[RESP_ARGUMENTS_MAX];
-    uint8_t words[RESP_INLINE_MAX]; /* of an inline command, without their quotes */
+    uint8_t words[RESP_INLINE_MAX]; /* the unquoted words of an inline command */
 };
 
-bool resp_is_word(const struct resp_argument *argument, const char *word); /* in any case */
+bool resp_is_word(const struct resp_argument *argument, const char *word); /* It ignores case. */
 
-/* Takes one command off the front of length bytes. Returns 1 with *used bytes consumed, 0 when more
- * bytes are needed, -EINVAL with *problem (static text) when no command can begin like this: answer
- * and close, the stream can't be followed any more. */
+/* Parses the first command. Returns 1 and sets *used, or returns 0 if more bytes are needed. For
+ * invalid input it returns -EINVAL and sets *problem to static text. The caller must then respond
+ * and close the connection, because the next command cannot be found. */
 int resp_parse(const uint8_t *bytes, size_t length, struct resp_command *command, size_t *used,
                const char **problem);
 
-void resp_write_simple(struct bytes *out, const char *text); /* +OK */
+void resp_write_simple(struct bytes *out, const char *text); /* Writes a line such as "+OK". */
 void resp_write_integer(struct bytes *out, int64_t value);
 void resp_write_bulk(struct bytes *out, const void *bytes, size_t length);
-void resp_write_array(struct bytes *out, size_t count); /* its items follow */
-/* What the versions of the protocol write differently. */
+void resp_write_array(struct bytes *out, size_t count); /* The caller writes the items next. */
+/* These three types are encoded differently in RESP2 and RESP3. */
 void resp_write_null(struct bytes *out, unsigned protocol);
-void resp_write_map(struct bytes *out, size_t pairs, unsigned protocol); /* keys, values follow */
+/* Writes the header of a map. The caller writes its keys and values next. */
+void resp_write_map(struct bytes *out, size_t pairs, unsigned protocol);
 void resp_write_text(struct bytes *out, const void *bytes, size_t length, unsigned protocol);
-void resp_write_null_array(struct bytes *out); /* version 2: of an EXEC that did nothing */
-/* What follows out's first bytes is a whole answer of version 2: its nulls, and those of its items,
- * become those of protocol. */
+void resp_write_null_array(struct bytes *out); /* This is the RESP2 reply to an aborted EXEC. */
+/* Converts the nulls in a RESP2 reply, including those in arrays, to `protocol`. The reply must be
+ * complete and start at offset `before`. */
 void resp_translate_nulls(struct bytes *out, size_t before, unsigned protocol);
-/* "-" and the text, line breaks replaced by spaces. */
+/* Writes an error reply, with any line breaks replaced by spaces. */
 void resp_write_error(struct bytes *out, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 

@@ -205,7 +205,7 @@ static void respond_client(const struct call *call)
 {
     static const struct {
         const char *name;
-        size_t count; /* arguments after it */
+        size_t count; /* the number of arguments after the name */
     } known[] = {{"id", 0},      {"getname", 0},  {"setname", 1},
                  {"setinfo", 2}, {"no-evict", 1}, {"no-touch", 1}};
     const struct resp_argument *name = &call->arguments[0], *value = &call->arguments[1];

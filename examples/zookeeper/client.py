@@ -11,7 +11,7 @@ from kazoo.client import KazooClient  # type: ignore[import]
 from kazoo.exceptions import BadVersionError, NodeExistsError, NoNodeError  # type: ignore[import]
 from kazoo.handlers.threading import KazooTimeoutError  # type: ignore[import]
 
-PATIENCE = 2  # seconds to wait for a response from ZooKeeper
+TIMEOUT_S = 2  # seconds to wait for a response from ZooKeeper
 # These errors mean that the operation had no effect. Any other is code 0: unknown outcome.
 CODES = {RuntimeError: 11, NoNodeError: 20, NodeExistsError: 21, BadVersionError: 22}
 
@@ -22,7 +22,7 @@ def get_session(client: str) -> KazooClient:
 
     In a shared session, a blocked write would delay all reads behind it."""
     zk = KazooClient(sys.argv[1], timeout=4, connection_retry={"max_tries": -1, "max_delay": 1})
-    zk.start_async().wait(PATIENCE)
+    zk.start_async().wait(TIMEOUT_S)
     return zk
 
 
@@ -30,20 +30,20 @@ def read(zk: KazooClient, path: str) -> tuple[int, int]:
     """Returns this server's value and version. A sync first catches up with the leader."""
     try:
         if os.environ["SYNC"] == "1":
-            zk.sync_async(path).get(timeout=PATIENCE)
-        data, about = zk.get_async(path).get(timeout=PATIENCE)
+            zk.sync_async(path).get(timeout=TIMEOUT_S)
+        data, stat = zk.get_async(path).get(timeout=TIMEOUT_S)
     except KazooTimeoutError:
         raise RuntimeError("no answer to a read")
-    return int(data), about.version
+    return int(data), stat.version
 
 
 def write(zk: KazooClient, path: str, value: int, version: int = -1) -> None:
     """Writes if the znode has this version. -1 matches any version. Creates a missing znode."""
     data = str(value).encode()
     try:
-        zk.set_async(path, data, version).get(timeout=PATIENCE)
+        zk.set_async(path, data, version).get(timeout=TIMEOUT_S)
     except NoNodeError:
-        zk.create_async(path, data).get(timeout=PATIENCE)
+        zk.create_async(path, data).get(timeout=TIMEOUT_S)
 
 
 def do(zk: KazooClient, type: str, key: int = 0, value: int = 0, **more: int) -> dict[str, Any]:
@@ -70,12 +70,12 @@ def do(zk: KazooClient, type: str, key: int = 0, value: int = 0, **more: int) ->
 def answer(src: str, dest: str, body: dict[str, Any]) -> None:
     """Handles one request. Other requests run concurrently."""
     try:
-        said = {"type": "init_ok"} if body["type"] == "init" else do(get_session(src), **body)
+        response = {"type": "init_ok"} if body["type"] == "init" else do(get_session(src), **body)
     except Exception as error:
         text = str(error) or type(error).__name__
-        said = {"type": "error", "code": CODES.get(type(error), 0), "text": text}
-    said["in_reply_to"] = body["msg_id"]
-    print(json.dumps({"src": dest, "dest": src, "body": said}) + "\n", end="", flush=True)
+        response = {"type": "error", "code": CODES.get(type(error), 0), "text": text}
+    response["in_reply_to"] = body["msg_id"]
+    print(json.dumps({"src": dest, "dest": src, "body": response}) + "\n", end="", flush=True)
 
 
 with ThreadPoolExecutor(64) as pool:

@@ -13,7 +13,7 @@
 
 struct call {
     struct replica *replica;
-    const struct resp_argument *arguments; /* [0]: the key */
+    const struct resp_argument *arguments; /* The first argument is the key. */
     size_t count;
     unsigned protocol;
     uint64_t wall_ns;
@@ -21,13 +21,13 @@ struct call {
     struct replica_output *output;
 };
 
-enum { NUMBER_TEXT_MAX = 24, ITEM_OF_RESPONSE = 32 /* bytes around each */ };
+enum { NUMBER_TEXT_MAX = 24, ITEM_OF_RESPONSE = 32 /* the framing bytes of each item */ };
 
 static const struct resp_argument no_name;
 
 /* -------------------------------------------------------------------------------- reading --- */
 
-/* A decimal number as Redis takes it: no spaces, no plus, no leading zero. */
+/* Parses a decimal integer. Like Redis, it accepts no spaces, plus sign or leading zeros. */
 static bool parse_integer(const uint8_t *bytes, size_t length, int64_t *value)
 {
     bool negative = length > 0 && bytes[0] == '-';
@@ -45,7 +45,8 @@ static bool parse_integer(const uint8_t *bytes, size_t length, int64_t *value)
     return *value == number;
 }
 
-/* What was counted since somebody wrote or deleted it. *any: something was. */
+/* Returns the sum of the increments since the cell was last set or deleted. Sets *any if there were
+ * any. */
 static __int128 count_shares(const struct cell *cell, bool *any)
 {
     __int128 sum = 0;
@@ -59,14 +60,14 @@ static __int128 count_shares(const struct cell *cell, bool *any)
     return sum;
 }
 
-/* Two sides may have counted beyond 64 bits together. */
+/* The increments on the two sides of a partition can add up to more than 64 bits. */
 static int64_t clamp(__int128 number)
 {
     return number > INT64_MAX ? INT64_MAX : number < INT64_MIN ? INT64_MIN : (int64_t)number;
 }
 
-/* The value of a live cell: what was written, or that and what was counted besides. digits:
- * NUMBER_TEXT_MAX bytes. */
+/* Returns the value of a live cell, including any increments since it was set. `digits` must have
+ * room for NUMBER_TEXT_MAX bytes. */
 static struct resp_argument value_of(const struct cell *cell, char *digits)
 {
     bool counted;
@@ -101,7 +102,8 @@ static struct cell *find_key(const struct call *call)
     return table_find(&call->replica->table, &call->arguments[0]);
 }
 
-/* The cell of the key; NULL: it was never heard of. False: it is of another type, and answered. */
+/* Sets *key to the key's cell, or to NULL if it has none. If the key has another type, this writes
+ * an error response and returns false. */
 static bool find_typed(const struct call *call, enum item_kind kind, struct cell **key)
 {
     *key = find_key(call);
@@ -128,8 +130,8 @@ static bool is_gone(const struct share *share)
     return share->added == share->added_gone && share->taken == share->taken_gone;
 }
 
-/* Gives item, and in it whatever is counted in cell (NULL: nothing) is gone: as far as this replica
- * knows of it, and no further. */
+/* Applies the item, and marks the counts in `cell` as deleted. Increments that this replica has not
+ * seen survive. `cell` may be NULL. */
 static void change_and_clear(const struct call *call, struct item *item, const struct cell *cell)
 {
     struct bytes shares = {0};
@@ -178,7 +180,7 @@ static void delete_cell(const struct call *call, const struct cell *cell)
     change_and_clear(call, &item, cell);
 }
 
-/* True when it was there. */
+/* Returns true if the key existed. */
 static bool delete_key(const struct call *call, const struct cell *key)
 {
     if (!key || (!key->live && !key->live_members[ITEM_MEMBER] && !key->live_members[ITEM_FIELD]))
@@ -191,7 +193,7 @@ static bool delete_key(const struct call *call, const struct cell *key)
     return true;
 }
 
-/* Counts in this replica's own share. False: it has no room for that. */
+/* Adds the amount to this replica's share. Returns false if the share would overflow. */
 static bool count(const struct call *call, enum item_kind kind, const struct resp_argument *name,
                   const struct cell *cell, int64_t amount)
 {
@@ -217,7 +219,7 @@ static bool count(const struct call *call, enum item_kind kind, const struct res
     return true;
 }
 
-/* Answers with the sum, of a value or field (cell; NULL: there is none). */
+/* Increments a value or a hash field, and responds with the result. `cell` may be NULL. */
 static void increment(const struct call *call, enum item_kind kind,
                       const struct resp_argument *name, const struct cell *cell, int64_t amount)
 {
@@ -235,7 +237,7 @@ static void increment(const struct call *call, enum item_kind kind,
         resp_write_error(call->reply, "ERR increment or decrement would overflow");
         return;
     }
-    if (amount == 0 && !(cell && cell->live)) /* nothing can be counted, and yet it is there */
+    if (amount == 0 && !(cell && cell->live)) /* Adding 0 must still create the value. */
         set_value(call, kind, name, &(struct resp_argument){(const uint8_t *)"0", 1}, cell);
     resp_write_integer(call->reply, now);
 }
@@ -288,7 +290,7 @@ static void run_type(const struct call *call)
     resp_write_simple(call->reply, kind < ITEM_KINDS ? names[kind] : "none");
 }
 
-/* The last argument as an amount, negated for DECRBY. */
+/* Implements INCR, INCRBY, DECR and DECRBY. */
 static void increment_value(const struct call *call, bool negate)
 {
     struct cell *key;
@@ -316,8 +318,7 @@ static void run_decr(const struct call *call)
     increment_value(call, true);
 }
 
-/* An addition counts even when the member is there: somebody may be about to remove what was added
- * before. */
+/* An addition is recorded even if the member exists, so that it survives a concurrent removal. */
 static void run_sadd(const struct call *call)
 {
     struct cell *key;
@@ -376,7 +377,7 @@ static void run_scard(const struct call *call)
     count_members(call, ITEM_MEMBER);
 }
 
-/* The first live member of a kind from here on. */
+/* Returns the first live member of this kind at or after `member`, or NULL. */
 static const struct cell *next_member(const struct cell *member, enum item_kind kind)
 {
     while (member && !(member->kind == kind && member->live))
@@ -384,7 +385,7 @@ static const struct cell *next_member(const struct cell *member, enum item_kind 
     return member;
 }
 
-/* False: the answer would be too long, and that is answered. */
+/* Writes an error and returns false if the response would be too long. */
 static bool members_fit(const struct call *call, const struct cell *key, enum item_kind kind)
 {
     size_t bytes = 0;
@@ -398,7 +399,7 @@ static bool members_fit(const struct call *call, const struct cell *key, enum it
     return false;
 }
 
-/* By when they were added last; the same on all replicas that have the same. */
+/* Orders members by their latest addition. Replicas with the same state get the same order. */
 static int compare_members(const void *left, const void *right)
 {
     const struct cell *a = *(const struct cell *const *)left;
@@ -416,7 +417,7 @@ static void run_smembers(const struct call *call)
     const struct cell **members = memory_allocate_zeroed(count + 1, sizeof(const struct cell *));
     const struct cell *member = key ? next_member(key->members, ITEM_MEMBER) : NULL;
     for (; member; member = next_member(member->sibling, ITEM_MEMBER))
-        members[--at] = member; /* the newest come first: this is nearly sorted */
+        members[--at] = member; /* Reversing the newest-first list leaves it almost sorted. */
     qsort(members, count, sizeof(*members), compare_members);
     bytes_append_format(call->reply, "%c%u\r\n", call->protocol == 3 ? '~' : '*', count);
     for (uint32_t i = 0; i < count; i++)
@@ -489,15 +490,15 @@ static void run_dbsize(const struct call *call)
     resp_write_integer(call->reply, (int64_t)call->replica->table.keys);
 }
 
-/* -------------------------------------------------------------------------------- choosing --- */
+/* ------------------------------------------------------------------------------- dispatch --- */
 
 enum { ALL = RESP_ARGUMENTS_MAX - 1 };
 
 static const struct data_command {
     const char *name;
     size_t minimum, maximum; /* arguments, without the name */
-    size_t names;            /* how many of them, from the first on, are keys, members or fields */
-    bool grows;              /* may need more memory */
+    size_t names;            /* the number of leading arguments that are keys, members or fields */
+    bool grows;              /* whether the command can increase memory use */
     void (*run)(const struct call *call);
 } data_commands[] = {
     {"GET", 1, 1, 1, false, run_get},
@@ -531,7 +532,7 @@ static const struct data_command *find_command(const struct resp_argument *name)
     return NULL;
 }
 
-/* HSET's fields are every other argument. */
+/* Checks the lengths of keys, members and fields. In HSET, fields alternate with values. */
 static bool names_fit(const struct data_command *known, const struct call *call)
 {
     bool pairs = known->run == run_hset;

@@ -6,8 +6,8 @@
  *
  *   DIGEST  digest u64                            announces the digest of the whole table
  *   NEWS    items
- *   ASK     request u32, nodes u32 each           requests the digests of the nodes' children
- *   TELL    request u32, 16 digests u64 for each node
+ *   QUERY   request u32, nodes u32 each           requests the digests of the nodes' children
+ *   REPORT  request u32, 16 digests u64 for each node
  *   FETCH   request u32, leaves: number u16, cell count u32, (hash u64, digest u64) of each cell
  *                                                 requests the cells that are not listed
  *   GIVE    request u32, complete u8, items       has more to follow if complete is 0
@@ -25,16 +25,18 @@
 enum message_type {
     MESSAGE_DIGEST = 1,
     MESSAGE_NEWS,
-    MESSAGE_ASK,
+    MESSAGE_QUERY,
     MESSAGE_REPORT,
     MESSAGE_FETCH,
     MESSAGE_GIVE
 };
 
 enum {
-    SILENCE_GOSSIPS = 4,  /* a peer counts as reached for so many of them after it was heard */
-    PATIENCE_GOSSIPS = 8, /* for an answer; doubled each time that none comes ... */
-    PATIENCE_GOSSIPS_MAX = 1024, /* ... up to this */
+    /* A peer counts as reachable for this many gossip intervals after its last message. */
+    SILENCE_GOSSIPS = 4,
+    /* A request times out after this many intervals. Each timeout doubles the number. */
+    TIMEOUT_GOSSIPS = 8,
+    TIMEOUT_GOSSIPS_MAX = 1024,
     LEAF_LEVEL = TABLE_LEVELS - 1,
     FETCH_HEADER_BYTES = 6,
     LISTED_BYTES = 16
@@ -72,10 +74,11 @@ static struct bytes *begin_message(struct replica_output *output, uint8_t peer,
 
 static void end_walk(struct walk *walk)
 {
-    walk->count = walk->asked = 0;
+    walk->count = walk->requested = 0;
 }
 
-/* How many of the last nodes go into one request: all of one kind, leaves or others. */
+/* Returns how many pending tree nodes go into the next request. A request never mixes leaves with
+ * inner nodes. */
 static uint32_t choose_nodes(const struct walk *walk)
 {
     uint32_t chosen = 1;
@@ -101,25 +104,25 @@ static void list_leaf(const struct table *table, uint32_t leaf, struct bytes *ou
     }
 }
 
-static void ask_next(struct replica *replica, uint8_t number, uint64_t now_ns,
-                     struct replica_output *output)
+static void send_next_request(struct replica *replica, uint8_t number, uint64_t now_ns,
+                              struct replica_output *output)
 {
     struct walk *walk = &replica->peers[number].walk;
     if (walk->count == 0)
         return;
     uint32_t chosen = choose_nodes(walk), last = walk->count - 1;
     bool leaves = level_of(walk->nodes[last]) == LEAF_LEVEL;
-    struct bytes *out = begin_message(output, number, leaves ? MESSAGE_FETCH : MESSAGE_ASK);
+    struct bytes *out = begin_message(output, number, leaves ? MESSAGE_FETCH : MESSAGE_QUERY);
     bytes_append_number(out, ++walk->request, 4);
-    walk->asked = 0;
-    while (walk->asked < chosen && bytes_length(out) < PORTION_BYTES) {
-        uint32_t node = walk->nodes[last - walk->asked++];
+    walk->requested = 0;
+    while (walk->requested < chosen && bytes_length(out) < PORTION_BYTES) {
+        uint32_t node = walk->nodes[last - walk->requested++];
         if (leaves)
             list_leaf(&replica->table, index_of(node), out);
         else
             bytes_append_number(out, node, 4);
     }
-    walk->asked_ns = now_ns;
+    walk->requested_ns = now_ns;
 }
 
 static void compare(struct replica *replica, uint8_t number, uint64_t now_ns,
@@ -134,22 +137,22 @@ static void compare(struct replica *replica, uint8_t number, uint64_t now_ns,
     walk->repaired = false;
     walk->nodes[0] = node_of(0, 0);
     walk->count = 1;
-    ask_next(replica, number, now_ns, output);
+    send_next_request(replica, number, now_ns, output);
 }
 
 /* ------------------------------------------------------------------------------- messages --- */
 
 struct arrival {
     struct replica *replica;
-    uint8_t number; /* of the peer */
+    uint8_t number; /* the peer's number */
     struct peer *peer;
-    const uint8_t *at; /* what is left of the message */
+    const uint8_t *at; /* the unread rest of the message */
     size_t left;
     uint64_t now_ns;
     struct replica_output *output;
 };
 
-/* The caller has seen that there are as many bytes. */
+/* The caller must have checked that `count` bytes are left. */
 static uint64_t take_number(struct arrival *arrival, unsigned count)
 {
     uint64_t number = bytes_read_number(arrival->at, count);
@@ -175,7 +178,7 @@ static const char *take_digest(struct arrival *arrival)
     return NULL;
 }
 
-/* *changed counts items that brought something. */
+/* Merges the remaining items, and counts in *changed those that changed the table. */
 static const char *take_items(struct arrival *arrival, uint64_t *changed)
 {
     while (arrival->left) {
@@ -196,7 +199,7 @@ static const char *take_news(struct arrival *arrival)
     return take_items(arrival, &changed);
 }
 
-static const char *respond_ask(struct arrival *arrival)
+static const char *respond_query(struct arrival *arrival)
 {
     if (arrival->left < 4 || arrival->left % 4 || arrival->left > 4 + 4 * WALK_NODES)
         return "a request has an invalid length";
@@ -216,17 +219,17 @@ static const char *respond_ask(struct arrival *arrival)
     return NULL;
 }
 
-/* True when this is the answer to the request that is out. */
+/* Reads a request number, and returns true if it is that of the outstanding request. */
 static bool take_request(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
-    if (take_number(arrival, 4) != walk->request || walk->asked == 0)
+    if (take_number(arrival, 4) != walk->request || walk->requested == 0)
         return false;
-    walk->patience_ns = 0;
+    walk->timeout_ns = 0;
     return true;
 }
 
-/* Notes a child that differs, to be asked about next. */
+/* Queues a child for the next request if its digest differs from ours. */
 static void compare_child(struct arrival *arrival, uint32_t node, uint32_t child, uint64_t digest)
 {
     struct walk *walk = &arrival->peer->walk;
@@ -240,34 +243,35 @@ static void compare_child(struct arrival *arrival, uint32_t node, uint32_t child
     walk->nodes[walk->count++] = node_of(level, index);
 }
 
-/* With every other peer the walk begins at the other end: what one of them has given by then, the
- * next need not give again. */
+/* Handles the digests in a response. Walks with odd and even peers start at opposite ends of the
+ * tree, so that two peers rarely send the same data. */
 static const char *take_report(struct arrival *arrival)
 {
     struct walk *walk = &arrival->peer->walk;
-    uint32_t asked[WALK_NODES], count = walk->asked;
+    uint32_t requested[WALK_NODES], count = walk->requested;
     if (arrival->left < 4)
         return "a response has an invalid length";
     if (!take_request(arrival))
-        return NULL; /* late, or twice */
+        return NULL; /* The response is late or a duplicate. */
     if (level_of(walk->nodes[walk->count - 1]) == LEAF_LEVEL ||
         arrival->left != count * TABLE_FAN * 8)
         return "a response does not match its request";
     for (uint32_t i = 0; i < count; i++)
-        asked[i] = walk->nodes[--walk->count];
-    walk->asked = 0;
+        requested[i] = walk->nodes[--walk->count];
+    walk->requested = 0;
     for (uint32_t i = count * TABLE_FAN; i-- > 0;) {
         uint32_t node = i / TABLE_FAN, child = i % TABLE_FAN;
         if (arrival->number % 2)
             child = TABLE_FAN - 1 - child;
-        compare_child(arrival, asked[node], child,
+        compare_child(arrival, requested[node], child,
                       bytes_read_number(arrival->at + (node * TABLE_FAN + child) * 8, 8));
     }
-    ask_next(arrival->replica, arrival->number, arrival->now_ns, arrival->output);
+    send_next_request(arrival->replica, arrival->number, arrival->now_ns, arrival->output);
     return NULL;
 }
 
-/* Both lists are sorted by hash. Two cells with one hash are told whenever one of them is. */
+/* Returns whether the peer has listed a cell with this hash and digest. Both the cells and the list
+ * are sorted by hash, so *listed only moves forward. */
 static bool is_listed(const uint8_t **listed, const uint8_t *end, const struct cell *cell)
 {
     while (*listed < end && bytes_read_number(*listed, 8) < cell->hash)
@@ -279,7 +283,7 @@ static bool is_listed(const uint8_t **listed, const uint8_t *end, const struct c
     return false;
 }
 
-/* False: the message is full, and there is more. */
+/* Appends the leaf's cells that the peer lacks. Returns false if not all of them fit. */
 static bool give_leaf(struct arrival *arrival, uint32_t leaf, uint64_t count, struct bytes *out)
 {
     const uint8_t *listed = arrival->at, *end = arrival->at + count * LISTED_BYTES;
@@ -330,14 +334,14 @@ static const char *take_give(struct arrival *arrival)
     arrival->replica->repaired += repaired;
     if (problem || !answers)
         return problem;
-    /* An answer that brings nothing and is not complete would be given for ever. */
+    /* Don't repeat a request whose partial response changed nothing, or it would loop forever. */
     if (complete || repaired == 0)
-        walk->count -= walk->asked;
-    walk->asked = 0;
-    ask_next(arrival->replica, arrival->number, arrival->now_ns, arrival->output);
+        walk->count -= walk->requested;
+    walk->requested = 0;
+    send_next_request(arrival->replica, arrival->number, arrival->now_ns, arrival->output);
     walk->repaired = walk->repaired || repaired;
     for (uint8_t i = 0; walk->count == 0 && walk->repaired && i < REPLICA_PEERS_MAX; i++)
-        arrival->replica->peers[i].greet = true; /* all of them know an old digest */
+        arrival->replica->peers[i].greet = true; /* Every peer needs the new digest. */
     return NULL;
 }
 
@@ -346,7 +350,7 @@ const char *replica_receive(struct replica *replica, uint8_t peer, const uint8_t
 {
     static const char *(*const take[])(struct arrival *) = {
         [MESSAGE_DIGEST] = take_digest,  [MESSAGE_NEWS] = take_news,
-        [MESSAGE_ASK] = respond_ask,     [MESSAGE_REPORT] = take_report,
+        [MESSAGE_QUERY] = respond_query, [MESSAGE_REPORT] = take_report,
         [MESSAGE_FETCH] = respond_fetch, [MESSAGE_GIVE] = take_give,
     };
     assert(peer < replica->config.peer_count);
@@ -389,19 +393,19 @@ static void report_news(struct replica *replica, struct replica_output *output)
     bytes_consume(&replica->news, length);
 }
 
-static void give_up_late_answers(struct replica *replica, struct walk *walk, uint64_t now_ns)
+static void expire_request(struct replica *replica, struct walk *walk, uint64_t now_ns)
 {
     uint64_t gossip_ns = replica->config.gossip_ns;
-    if (walk->patience_ns == 0)
-        walk->patience_ns = PATIENCE_GOSSIPS * gossip_ns;
-    if (walk->asked == 0 || now_ns - walk->asked_ns < walk->patience_ns)
+    if (walk->timeout_ns == 0)
+        walk->timeout_ns = TIMEOUT_GOSSIPS * gossip_ns;
+    if (walk->requested == 0 || now_ns - walk->requested_ns < walk->timeout_ns)
         return;
     end_walk(walk);
-    if (walk->patience_ns < PATIENCE_GOSSIPS_MAX * gossip_ns)
-        walk->patience_ns *= 2;
+    if (walk->timeout_ns < TIMEOUT_GOSSIPS_MAX * gossip_ns)
+        walk->timeout_ns *= 2;
 }
 
-/* Since when all that are reached have had the same in each range. */
+/* Records for each key range since when all reachable peers have agreed on it. */
 static void note_agreement(struct replica *replica, uint64_t now_ns)
 {
     uint64_t own[REPLICA_RANGES], differences[REPLICA_RANGES] = {0};
@@ -425,7 +429,7 @@ void gossip_tick(struct replica *replica, uint64_t now_ns, struct replica_output
     report_news(replica, output);
     for (uint8_t i = 0; i < replica->config.peer_count; i++) {
         struct peer *peer = &replica->peers[i];
-        give_up_late_answers(replica, &peer->walk, now_ns);
+        expire_request(replica, &peer->walk, now_ns);
         if (due || peer->greet)
             bytes_append_number(begin_message(output, i, MESSAGE_DIGEST),
                                 table_digest(&replica->table, 0, 0), 8);

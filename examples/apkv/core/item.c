@@ -42,7 +42,7 @@ void item_write(struct bytes *out, const struct item *item)
     bytes_append(out, item->shares, item->share_count * ITEM_SHARE_BYTES);
 }
 
-/* A cursor; reading past the end marks it failed and gives 0. */
+/* A cursor over encoded bytes. Reading past the end sets `failed` and returns 0. */
 struct reader {
     const uint8_t *at;
     size_t left;
@@ -85,7 +85,7 @@ static void read_register(struct reader *reader, struct item *item)
         reader->failed = true;
 }
 
-static bool shares_make_sense(const struct item *item)
+static bool shares_are_valid(const struct item *item)
 {
     uint64_t last = 0;
     for (size_t i = 0; i < item->share_count; i++) {
@@ -114,7 +114,7 @@ size_t item_read(const uint8_t *bytes, size_t length, struct item *item)
     if (item->share_count <= ITEM_SHARES_MAX)
         item->shares = take(&reader, item->share_count * ITEM_SHARE_BYTES);
     if (reader.failed || kind >= ITEM_KINDS || !item->shares || (kind == ITEM_VALUE && name) ||
-        (item->stamp == 0 && item->share_count == 0) || !shares_make_sense(item))
+        (item->stamp == 0 && item->share_count == 0) || !shares_are_valid(item))
         return 0;
     return length - reader.left;
 }

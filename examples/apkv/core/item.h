@@ -22,36 +22,38 @@
 
 enum {
     ITEM_KEY_MAX = 1024,  /* bytes of a key */
-    ITEM_NAME_MAX = 1024, /* of a set's member or a hash's field */
+    ITEM_NAME_MAX = 1024, /* bytes of a set member or a hash field's name */
     ITEM_VALUE_MAX = RESP_BULK_MAX,
-    ITEM_SHARES_MAX = 4096, /* of a cell that has more, several items tell */
+    ITEM_SHARES_MAX = 4096, /* A cell with more shares is split into several items. */
     ITEM_SHARE_BYTES = 40,
     ITEM_BYTES_MAX =
         ITEM_KEY_MAX + ITEM_NAME_MAX + ITEM_VALUE_MAX + 64 + ITEM_SHARES_MAX * ITEM_SHARE_BYTES
 };
-#define ITEM_STAMP_MAX (UINT64_C(1) << 62) /* in the year 2116 */
+#define ITEM_STAMP_MAX (UINT64_C(1) << 62) /* Timestamps reach this limit in the year 2116. */
 
 enum item_kind {
-    ITEM_VALUE,  /* what a key is by itself: a text, a number, or a text and what was added to it */
-    ITEM_MEMBER, /* one member of the set of this key: there as its shares tell */
-    ITEM_FIELD,  /* one field of the hash of this key: as a value */
+    ITEM_VALUE,  /* the key's own value: a string, a counter, or a string plus increments */
+    ITEM_MEMBER, /* a set member, whose shares decide whether it is present */
+    ITEM_FIELD,  /* a hash field, which behaves like a value */
     ITEM_KINDS
 };
 
 struct share {
     uint64_t replica;
-    uint64_t added, taken;           /* counted up and down; of a member: how often it was added */
-    uint64_t added_gone, taken_gone; /* how much of that was there when somebody deleted it */
+    /* These are the sums of increments and decrements. For a set member, `added` counts
+     * additions. */
+    uint64_t added, taken;
+    uint64_t added_gone, taken_gone; /* the parts of those sums that have been deleted */
 };
 
 struct item {
     enum item_kind kind;
-    struct resp_argument key, name; /* name: of a member or field */
-    uint64_t stamp;                 /* of the register; 0: nothing is said of it */
+    struct resp_argument key, name; /* Only members and fields have a name. */
+    uint64_t stamp;                 /* the register's timestamp, or 0 if the item has no register */
     uint64_t writer;
     bool deleted;
     struct resp_argument value;
-    const uint8_t *shares; /* encoded, sorted by replica */
+    const uint8_t *shares; /* the encoded shares, sorted by replica */
     size_t share_count;
 };
 
@@ -59,8 +61,8 @@ void item_write(struct bytes *out, const struct item *item);
 void share_write(struct bytes *out, const struct share *share);
 struct share share_read(const uint8_t *at);
 
-/* Takes one item off the front of length bytes, into which it points: how many bytes it has, 0 when
- * they are none or say what no replica can. */
+/* Decodes the first item, which then points into `bytes`. Returns its size, or 0 if it is truncated
+ * or invalid. */
 size_t item_read(const uint8_t *bytes, size_t length, struct item *item);
 
 #endif

@@ -19,7 +19,8 @@ struct replica *replica_create(const struct replica_config *config, uint64_t now
     for (uint8_t i = 0; i < config->peer_count; i++) {
         struct walk *walk = &replica->peers[i].walk;
         walk->nodes = memory_allocate(WALK_MAX * sizeof(*walk->nodes));
-        walk->request = (uint32_t)config->identity; /* not what an earlier life has asked */
+        /* Avoid the request numbers that were used before a restart. */
+        walk->request = (uint32_t)config->identity;
     }
     table_create(&replica->table);
     return replica;
@@ -36,8 +37,8 @@ void replica_destroy(struct replica *replica)
     free(replica);
 }
 
-/* A vector clock: how many writes of each replica are known here. It is kept as a number to which
- * each adds its own writes, and so written down, sent and merged as any other. */
+/* The vector clock counts the known writes of each replica. It is stored as an ordinary counter
+ * under this key, so it is persisted, sent and merged like any other. */
 static const struct resp_argument vector_key = {(const uint8_t *)"apkv:clock", 10};
 
 void replica_write_clock(const struct replica *replica, struct bytes *out)
@@ -47,8 +48,8 @@ void replica_write_clock(const struct replica *replica, struct bytes *out)
         table_write_cell(vector, out);
 }
 
-/* Counts a write of this replica. The sum orders what knew of each other: whoever has seen a write
- * knows of all that its writer knew, and adds one to that. */
+/* Counts a local write and returns the sum of the vector clock. That sum respects causal order,
+ * because a replica that has seen a write has also seen its writer's clock. */
 static uint64_t count_write(struct replica *replica, struct replica_output *output)
 {
     const struct cell *vector = table_find(&replica->table, &vector_key);

@@ -27,29 +27,30 @@
 
 enum {
     REPLICA_PEERS_MAX = 8,
-    REPLICA_RANGES = 16,            /* of keys by their hashes, whose agreement is told */
+    REPLICA_RANGES = 16,            /* Agreement is reported for this many ranges of key hashes. */
     REPLICA_MESSAGE_MAX = 8 << 20,  /* bytes of one message */
-    REPLICA_CELLS_MAX = 1 << 24,    /* keys, members and fields, deleted ones included ... */
-    REPLICA_RESPONSE_MAX = 64 << 20 /* bytes of the answer to one command */
+    REPLICA_CELLS_MAX = 1 << 24,    /* keys, members and fields, including tombstones */
+    REPLICA_RESPONSE_MAX = 64 << 20 /* bytes of one response */
 };
-#define REPLICA_BYTES_MAX (UINT64_C(2) << 30) /* ... and what they take: then writes are refused */
+/* Writes that can add data are refused at this memory use, and at REPLICA_CELLS_MAX. */
+#define REPLICA_BYTES_MAX (UINT64_C(2) << 30)
 
 enum replica_clock {
-    REPLICA_CLOCK_HYBRID, /* a write is later than all that its replica has seen */
-    REPLICA_CLOCK_WALL,   /* a write is as late as the clock on the wall says */
-    REPLICA_CLOCK_VECTOR  /* the same as hybrid, by counting what it has seen */
+    REPLICA_CLOCK_HYBRID, /* A write is newer than everything that its replica has seen. */
+    REPLICA_CLOCK_WALL,   /* A write's timestamp is the wall-clock time. */
+    REPLICA_CLOCK_VECTOR  /* This gives the hybrid clock's guarantee by counting writes. */
 };
 
 struct replica_config {
-    uint64_t identity;  /* not 0; random, drawn at each start */
-    uint8_t peer_count; /* numbered from 0 */
-    uint64_t gossip_ns; /* between two comparisons with a peer */
+    uint64_t identity;  /* a nonzero random number, which is new for each start */
+    uint8_t peer_count; /* Peers are numbered from 0. */
+    uint64_t gossip_ns; /* the interval between comparisons with a peer */
     enum replica_clock clock;
 };
 
 struct replica_time {
-    uint64_t now_ns;  /* never goes back */
-    uint64_t wall_ns; /* since 1970; may do what it likes */
+    uint64_t now_ns;  /* monotonic time */
+    uint64_t wall_ns; /* Unix time, which may jump in either direction */
 };
 
 struct replica_message {
@@ -57,41 +58,44 @@ struct replica_message {
     struct bytes bytes;
 };
 
-/* Zero-initialise; the calls add; replica_output_clear empties. */
+/* Collects the output of a turn. Initialize it to zero, and empty it with replica_output_clear. */
 struct replica_output {
-    struct bytes changes; /* items, for replica_load */
-    bool promised;        /* a client of this turn was answered that it is done */
+    struct bytes changes; /* the items to persist, which replica_load reads back */
+    bool promised;        /* A response in this turn acknowledges a write. */
     struct replica_message *messages;
     size_t message_count, message_capacity;
 };
 
-void replica_output_clear(struct replica_output *output); /* keeps the memory of the lists */
+void replica_output_clear(struct replica_output *output); /* It keeps the lists' memory. */
 void replica_output_free(struct replica_output *output);
 
 struct replica;
 
 struct replica *replica_create(const struct replica_config *config, uint64_t now_ns);
-void replica_destroy(struct replica *replica); /* NULL is fine */
+void replica_destroy(struct replica *replica); /* It accepts NULL. */
 
-/* What was written down, in any order and repeated at will. -EBADMSG when it makes no sense. */
+/* Loads persisted changes, which may be reordered or repeated. Returns -EBADMSG if they are
+ * invalid. */
 int replica_load(struct replica *replica, const uint8_t *changes, size_t length);
 
-/* Runs a command on data and appends its answer: false when it is none. protocol: RESP 2 or 3. */
+/* Runs a data command and appends its response in RESP version `protocol` (2 or 3). Returns false
+ * for any other command. */
 bool replica_execute(struct replica *replica, const struct resp_command *command, unsigned protocol,
                      struct replica_time time, struct bytes *reply, struct replica_output *output);
 
-/* Takes a message of a peer. NULL, or what is wrong with it (static text): what came before the
- * mistake counts. */
+/* Handles a message from a peer. Returns NULL, or static text that describes why it is invalid.
+ * Items before the invalid part stay merged. */
 const char *replica_receive(struct replica *replica, uint8_t peer, const uint8_t *message,
                             size_t length, uint64_t now_ns, struct replica_output *output);
-/* A connection with this peer is new: what was under way is lost, and it is time to compare. */
+/* Call this for a new connection to a peer. It abandons the outstanding request and starts a new
+ * comparison. */
 void replica_meet(struct replica *replica, uint8_t peer);
 void replica_tick(struct replica *replica, uint64_t now_ns, struct replica_output *output);
 uint64_t replica_next_due_ns(const struct replica *replica);
 
-/* Everything that is known, in portions, to write it down anew: appends about `bytes` of changes
- * and moves *place, which begins as NULL; false when that was all. What changes meanwhile may be
- * missing: it has to be written down besides. */
+/* Saves the whole state in portions, for compaction. Each call appends about `bytes` of changes and
+ * advances *place, which starts as NULL. Returns false after the last portion. Changes made in the
+ * meantime may be missing, so the caller must persist those too. */
 bool replica_save(const struct replica *replica, const void **place, size_t bytes,
                   struct bytes *changes);
 
@@ -99,15 +103,17 @@ enum replica_peer_state { REPLICA_SILENT, REPLICA_DIFFERS, REPLICA_EQUAL };
 
 struct replica_status {
     enum replica_peer_state peers[REPLICA_PEERS_MAX];
-    uint8_t reached;                          /* peers that were heard of late */
-    uint8_t equal;                            /* of them, those with the same digests */
-    uint64_t agreed_since_ns[REPLICA_RANGES]; /* all that are reached; 0: they don't */
+    uint8_t reached; /* the number of peers that have sent a message recently */
+    uint8_t equal;   /* how many of those have our digest */
+    /* For each range, all reachable peers have agreed since this time. It is 0 while they
+     * differ. */
+    uint64_t agreed_since_ns[REPLICA_RANGES];
     uint64_t digest;
     size_t keys, cells, bytes;
-    uint64_t repaired; /* items that a comparison with a peer has brought */
+    uint64_t repaired; /* the number of items that anti-entropy has fetched */
 };
 
-/* As of the last tick. */
+/* Returns the status as of the last tick. */
 struct replica_status replica_get_status(const struct replica *replica, uint64_t now_ns);
 
 #endif

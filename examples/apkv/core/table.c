@@ -11,7 +11,7 @@
 
 enum {
     LEAF_SHIFT = 48,
-    LEAF_FIRST = 2, /* cells that there is room for at first */
+    LEAF_FIRST = 2, /* the initial capacity of a leaf, in cells */
     LEAF_LEVEL = TABLE_LEVELS - 1,
     BRANCH_LEAVES = TABLE_LEAVES / TABLE_BRANCHES,
     CELL_OVERHEAD = 32
@@ -28,7 +28,7 @@ struct leaf {
     uint64_t digest;
 };
 
-/* Where the digests of each level begin; the leaves have theirs. */
+/* These are the offsets of the levels in `digests`. Leaves store their own digests. */
 static const uint32_t level_start[TABLE_LEVELS] = {0, 1, 17, 273, 4369};
 
 static struct leaf *make_leaf(struct table *table, uint64_t number)
@@ -85,7 +85,7 @@ static const struct leaf *get_leaf(const struct table *table, uint64_t number)
     return leaves ? &leaves[number % BRANCH_LEAVES] : &empty;
 }
 
-/* The first slot whose hash is not below. */
+/* Returns the index of the first slot whose hash is at least `hash`. */
 static uint32_t search_leaf(const struct leaf *leaf, uint64_t hash)
 {
     return SORTED_SEARCH(at, 0, leaf->count, leaf->slots[at].hash < hash);
@@ -167,8 +167,8 @@ static int compare_values(const struct cell *cell, const struct item *item)
     return COMPARE(item->value.length, cell->value_length);
 }
 
-/* A clock that stands or goes back gives two writes of one replica the same stamp: then the values
- * decide, and not which of them came first. */
+/* If a clock stops or goes back, two writes of one replica can have the same timestamp. Their
+ * values then break the tie, so that the order of arrival does not matter. */
 static bool is_newer(const struct cell *cell, const struct item *item)
 {
     if (item->stamp != cell->stamp)
@@ -309,7 +309,7 @@ bool table_merge(struct table *table, const struct item *item)
     return true;
 }
 
-/* ------------------------------------------------------------------------------- telling --- */
+/* -------------------------------------------------------------------------------- reading --- */
 
 void table_write_cell(const struct cell *cell, struct bytes *out)
 {

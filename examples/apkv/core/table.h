@@ -19,15 +19,15 @@
 enum { TABLE_FAN = 16, TABLE_LEVELS = 5, TABLE_LEAVES = 65536, TABLE_BRANCHES = 256 };
 
 struct cell {
-    uint64_t hash, digest; /* digest 0: it has no state */
+    uint64_t hash, digest; /* The digest is 0 if the cell has no state. */
     enum item_kind kind;
-    bool live;                         /* there, for clients */
-    struct cell *key;                  /* of a member or field: the value cell of its key */
-    struct cell *members;              /* of a key: all its members and fields, through `sibling` */
+    bool live;                         /* whether clients can see it */
+    struct cell *key;                  /* For a member or field, this is its key's cell. */
+    struct cell *members;              /* a key's members and fields, linked by `sibling` */
     struct cell *sibling;              /* the next member or field of the same key */
-    struct cell *older;                /* all cells of a table, the newest first */
-    uint32_t live_members[ITEM_KINDS]; /* of a key, by their kind */
-    uint64_t stamp, writer;            /* the register; stamp 0: never written */
+    struct cell *older;                /* the next cell in the table's newest-first list */
+    uint32_t live_members[ITEM_KINDS]; /* a key's number of live members of each kind */
+    uint64_t stamp, writer;            /* The stamp is 0 if the register was never written. */
     bool deleted;
     uint8_t *value;
     uint32_t value_length, name_length;
@@ -37,7 +37,7 @@ struct cell {
     uint8_t name[]; /* the key, or the member's or field's own name */
 };
 
-/* Whether a client finds a value that was written. */
+/* Returns whether the register holds a value that clients can see. */
 static inline bool cell_is_written(const struct cell *cell)
 {
     return cell->stamp && !cell->deleted && cell->kind != ITEM_MEMBER;
@@ -46,31 +46,32 @@ static inline bool cell_is_written(const struct cell *cell)
 struct leaf;
 
 struct table {
-    struct leaf *branches[TABLE_BRANCHES]; /* each with as many leaves; NULL while all are empty */
-    uint64_t *digests;                     /* of all nodes above the leaves, level by level */
+    /* equal-sized arrays of leaves, allocated on first use */
+    struct leaf *branches[TABLE_BRANCHES];
+    uint64_t *digests; /* the digests of the inner nodes, level by level */
     struct cell *newest;
-    size_t cells, keys; /* keys: those that are there, for clients */
-    size_t bytes;       /* about what all of it takes */
+    size_t cells, keys; /* `keys` counts only those that clients can see. */
+    size_t bytes;       /* the approximate memory use */
 };
 
 void table_create(struct table *table);
 void table_destroy(struct table *table);
 
-/* True when that has changed something. */
+/* Returns true if the merge changed the table. */
 bool table_merge(struct table *table, const struct item *item);
 
-/* The value cell of a key; NULL when nothing was ever heard of it. */
+/* Returns the value cell of a key, or NULL if the key has never been seen. */
 struct cell *table_find(const struct table *table, const struct resp_argument *key);
 struct cell *table_find_member(const struct table *table, const struct cell *key,
                                enum item_kind kind, const struct resp_argument *name);
 
-/* All that is known of a cell, as one item or more. */
+/* Appends the cell's whole state as one or more items. */
 void table_write_cell(const struct cell *cell, struct bytes *out);
 
-/* Of node `index` of a level: 0 is the root, TABLE_LEVELS - 1 the leaves. */
+/* Returns the digest of a tree node. Level 0 is the root, and TABLE_LEVELS - 1 has the leaves. */
 uint64_t table_digest(const struct table *table, unsigned level, uint32_t index);
-/* The cells of a leaf with a state, from place *at on, which it moves; NULL: no more. Sorted by
- * hash. */
+/* Returns the leaf's next cell that has a state, in hash order, and advances *at. Returns NULL at
+ * the end. */
 const struct cell *table_next(const struct table *table, uint32_t leaf, size_t *at);
 
 #endif

@@ -19,7 +19,7 @@ int replica_end_turn(struct replica *replica, struct replica_turn *turn,
         turn->unsynced_ns = now_ns;
     if (waiting && !urgent && now_ns - turn->unsynced_ns < UNSYNCED_NS_MAX)
         return 0;
-    turn->unsynced_ns = 0; /* also when the journal has synced by itself */
+    turn->unsynced_ns = 0; /* The journal may already have synced by itself. */
     return waiting ? turn->sync(turn->context, error) : 0;
 }
 

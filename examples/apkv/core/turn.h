@@ -12,18 +12,18 @@
 struct replica_turn {
     void *context;
     void (*send)(void *context, const struct replica_message *message);
-    /* To the journal. Returns how many of its bytes are not synced. */
+    /* Adds changes to the journal, and returns its number of unsynced bytes. */
     size_t (*add)(void *context, const struct bytes *changes);
     int (*sync)(void *context, struct error *error);
-    uint64_t unsynced_ns; /* since when something waits to be synced; 0: nothing does */
+    uint64_t unsynced_ns; /* the time of the oldest unsynced change, or 0 */
 };
 
-/* Empties *output. 0: clients may be answered now; else what `sync` returned. last: the node is
- * about to stop, so nothing can wait. */
+/* Ends the turn and empties *output. Returns 0 if responses may now be sent, or the error from
+ * `sync`. Set `last` if the node is about to stop, so that everything is synced. */
 int replica_end_turn(struct replica *replica, struct replica_turn *turn,
                      struct replica_output *output, uint64_t now_ns, bool last,
                      struct error *error);
-/* When it wants a turn without input. */
+/* Returns when the replica needs its next turn if there is no input. */
 uint64_t replica_next_turn_ns(const struct replica *replica, const struct replica_turn *turn);
 
 #endif

@@ -99,7 +99,7 @@ static int sync_changes(void *context, struct error *error)
     return journal_sync(((struct apkv *)context)->journal, error);
 }
 
-/* True when there is more to do at once. */
+/* Returns true if there is more to do at once. */
 static bool finish_turn(struct apkv *apkv)
 {
     struct error error = {0};
@@ -124,7 +124,7 @@ static uint64_t next_deadline(const struct apkv *apkv)
 
 int apkv_run(struct apkv *apkv)
 {
-    bool again = true; /* the first turn only takes the time */
+    bool again = true; /* The first turn does not wait for an event. */
     apkv->turn = (struct replica_turn){
         .context = apkv, .send = send_message, .add = add_changes, .sync = sync_changes};
     while (!apkv->stop) {

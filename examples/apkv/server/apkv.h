@@ -11,11 +11,11 @@
 #include "examples/common/net/peers.h"
 
 enum {
-    APKV_CLIENTS_MAX = 4096,          /* fewer when the limit of descriptors is low */
-    APKV_CLIENT_OUTPUT_MAX = 1 << 20, /* unsent answers of one client: it is not read beyond */
-    APKV_PEER_QUEUE_MAX = 8 << 20,    /* bytes waiting for one peer: messages are dropped beyond */
-    /* Descriptors that clients must leave: peers both ways, standard streams, loop, journals,
-     * listeners, and some to spare. */
+    APKV_CLIENTS_MAX = 4096,          /* The open file limit can lower this. */
+    APKV_CLIENT_OUTPUT_MAX = 1 << 20, /* A client with more unsent bytes is not read from. */
+    APKV_PEER_QUEUE_MAX = 8 << 20,    /* Messages to a peer with more queued bytes are dropped. */
+    /* These are kept for peer connections in both directions, the standard streams, the loop, the
+     * journals and the listeners, with a few to spare. */
     APKV_DESCRIPTORS_RESERVED = INCOMING_MAX + REPLICA_PEERS_MAX + 24,
     APKV_EXIT_FAILED = 1,
     APKV_EXIT_USAGE = 2
@@ -30,8 +30,8 @@ struct apkv {
     struct journal *journal;
     uint64_t identity;
     uint64_t started_ns;
-    bool renewing;              /* the journal */
-    volatile sig_atomic_t stop; /* set by signals too */
+    bool renewing;              /* whether the journal is being compacted */
+    volatile sig_atomic_t stop; /* Signal handlers also set this. */
     int exit_code;
 
     struct connection_list clients;
@@ -42,7 +42,7 @@ struct apkv {
     uint64_t refused_messages, warned_ns; /* Invalid messages are logged at most once a second. */
 };
 
-/* Opens journal, sockets and core. On failure what was opened is closed. */
+/* Opens the journal, the sockets and the replica. After a failure, nothing remains open. */
 int apkv_open(struct apkv *apkv, const struct apkv_options *options, struct error *error);
 /* Runs until apkv->stop; returns the exit status. */
 int apkv_run(struct apkv *apkv);

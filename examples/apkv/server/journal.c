@@ -20,22 +20,23 @@
 
 enum {
     PATH_BYTES = 4096,
-    LOGS_MAX = 64,          /* found at a start: more than two only after as many crashes */
-    RENEW_BYTES = 64 << 20, /* a log below this is never renewed ... */
-    RENEW_TIMES = 3,        /* ... nor one below so many times of what the replica has */
-    COPY_BYTES = 1 << 20    /* in a turn */
+    /* Startup accepts this many logs. More than two exist only after repeated crashes. */
+    LOGS_MAX = 64,
+    RENEW_BYTES = 64 << 20, /* A smaller log is never compacted. */
+    RENEW_TIMES = 3,        /* The log must also be this many times the size of the data. */
+    COPY_BYTES = 1 << 20    /* Compaction copies this much in each turn. */
 };
 
 struct journal {
     const char *directory, *node;
-    struct replica *replica; /* while logs are read */
+    struct replica *replica; /* Logs are loaded into this replica at startup. */
     struct store *store, *older;
-    uint32_t numbers[LOGS_MAX]; /* of the logs that are there, the one in use is the last */
+    uint32_t numbers[LOGS_MAX]; /* the numbers of the existing logs, with the current one last */
     size_t count;
-    uint64_t index; /* of the last entry */
+    uint64_t index; /* the index of the last entry */
     size_t written, waiting;
     bool copying;
-    const void *place; /* what is copied next */
+    const void *place; /* the position from which compaction continues */
 };
 
 static const char *log_path(const struct journal *journal, uint32_t number, char *path)
@@ -51,7 +52,7 @@ static int skip_hard_state(void *context, uint64_t term, uint8_t vote)
     (void)context;
     (void)term;
     (void)vote;
-    return -EBADMSG; /* no journal has any */
+    return -EBADMSG; /* A journal never stores a hard state. */
 }
 
 static int load_entry(void *context, uint64_t index, const struct store_entry *entry)
@@ -120,8 +121,8 @@ static int find_logs(struct journal *journal, struct error *error)
     return 0;
 }
 
-/* The last one last: its end is where this node goes on. But locked first, so that who comes second
- * reads nothing. */
+/* Reads all logs. The newest one, which this node will append to, is opened first, so that a second
+ * process fails on its lock before reading anything. */
 static int read_logs(struct journal *journal, struct error *error)
 {
     int code = open_log(journal, journal->numbers[journal->count - 1], &journal->store, error);
@@ -206,7 +207,7 @@ int journal_sync(struct journal *journal, struct error *error)
     return store_sync(journal->store, error);
 }
 
-/* -------------------------------------------------------------------------------- renewing --- */
+/* ----------------------------------------------------------------------------- compaction --- */
 
 static int begin_next(struct journal *journal, struct error *error)
 {
@@ -232,19 +233,19 @@ static void remove_files(const char *directory)
     rmdir(directory);
 }
 
-/* A log without one of its files would keep the node from starting: so it loses its name first. */
+/* The log is renamed before it is deleted, because a partly deleted log would prevent startup. */
 static void remove_log(const struct journal *journal, uint32_t number)
 {
     char path[PATH_BYTES], removed[PATH_BYTES];
     snprintf(removed, sizeof(removed), "%s/removed", journal->directory);
-    remove_files(removed); /* what a crash has left there */
+    remove_files(removed); /* A crash may have left files there. */
     if (rename(log_path(journal, number, path), removed))
         log_warn("%s: can't remove %s: %s", journal->node, path, strerror(errno));
     else
         remove_files(removed);
 }
 
-/* Everything is in the last log, and durable. */
+/* Deletes the older logs. All data must be durable in the newest one. */
 static void end_copying(struct journal *journal)
 {
     store_close(journal->older);

@@ -12,19 +12,21 @@
 
 struct journal;
 
-/* Opens or creates directory for the node of this name, and gives replica all that is there.
- * Errors: -EBUSY another process has it; -EPERM it is another node's; -EBADMSG it is damaged. */
+/* Opens or creates the node's directory, and loads its content into the replica. Returns -EBUSY if
+ * another process has it open, -EPERM if it belongs to another node, or -EBADMSG if it is
+ * damaged. */
 int journal_open(const char *directory, const char *node, struct replica *replica,
                  struct journal **journal, struct error *error);
-void journal_close(struct journal *journal); /* what was not synced is lost. NULL is fine */
+/* Closes the journal, which may be NULL. Unsynced changes are lost. */
+void journal_close(struct journal *journal);
 
-/* Adds changes of the replica in memory. */
+/* Buffers the replica's changes in memory. */
 void journal_add(struct journal *journal, const struct bytes *changes);
-size_t journal_waiting_bytes(const struct journal *journal); /* added and not synced */
-/* Makes all of it durable. A failure is final: exit. */
+size_t journal_waiting_bytes(const struct journal *journal); /* Counts the unsynced bytes. */
+/* Makes all added changes durable. The caller must exit if this fails. */
 int journal_sync(struct journal *journal, struct error *error);
-/* Begins the next log when that is worth it, or copies a portion to it: to be called once in a
- * turn. True in *more while there is more to copy. A failure is final, too. */
+/* Starts a compaction if one is due, or copies the next portion. Call it once in each turn. It sets
+ * *more while there is more to copy. The caller must exit if this fails. */
 int journal_renew(struct journal *journal, const struct replica *replica, bool *more,
                   struct error *error);
 

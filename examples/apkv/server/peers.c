@@ -49,8 +49,8 @@ static void refuse_message(struct incoming *incoming, const char *problem)
         return;
     *warned_ns = now;
     log_warn("%s: message from %s dropped: %s (%llu so far)", apkv->options->common.id,
-             incoming->node == INCOMING_NOBODY ? "an unknown node"
-                                               : apkv->options->peers[incoming->node].name,
+             incoming->node == INCOMING_UNKNOWN ? "an unknown node"
+                                                : apkv->options->peers[incoming->node].name,
              problem, (unsigned long long)apkv->refused_messages);
 }
 

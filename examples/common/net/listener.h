@@ -7,19 +7,20 @@
 #include "proxy/base/error.h"
 #include "proxy/io/loop.h"
 
-struct listener { /* zero-initialise */
+struct listener { /* Initialize this to zero. */
     struct loop_watch watch;
-    struct loop_timer pause; /* armed while the socket is not watched */
+    struct loop_timer pause; /* This timer ends a pause in accepting. */
 };
 
-/* Listens on address; ready is called with &listener->watch when a connection waits. -errno. */
+/* Listens on the address, and calls `ready` with &listener->watch when a connection is waiting.
+ * Returns 0 or -errno. */
 int listener_open(struct listener *listener, struct loop *loop, const struct address *address,
                   loop_watch_fn ready, struct error *error);
-void listener_close(struct listener *listener); /* fine when it is not open */
+void listener_close(struct listener *listener); /* The listener need not be open. */
 
-/* Accepts one connection: its descriptor, or negative when there is none now: return to the loop.
- * When the process or the system is out of descriptors or memory, the connections wait in the
- * kernel and ready is not called for LISTENER_PAUSE_MS. */
+/* Accepts a connection and returns its descriptor. After a negative result, return to the event
+ * loop. If descriptors or memory run out, connections wait in the kernel, and `ready` is not called
+ * for LISTENER_PAUSE_MS. */
 int listener_accept(struct listener *listener);
 
 enum { LISTENER_PAUSE_MS = 100 };

@@ -40,7 +40,7 @@ static void drop_silent(struct peers *peers)
 {
     struct incoming *oldest = NULL;
     for (struct incoming *each = peers->first; each; each = each->next)
-        oldest = each->node == INCOMING_NOBODY ? each : oldest;
+        oldest = each->node == INCOMING_UNKNOWN ? each : oldest;
     if (peers->incoming_count >= INCOMING_MAX && oldest)
         close_incoming(oldest);
 }
@@ -48,13 +48,13 @@ static void drop_silent(struct peers *peers)
 static uint8_t find_node(struct peers *peers, const char *name)
 {
     if (strcmp(name, peers->options->id) == 0)
-        return INCOMING_NOBODY;
+        return INCOMING_UNKNOWN;
     if (peers->handler->identify)
         return peers->handler->identify(peers, name);
     for (uint8_t node = 0; node < peers->node_count; node++)
         if (strcmp(peers->nodes[node].name, name) == 0)
             return node;
-    return INCOMING_NOBODY;
+    return INCOMING_UNKNOWN;
 }
 
 /* Checks the first frame. Returns false if the connection must be closed. */
@@ -63,7 +63,7 @@ static bool take_hello(struct incoming *incoming, const struct frame *frame)
     struct peers *peers = incoming->peers;
     struct node_option *greeting = &incoming->greeting;
     const char *problem = NULL;
-    uint8_t node = INCOMING_NOBODY;
+    uint8_t node = INCOMING_UNKNOWN;
     if (frame->kind != FRAME_HELLO)
         problem = "it did not begin with a handshake";
     else if (frame->version != FRAME_VERSION)
@@ -73,7 +73,7 @@ static bool take_hello(struct incoming *incoming, const struct frame *frame)
     else if (nodes_parse_name(frame->name, strlen(frame->name), greeting->name, "", NULL) ||
              (frame->address[0] && address_parse(frame->address, &greeting->address, NULL)))
         problem = "its name or address is invalid";
-    else if ((node = find_node(peers, frame->name)) == INCOMING_NOBODY)
+    else if ((node = find_node(peers, frame->name)) == INCOMING_UNKNOWN)
         problem = "its name is not in --peers";
     if (problem) {
         log_warn("%s: connection from a node refused: %s", peers->options->id, problem);
@@ -105,7 +105,7 @@ static bool take_frames(struct incoming *incoming)
         if (code <= 0)
             return code == 0;
         incoming->received++;
-        if (!(incoming->node == INCOMING_NOBODY ? take_hello : handler->take)(incoming, &frame))
+        if (!(incoming->node == INCOMING_UNKNOWN ? take_hello : handler->take)(incoming, &frame))
             return false;
     }
 }
@@ -143,7 +143,7 @@ static void add_incoming(struct peers *peers, int fd)
     struct loop *loop = peers->loop;
     struct incoming *incoming = memory_allocate_zeroed(1, sizeof(*incoming));
     incoming->peers = peers;
-    incoming->node = INCOMING_NOBODY;
+    incoming->node = INCOMING_UNKNOWN;
     incoming->hello.fn = hello_is_late;
     if (loop_watch_add(loop, &incoming->watch, fd, EPOLLIN, incoming_ready)) {
         free(incoming);

@@ -10,9 +10,9 @@
 #include "proxy/base/random.h"
 
 enum {
-    PEERS_MAX = 32,       /* Node numbers are less than this. */
-    INCOMING_MAX = 32,    /* This includes connections that have not sent HELLO yet. */
-    INCOMING_NOBODY = 255 /* A connection belongs to this node until it has sent HELLO. */
+    PEERS_MAX = 32,        /* Node numbers are less than this. */
+    INCOMING_MAX = 32,     /* This includes connections that have not sent HELLO yet. */
+    INCOMING_UNKNOWN = 255 /* This marks a connection that has not sent HELLO yet. */
 };
 
 /* A connection that another node has dialled. */
@@ -48,7 +48,7 @@ struct peers_handler {
     void (*refuse)(struct incoming *incoming, const char *problem); /* Reports a damaged frame. */
     void (*connected)(struct dialer *dialer);
     /* The remaining functions are optional. */
-    /* Returns the number of a node that need not be listed, or INCOMING_NOBODY to refuse it. */
+    /* Returns the number of a node that need not be listed, or INCOMING_UNKNOWN to refuse it. */
     uint8_t (*identify)(struct peers *peers, const char *name);
     void (*greeted)(struct incoming *incoming);
     void (*acknowledged)(struct dialer *dialer, uint64_t received); /* The count is not set yet. */

@@ -24,7 +24,7 @@ struct sums {
     uint32_t powers[POWERS]; /* powers[k]: x to the power of 8 * 2^k, a shift by 2^k bytes */
 };
 
-/* a * b modulo the polynomial; the highest bit is the coefficient of x^0. */
+/* Returns a * b modulo the polynomial. The highest bit is the coefficient of x^0. */
 static uint32_t multiply(uint32_t a, uint32_t b)
 {
     uint32_t product = 0;
@@ -51,7 +51,7 @@ static uint32_t sum_before(const struct sums *sums, size_t end)
     return crc32c(sums->notes[end / STEP], sums->bytes + end / STEP * STEP, end % STEP);
 }
 
-/* crc32c(crc, bytes + begin, length) */
+/* Returns the same result as crc32c(crc, bytes + begin, length). */
 static uint32_t sum_range(const struct sums *sums, uint32_t crc, size_t begin, size_t length)
 {
     uint32_t shifted = crc ^ sum_before(sums, begin);
@@ -61,7 +61,7 @@ static uint32_t sum_range(const struct sums *sums, uint32_t crc, size_t begin, s
     return shifted ^ sum_before(sums, begin + length);
 }
 
-/* Batches are numbered one by one, and each takes room. */
+/* Batches have consecutive numbers and a minimum size, which bounds the number of a later one. */
 static bool can_follow(uint64_t later, uint64_t sequence, size_t bytes_between)
 {
     return later > sequence && later - sequence <= 2 + bytes_between / BATCH_HEADER_BYTES;

@@ -5,8 +5,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Where in bytes the first intact batch with a number above sequence begins; length when there is
- * none. Takes time in proportion to length, whatever the bytes are. */
+/* Returns the offset of the first intact batch whose number is above `sequence`, or `length` if
+ * there is none. It takes linear time for any input. */
 size_t search_later_batch(const uint8_t *bytes, size_t length, uint32_t salt, uint64_t sequence);
 
 #endif

@@ -44,7 +44,7 @@ enum {
     MAGIC_BYTES = sizeof(log_magic) - 1,
     SALTED_BYTES = MAGIC_BYTES + SALT_BYTES,
     FILE_HEADER_BYTES = SALTED_BYTES + 4,
-    PADDED_FROM_BYTES = 8 << 10, /* A smaller log is not worth it. */
+    PADDED_FROM_BYTES = 8 << 10, /* A smaller log is not padded. */
     PADDING_BYTES_MAX = 64 << 10,
 };
 

@@ -129,7 +129,7 @@ struct request *admin_begin(struct client *client, const struct resp_command *co
     } else if (parsed.change.address[0] && is_address_taken(node, &parsed.change)) {
         resp_write_error(&request->reply, "ERR another member has this address: remove it first");
     } else if (!node_refuses(node, &request->reply)) {
-        request->state = REQUEST_ASKED;
+        request->state = REQUEST_SENT;
         request->id = node->next_batch++;
         request->arrived_ns = node->now_ns;
         node->admin_commands = memory_allocate(sizeof(parsed));

@@ -293,7 +293,7 @@ void client_advance(struct client *client)
         client_take(client);
 }
 
-bool client_can_go_on(const struct client *client, bool was_full)
+bool client_has_work(const struct client *client, bool was_full)
 {
     return first_is_answered(client) ||
            (client->session.blocked && was_full && client_may_take_more(&client->session));

@@ -29,7 +29,7 @@ bool client_may_take_more(const struct session *session); /* Stop reading if thi
 void client_advance(struct client *client);
 /* Returns whether there is more to do at once, after all output has been sent. `was_full` says
  * that client_may_take_more was false before. */
-bool client_can_go_on(const struct client *client, bool was_full);
+bool client_has_work(const struct client *client, bool was_full);
 void client_note_response(struct client *client); /* One of its requests has been answered. */
 
 #endif

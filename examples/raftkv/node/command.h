@@ -11,37 +11,38 @@ struct data_command {
     enum request_kind kind;
     enum kv_operation operation;
     size_t minimum, maximum; /* arguments, without the name */
-    size_t keys;             /* how many of them are keys; 0: all */
+    size_t keys;             /* how many of them are keys, or 0 if all are */
 };
 
-const struct data_command *data_command_find(const struct resp_argument *name); /* or NULL */
-/* What is wrong with the arguments; NULL when nothing is. */
+/* Returns NULL for an unknown command. */
+const struct data_command *data_command_find(const struct resp_argument *name);
+/* Returns the error message for invalid arguments, or NULL. */
 const char *data_command_check(const struct data_command *known,
                                const struct resp_command *command);
-/* How many arguments, without the name, kv_encode wants. */
+/* Returns how many of the arguments after the name must be passed to kv_encode. */
 size_t data_command_count(const struct data_command *known, const struct resp_command *command);
 
-/* What a connection has said since WATCH or MULTI (transaction.c). */
+/* The state of a connection's transaction since WATCH or MULTI (transaction.c). */
 struct transaction {
-    bool open;   /* MULTI was said */
-    bool broken; /* something was refused that EXEC would have needed */
+    bool open;   /* MULTI has been received. */
+    bool broken; /* A command was refused, so EXEC must fail. */
     unsigned watched, queued, reads;
     struct bytes watches, commands; /* the arguments of KV_EXEC */
 };
 
-/* The command is an EXEC that has something to ask the log. */
+/* Returns whether the command is an EXEC that must go through the log. */
 bool transaction_is_complete(const struct transaction *transaction,
                              const struct resp_command *command);
-/* The bytes that the answer of its EXEC can have. */
+/* Returns the maximum size of the response to EXEC. */
 size_t transaction_reply_size(const struct transaction *transaction);
-/* A command that acts at once after MULTI, too: it is not to be queued. */
+/* Returns whether a command runs immediately, instead of being queued, after MULTI. */
 bool transaction_has_command(const struct resp_argument *name);
-/* Queues a command after MULTI, or refuses it; known: NULL when it has nothing to do with keys. */
+/* Queues or refuses a command after MULTI. `known` is NULL unless it is a data command. */
 void transaction_queue(struct transaction *transaction, const struct data_command *known,
                        const struct resp_command *command, struct bytes *reply);
-/* EXEC will be refused, when this is between it and MULTI. */
+/* Makes EXEC fail if a transaction is open. */
 void transaction_note_error(struct transaction *transaction);
-void transaction_end(struct transaction *transaction); /* and forgets what was watched */
+void transaction_end(struct transaction *transaction); /* It also unwatches all keys. */
 
 /* Responds to MULTI, EXEC, DISCARD, WATCH or UNWATCH. Returns false for any other command. */
 bool transaction_respond(struct node *node, struct transaction *transaction,

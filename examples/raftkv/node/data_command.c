@@ -6,7 +6,8 @@ static const struct data_command data_commands[] = {
     {"SET", REQUEST_WRITE, KV_SET, 2, 2, 1},
     {"DEL", REQUEST_WRITE, KV_DEL, 1, RESP_ARGUMENTS_MAX - 1, 0},
     {"INCR", REQUEST_WRITE, KV_INCR, 1, 1, 1},
-    {"INCRBY", REQUEST_WRITE, KV_INCR, 2, 2, 1}, /* redis-py's INCR; the log has none but by 1 */
+    /* redis-py sends INCR as INCRBY. The log supports only an amount of 1. */
+    {"INCRBY", REQUEST_WRITE, KV_INCR, 2, 2, 1},
     {"CAS", REQUEST_WRITE, KV_CAS, 3, 3, 1},
     {"APPEND", REQUEST_WRITE, KV_APPEND, 2, 2, 1},
 };

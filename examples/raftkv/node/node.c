@@ -338,10 +338,10 @@ void node_turn(struct node *node)
         shutdown_settle(node);
 }
 
-bool node_can_go_on(const struct node *node)
+bool node_has_work(const struct node *node)
 {
-    return node->applied_index < raft_commit_index(node->raft) || requests_can_go_on(node) ||
-           snapshot_can_go_on(node);
+    return node->applied_index < raft_commit_index(node->raft) || requests_has_work(node) ||
+           snapshot_has_work(node);
 }
 
 uint64_t node_next_due_ns(const struct node *node)

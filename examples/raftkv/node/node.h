@@ -5,7 +5,7 @@
  *   1. Call node_open. Load the persisted state with storage_open, and then call node_start.
  *   2. Call node_set_time, and then node_receive for messages and client_take for commands.
  *   3. End the turn with node_turn, and call client_advance for each dirty client. Repeat this
- *      while a client or node_can_go_on asks for another turn.
+ *      while a client or node_has_work asks for another turn.
  *   4. Continue with the next input, or at node_next_due_ns. */
 #ifndef RAFTKV_NODE_NODE_H
 #define RAFTKV_NODE_NODE_H
@@ -86,7 +86,7 @@ struct node {
     uint64_t worked_ns;           /* Its processing ends at this time. */
     uint32_t waiting_count, granted_count;
     uint64_t commands_processed;
-    uint64_t ask_again_ns;  /* After a rejection, requests wait until then or for a new leader. */
+    uint64_t retry_ns;      /* After a rejection, requests wait until then or for a new leader. */
     uint64_t look_again_ns; /* Unanswered read requests are checked at this time. */
     bool check_overwritten; /* The leader has changed while writes were open. */
     uint64_t large_ns;      /* A part of a large message was last in transit at this time. */
@@ -119,7 +119,7 @@ void node_note_part(struct node *node, uint8_t from);
 /* Submits the waiting requests and performs the core's actions. Check node->ended afterwards. */
 void node_turn(struct node *node);
 /* Returns whether another turn could do more work at once. */
-bool node_can_go_on(const struct node *node);
+bool node_has_work(const struct node *node);
 /* Returns when the node needs its next turn if there is no input. */
 uint64_t node_next_due_ns(const struct node *node);
 

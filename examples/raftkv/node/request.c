@@ -1,8 +1,8 @@
 /* Tracks each read and write from its command to its response.
  *
  *   any     QUEUED --worked on--> WAITING, with --work
- *   write   WAITING --propose--> ASKED --applied--> DONE with the result
- *   read    WAITING --ask-----> ASKED --granted--> GRANTED --applied--> READY --room--> DONE
+ *   write   WAITING --propose--> SENT --applied--> DONE with the result
+ *   read    WAITING --request--> SENT --granted--> GRANTED --applied--> READY --room--> DONE
  *
  * History checkers rely on the meaning of each error, so the state decides which one is
  * returned.
@@ -11,7 +11,7 @@
  * happen and never will. It waits for a leader for at most an election timeout, and not at all
  * if the node already knows that it cannot reach a majority.
  *
- * An ASKED write may be in some node's log, so it fails with UNKNOWN and is never proposed
+ * A SENT write may be in some node's log, so it fails with UNKNOWN and is never proposed
  * again. This happens as soon as the leader loses its majority or the follower loses its leader,
  * and at the latest after the request timeout. Two events remove the doubt. If the leader
  * reports that it did not append the write, or there was no connection, the write returns to
@@ -289,10 +289,10 @@ static void respond_unknown(struct node *node, struct request *request, const ch
 static bool knows_no_quorum(const struct node *node)
 {
     const struct raftkv_options *options = node->options;
-    uint64_t patience =
+    uint64_t wait_ns =
         node->had_quorum ? 2 * options->heartbeat_ns : 3 * options->election_timeout_ns;
     uint64_t lost = node->quorum_lost_ns;
-    return lost && node->now_ns - lost >= patience;
+    return lost && node->now_ns - lost >= wait_ns;
 }
 
 static void propose(struct node *node, struct request *request, struct raft_actions *actions)
@@ -301,17 +301,17 @@ static void propose(struct node *node, struct request *request, struct raft_acti
         .type = RAFT_EVENT_PROPOSE, .payload = request->payload, .request = request->id};
     request->index = 0;
     request->term = node->status.term;
-    set_state(node, request, REQUEST_ASKED);
+    set_state(node, request, REQUEST_SENT);
     node_step(node, event, actions);
 }
 
 /* Returns whether a leader can be reached, and how many bytes may be proposed in this turn. */
-static bool can_ask(const struct node *node, size_t *room)
+static bool can_reach_leader(const struct node *node, size_t *room)
 {
     uint8_t leader = node->status.leader;
     bool leads = leader == node->options->self;
     *room = 0;
-    if (leader == RAFT_NONE || node->now_ns < node->ask_again_ns)
+    if (leader == RAFT_NONE || node->now_ns < node->retry_ns)
         return false;
     if (!leads && !node_reaches(node, leader))
         return false;
@@ -319,29 +319,29 @@ static bool can_ask(const struct node *node, size_t *room)
     return true;
 }
 
-static void ask_for_index(struct node *node, uint64_t batch, struct raft_actions *actions)
+static void request_read_index(struct node *node, uint64_t batch, struct raft_actions *actions)
 {
     struct raft_event event = {.type = RAFT_EVENT_READ, .request = batch};
     node_step(node, event, actions);
 }
 
 /* Only a follower needs this, because a leader's own requests for a read index are never lost. */
-static void repeat_lost_asks(struct node *node, struct raft_actions *actions)
+static void repeat_lost_reads(struct node *node, struct raft_actions *actions)
 {
     uint64_t now = node->now_ns;
-    uint64_t patience = 2 * node->options->heartbeat_ns;
+    uint64_t wait_ns = 2 * node->options->heartbeat_ns;
     uint64_t repeated = 0;
     if (now < node->look_again_ns || node->status.leader == node->options->self)
         return;
     node->look_again_ns = now + node->options->heartbeat_ns;
     for (struct request *request = node->first_request; request; request = request->next) {
-        if (request->kind != REQUEST_READ || request->state != REQUEST_ASKED ||
-            now - request->asked_ns < patience)
+        if (request->kind != REQUEST_READ || request->state != REQUEST_SENT ||
+            now - request->sent_ns < wait_ns)
             continue;
         if (request->batch != repeated)
-            ask_for_index(node, request->batch, actions);
+            request_read_index(node, request->batch, actions);
         repeated = request->batch;
-        request->asked_ns = now;
+        request->sent_ns = now;
     }
 }
 
@@ -351,9 +351,9 @@ void requests_submit(struct node *node, struct raft_actions *actions)
     bool asks = false;
     size_t room;
     end_work(node);
-    bool can = can_ask(node, &room);
+    bool can = can_reach_leader(node, &room);
     if (can)
-        repeat_lost_asks(node, actions);
+        repeat_lost_reads(node, actions);
     struct request *next;
     for (struct request *request = node->first_request; request && node->waiting_count;
          request = next) {
@@ -366,8 +366,8 @@ void requests_submit(struct node *node, struct raft_actions *actions)
         } else if (can && request->kind == REQUEST_READ) {
             asks = true;
             request->batch = node->next_batch;
-            request->asked_ns = now;
-            set_state(node, request, REQUEST_ASKED);
+            request->sent_ns = now;
+            set_state(node, request, REQUEST_SENT);
         } else if (room > 0) {
             size_t length = request->payload->length;
             room -= length < room ? length : room;
@@ -375,25 +375,25 @@ void requests_submit(struct node *node, struct raft_actions *actions)
         }
     }
     if (asks)
-        ask_for_index(node, node->next_batch++, actions);
+        request_read_index(node, node->next_batch++, actions);
 }
 
-bool requests_can_go_on(const struct node *node)
+bool requests_has_work(const struct node *node)
 {
     size_t room;
-    return node->waiting_count > 0 && can_ask(node, &room) && room > 0;
+    return node->waiting_count > 0 && can_reach_leader(node, &room) && room > 0;
 }
 
 /* The node that was asked is not the leader. The next heartbeat will show which one is. */
 static void hold_back(struct node *node)
 {
-    node->ask_again_ns = node->now_ns + node->options->heartbeat_ns;
+    node->retry_ns = node->now_ns + node->options->heartbeat_ns;
 }
 
 void requests_note_proposal(struct node *node, const struct raft_proposal *proposal)
 {
     struct request *request = find_request(node, proposal->request);
-    if (!request || request->kind != REQUEST_WRITE || request->state != REQUEST_ASKED)
+    if (!request || request->kind != REQUEST_WRITE || request->state != REQUEST_SENT)
         return;
     switch (proposal->result) {
     case RAFT_PROPOSAL_APPENDED:
@@ -404,7 +404,7 @@ void requests_note_proposal(struct node *node, const struct raft_proposal *propo
         break;
     case RAFT_PROPOSAL_NO_LEADER:
         set_state(node, request, REQUEST_WAITING);
-        if (request->term == node->status.term) /* A former leader's rejection is no news. */
+        if (request->term == node->status.term) /* A former leader's rejection causes no delay. */
             hold_back(node);
         break;
     case RAFT_PROPOSAL_FULL:
@@ -420,7 +420,7 @@ void requests_note_read(struct node *node, const struct raft_read *read)
     if (!read->granted)
         hold_back(node);
     for (struct request *request = node->first_request; request; request = request->next) {
-        if (request->state != REQUEST_ASKED || request->kind != REQUEST_READ ||
+        if (request->state != REQUEST_SENT || request->kind != REQUEST_READ ||
             request->batch != read->request)
             continue;
         request->index = read->index;
@@ -446,11 +446,11 @@ void requests_note_transition(struct node *node, const struct raft_transition *t
     const char *why = transition->cause == RAFT_CAUSE_NO_QUORUM
                           ? "the leader lost its majority"
                           : "the leader that it was forwarded to stopped responding";
-    node->ask_again_ns = 0;
+    node->retry_ns = 0;
     struct request *next;
     for (struct request *request = node->first_request; request; request = next) {
         next = request->next;
-        if (request->state != REQUEST_ASKED)
+        if (request->state != REQUEST_SENT)
             continue;
         if (request->kind == REQUEST_READ)
             set_state(node, request, REQUEST_WAITING);
@@ -472,7 +472,7 @@ void requests_apply(struct node *node, uint64_t index, const struct raft_entry *
     struct request *request = NULL;
     if (length >= ORIGIN_BYTES && bytes_read_number(bytes, 8) == node->origin)
         request = find_request(node, bytes_read_number(bytes + 8, 8));
-    if (request && request->state != REQUEST_ASKED)
+    if (request && request->state != REQUEST_SENT)
         request = NULL;
     struct bytes *reply = request ? &request->reply : &ignored;
     size_t skip = length >= ORIGIN_BYTES ? ORIGIN_BYTES : length;
@@ -510,7 +510,7 @@ static bool settle_overwritten(struct node *node)
     struct request *next;
     for (struct request *request = node->first_request; request; request = next) {
         next = request->next;
-        if (request->kind != REQUEST_WRITE || request->state != REQUEST_ASKED)
+        if (request->kind != REQUEST_WRITE || request->state != REQUEST_SENT)
             continue;
         if (request->index && request->index <= node->skipped_index) {
             respond_unknown(node, request, "this node received a snapshot instead of its entry");
@@ -541,7 +541,7 @@ void requests_settle(struct node *node)
          request && request->state != REQUEST_QUEUED && now - request->arrived_ns >= timeout;
          request = next) {
         next = request->next;
-        if (request->kind == REQUEST_WRITE && request->state == REQUEST_ASKED)
+        if (request->kind == REQUEST_WRITE && request->state == REQUEST_SENT)
             respond_unknown(node, request, "the request timed out");
         else if (request->state == REQUEST_GRANTED)
             refuse_early(node, request);

@@ -18,7 +18,7 @@ enum request_kind { REQUEST_LOCAL, REQUEST_READ, REQUEST_WRITE };
 enum request_state {
     REQUEST_QUEUED,  /* It waits for its share of --work. */
     REQUEST_WAITING, /* It waits for a leader, and has not left the node. */
-    REQUEST_ASKED,   /* The write was proposed or forwarded, or a read index was requested. */
+    REQUEST_SENT,    /* The write was proposed or forwarded, or a read index was requested. */
     REQUEST_GRANTED, /* The read waits until its index is applied. */
     REQUEST_READY,   /* The read waits until its client has room for the response. */
     REQUEST_DONE     /* The reply is complete. */
@@ -35,7 +35,7 @@ struct request {
     uint64_t id;
     uint64_t arrived_ns;
     uint64_t batch;               /* A read shares this request for a read index, */
-    uint64_t asked_ns;            /* which was last sent at this time. */
+    uint64_t sent_ns;             /* which was last sent at this time. */
     uint64_t index;               /* This is the write's log index or the read index, or 0. */
     uint64_t term;                /* This is the term of the write's entry. */
     struct raft_payload *payload; /* This holds the origin and the command. */
@@ -80,6 +80,6 @@ void requests_note_snapshot(struct node *node, uint64_t index);
  * overwritten writes and requests that have timed out. */
 void requests_settle(struct node *node);
 /* Returns whether another turn could submit a request at once. */
-bool requests_can_go_on(const struct node *node);
+bool requests_has_work(const struct node *node);
 
 #endif

@@ -454,7 +454,7 @@ bool snapshot_advance(struct node *node)
     return false;
 }
 
-bool snapshot_can_go_on(const struct node *node)
+bool snapshot_has_work(const struct node *node)
 {
     const struct snapshots *snapshots = &node->snapshots;
     if (snapshots->trash)

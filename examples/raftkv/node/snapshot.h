@@ -71,7 +71,7 @@ void snapshot_request(struct node *node);
  * it has added actions, which must be performed at once. */
 bool snapshot_advance(struct node *node);
 /* Returns whether another turn could do more work at once. */
-bool snapshot_can_go_on(const struct node *node);
+bool snapshot_has_work(const struct node *node);
 
 /* Fills in the chunk of an InstallSnapshot message. Returns false if the node has failed. */
 bool snapshot_fill_chunk(struct node *node, const struct raft_message *message);

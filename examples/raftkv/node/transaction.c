@@ -68,7 +68,7 @@ bool transaction_has_command(const struct resp_argument *name)
     return false;
 }
 
-/* False when that is too much: the transaction is broken then. */
+/* If the transaction exceeds a limit, this marks it as broken and returns false. */
 static bool check_size(struct transaction *transaction, struct bytes *reply)
 {
     if (transaction->queued > RESP_ARGUMENTS_MAX)
@@ -138,7 +138,7 @@ static void respond_exec(struct transaction *transaction, const struct resp_comm
     transaction_end(transaction);
 }
 
-/* The version that was seen first is the one that counts. */
+/* A key that is watched twice keeps its first version. */
 static bool is_watched(const struct transaction *transaction, const struct resp_argument *key)
 {
     const uint8_t *watches = bytes_get(&transaction->watches);

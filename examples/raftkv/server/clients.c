@@ -29,7 +29,7 @@ static bool flush(struct connection *connection)
     struct client *client = (struct client *)connection->session;
     client_advance(client);
     bool was_full = !client_may_take_more(&client->session);
-    return connection_send(connection, client->first != NULL) && client_can_go_on(client, was_full);
+    return connection_send(connection, client->first != NULL) && client_has_work(client, was_full);
 }
 
 const struct connection_handler clients_handler = {open_client, close_client, take,

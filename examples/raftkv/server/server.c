@@ -147,7 +147,7 @@ static bool finish_turn(struct server *server)
     if (!server->node.ended)
         node_turn(&server->node);
     writer_start(&server->writer, &server->node);
-    return server->node.exit_code == 0 && (clients_flush(server) || node_can_go_on(&server->node));
+    return server->node.exit_code == 0 && (clients_flush(server) || node_has_work(&server->node));
 }
 
 int server_run(struct server *server)

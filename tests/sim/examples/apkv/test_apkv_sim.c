@@ -22,7 +22,7 @@
 #include "chaos/sim/apkv.h"
 #include "examples/apkv/core/item.h"
 #include "proxy/base/text.h"
-#include "tests/unit/examples/apkv/core/ask.h"
+#include "tests/unit/examples/apkv/core/run_line.h"
 
 #define WALL_START (UINT64_C(1700000000) * 1000 * MS)
 
@@ -37,18 +37,18 @@ enum {
     LEDGER_MAX = 200
 };
 
-/* What a wrong merge does with what comes; and a clock that knows nothing of others. */
+/* These are the planted bugs: three wrong merges and a wrong choice of clock. */
 enum broken {
     BROKEN_NOT,
-    BROKEN_SUM,     /* counters are added up, not compared */
-    BROKEN_ARRIVAL, /* the write that comes last wins, not the latest one */
-    BROKEN_REMOVAL, /* removing a member removes also what is added meanwhile */
-    BROKEN_CLOCK,   /* writes are as late as the machine's clock says */
+    BROKEN_SUM,     /* Shares are summed instead of taking their maximum. */
+    BROKEN_ARRIVAL, /* The last write to arrive wins, whatever its timestamp is. */
+    BROKEN_REMOVAL, /* Removing a member also removes concurrent additions. */
+    BROKEN_CLOCK,   /* Timestamps come from the wall clock. */
     BROKEN_COUNT
 };
 static const char *const broken_names[BROKEN_COUNT] = {"not", "sum", "arrival", "removal", "clock"};
 
-/* This is what has become of a write when its turn ends. */
+/* The outcome of a write at the end of its turn. */
 enum fate {
     FATE_OPEN, /* It is not on the disk, but peers may have it. */
     FATE_DONE
@@ -57,10 +57,10 @@ enum fate {
 struct node {
     struct world *world;
     unsigned index;
-    void *apkv; /* of sim_apkv; NULL while crashed */
+    void *apkv; /* the state of sim_apkv, or NULL while the node is down */
     struct bytes *journal;
-    size_t copy;          /* bytes of the journal that somebody has a copy of */
-    struct sim_time time; /* of its last command or turn */
+    size_t copy;          /* the length of the journal's last backup */
+    struct sim_time time; /* the time of its last command or turn */
 };
 
 struct world {
@@ -70,11 +70,11 @@ struct world {
     struct node nodes[NODES_MAX];
     int64_t counted[COUNTERS], open_added[COUNTERS], open_taken[COUNTERS];
     uint64_t added_by[MEMBERS], removed_by[MEMBERS]; /* the number of the last such write */
-    bool open[MEMBERS];                              /* an addition of it is */
-    unsigned before[LEDGER_MAX]; /* of entries, which was the last one then; 0: none */
+    bool open[MEMBERS];          /* whether an addition has an unknown outcome */
+    unsigned before[LEDGER_MAX]; /* for each entry, the last entry that its writer saw, or 0 */
     unsigned entries;
-    uint64_t writes, crashes, folders_lost;
-    unsigned count; /* of its nodes */
+    uint64_t writes, crashes, directories_lost;
+    unsigned count; /* the number of nodes */
     bool calm;      /* The faults are over. */
     bool crashing;  /* The present write is the last one of its process. */
     struct random_stream random;
@@ -82,7 +82,7 @@ struct world {
     char violation[256]; /* It is "" until there is one. */
 };
 
-#define tell(world, ...) sim_trace(sim_now(&(world)->sim.core), __VA_ARGS__)
+#define trace_event(world, ...) sim_trace(sim_now(&(world)->sim.core), __VA_ARGS__)
 #define VIOLATION(world, ...)                                                                      \
     ((world)->violation[0]                                                                         \
          ? 0                                                                                       \
@@ -93,10 +93,10 @@ static uint64_t below(struct world *world, uint64_t bound)
     return random_below(random_next(&world->random), bound);
 }
 
-static const char *ask_node(const struct node *node, const char *line)
+static const char *run_on_node(const struct node *node, const char *line)
 {
     struct replica_time time = {node->time.now_ns, (uint64_t)node->time.wall_ns};
-    return ask(sim_apkv_replica(node->apkv), time, sim_apkv_output(node->apkv), line);
+    return run_line(sim_apkv_replica(node->apkv), time, sim_apkv_output(node->apkv), line);
 }
 
 static struct replica_status status_of(const struct world *world, unsigned i)
@@ -106,7 +106,7 @@ static struct replica_status status_of(const struct world *world, unsigned i)
 
 /* -------------------------------------------------------------------------- a wrong merge --- */
 
-/* What the replica has of the share that an item brings. */
+/* Returns the node's own copy of a share in the item. */
 static struct share find_share(const struct node *node, const struct item *item, uint64_t replica)
 {
     struct share found = {.replica = replica};
@@ -135,7 +135,7 @@ static struct share break_share(const struct world *world, const struct node *no
                                 const struct item *item, struct share share)
 {
     if (world->calm || (world->broken != BROKEN_SUM && world->broken != BROKEN_REMOVAL))
-        return share; /* after the heal the nodes agree on the damage */
+        return share; /* The nodes can now converge on the wrong value. */
     struct share own = find_share(node, item, share.replica);
     if (world->broken == BROKEN_SUM && item->kind != ITEM_MEMBER) {
         share.added += own.added;
@@ -148,7 +148,7 @@ static struct share break_share(const struct world *world, const struct node *no
     return share;
 }
 
-/* Items from `at` on as a wrong merge would take them. */
+/* Rewrites the items from offset `at` on, to imitate a wrong merge. */
 static void break_items(const struct world *world, unsigned to, struct bytes *message, size_t at)
 {
     struct bytes changed = {0}, shares = {0};
@@ -180,9 +180,9 @@ static void break_merge(const struct world *world, unsigned to, struct bytes *me
         break_items(world, to, message, type == 2 ? 1 : 6);
 }
 
-/* ------------------------------------------------------------ around the simulator's apkv --- */
+/* ------------------------------------------------------------------ wrappers for sim_apkv --- */
 
-/* A node logs nothing else. */
+/* A node logs only when it refuses a message. */
 static void note_refusal(void *context, size_t node, uint64_t at_ns, const char *line)
 {
     struct world *world = context;
@@ -199,7 +199,7 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     node->index = (unsigned)setup->self;
     node->journal = sim_apkv_journal(disk);
     node->time = time;
-    tell(world, "n%u starts with %zu bytes", node->index + 1, bytes_length(node->journal));
+    trace_event(world, "n%u starts with %zu bytes", node->index + 1, bytes_length(node->journal));
     *started = node;
     return sim_apkv.start(setup, disk, time, &node->apkv, error);
 }
@@ -268,8 +268,8 @@ static void count_somewhere(struct world *world, unsigned i)
     char name[16], line[64];
     write_counter_name(counter, name, sizeof(name));
     snprintf(line, sizeof(line), "%s %s %d", counter < 2 ? "INCRBY" : "HINCRBY", name, (int)amount);
-    const char *answer = ask_node(&world->nodes[i], line);
-    tell(world, "n%u: %s -> %s", i + 1, line, answer);
+    const char *answer = run_on_node(&world->nodes[i], line);
+    trace_event(world, "n%u: %s -> %s", i + 1, line, answer);
     assert_int_equal(answer[0], ':');
     enum fate fate = perform(world, i);
     if (fate == FATE_DONE)
@@ -284,32 +284,32 @@ static void change_set(struct world *world, unsigned i)
     bool adds = below(world, 2);
     char line[32];
     snprintf(line, sizeof(line), "%s set m%u", adds ? "SADD" : "SREM", member);
-    const char *answer = ask_node(&world->nodes[i], line);
-    tell(world, "n%u: %s -> %s", i + 1, line, answer);
+    const char *answer = run_on_node(&world->nodes[i], line);
+    trace_event(world, "n%u: %s -> %s", i + 1, line, answer);
     enum fate fate = perform(world, i);
     world->open[member] |= adds && fate == FATE_OPEN;
     if (fate == FATE_DONE || (fate == FATE_OPEN && !adds))
         *(adds ? &world->added_by[member] : &world->removed_by[member]) = world->writes;
 }
 
-/* Somebody looks at a ledger, and adds to it. */
+/* Reads the ledger and adds an entry to it. */
 static void add_entry(struct world *world, unsigned i)
 {
     struct node *node = &world->nodes[i];
     if (world->entries + 1 == LEDGER_MAX)
         return;
-    const char *answer = ask_node(node, "SMEMBERS ledger");
+    const char *answer = run_on_node(node, "SMEMBERS ledger");
     const char *last = strrchr(answer, 'e');
     unsigned entry = ++world->entries;
     world->before[entry] = last ? (unsigned)strtoul(last + 1, NULL, 10) : 0;
     char line[32];
     snprintf(line, sizeof(line), "SADD ledger e%u", entry);
-    ask_node(node, line);
-    tell(world, "n%u: %s, behind e%u", i + 1, line, world->before[entry]);
+    run_on_node(node, line);
+    trace_event(world, "n%u: %s, behind e%u", i + 1, line, world->before[entry]);
     perform(world, i);
 }
 
-/* Of these only the agreement is checked. */
+/* Runs a random write. These keys are checked only for convergence. */
 static void change_anything(struct world *world, unsigned i)
 {
     static const char *const commands[] = {"SET k%u v%u",      "SET k%u %u",     "INCRBY n%u %u",
@@ -317,7 +317,7 @@ static void change_anything(struct world *world, unsigned i)
                                            "SREM t%u x%u",     "DEL t%u h%u",    "HSET h%u f %u",
                                            "HINCRBY h%u g %u", "HDEL h%u f g%u", "SET t%u %u"};
     char line[64];
-    /* the formats have two small numbers each */
+    /* Each format takes two small numbers. */
     const char *format = commands[below(world, sizeof(commands) / sizeof(commands[0]))];
     unsigned key = (unsigned)below(world, 3), value = (unsigned)below(world, 3);
     struct text text = {0};
@@ -329,8 +329,8 @@ static void change_anything(struct world *world, unsigned i)
     }
     snprintf(line, sizeof(line), "%s", text_get(&text));
     text_free(&text);
-    const char *answer = ask_node(&world->nodes[i], line);
-    tell(world, "n%u: %s -> %s", i + 1, line, answer);
+    const char *answer = run_on_node(&world->nodes[i], line);
+    trace_event(world, "n%u: %s -> %s", i + 1, line, answer);
     perform(world, i);
 }
 
@@ -380,9 +380,9 @@ static void stop(void *context)
     if (!world->calm && is_saved_elsewhere(world, node->index) && below(world, 2)) {
         node->copy = below(world, 2) ? node->copy : 0;
         cut_journal(node, node->copy);
-        world->folders_lost++;
-        tell(world, "n%u loses its directory, and %zu bytes are restored", node->index + 1,
-             node->copy);
+        world->directories_lost++;
+        trace_event(world, "n%u loses its directory, and %zu bytes are restored", node->index + 1,
+                    node->copy);
     } else if (!world->calm && below(world, 2)) {
         world->crashing = true;
         act_as_client(node, 0, NULL, 0, node->time);
@@ -455,13 +455,13 @@ static void heal(struct world *world, unsigned healed)
 
 /* --------------------------------------------------------------------------------- checks --- */
 
-/* The same answer of every node; it is returned. */
-static const char *ask_all(struct world *world, const char *line)
+/* Requires the same response from every node, and returns it. */
+static const char *query_all(struct world *world, const char *line)
 {
     static char first[4096];
     for (unsigned i = 0; i < world->count; i++) {
         struct node *node = &world->nodes[i];
-        const char *answer = ask_node(node, line);
+        const char *answer = run_on_node(node, line);
         if (i == 0)
             snprintf(first, sizeof(first), "%s", answer);
         else if (strcmp(first, answer) != 0)
@@ -477,7 +477,7 @@ static void check_counters(struct world *world)
         char name[16], line[32];
         write_counter_name(counter, name, sizeof(name));
         snprintf(line, sizeof(line), "%s %s", counter < 2 ? "GET" : "HGET", name);
-        const char *answer = ask_all(world, line), *digits = strchr(answer, ' ');
+        const char *answer = query_all(world, line), *digits = strchr(answer, ' ');
         int64_t value = digits ? strtoll(digits, NULL, 10) : 0;
         int64_t more = value - world->counted[counter];
         if (more < world->open_taken[counter] || more > world->open_added[counter])
@@ -491,7 +491,7 @@ static void check_sets(struct world *world)
     for (unsigned member = 0; member < MEMBERS; member++) {
         char line[32];
         snprintf(line, sizeof(line), "SISMEMBER set m%u", member);
-        bool there = strcmp(ask_all(world, line), ":1") == 0;
+        bool there = strcmp(query_all(world, line), ":1") == 0;
         if (!there && world->added_by[member] > world->removed_by[member])
             VIOLATION(world, "sets: m%u was added last, and is gone", member);
         if (there && !world->added_by[member] && !world->open[member])
@@ -502,7 +502,8 @@ static void check_sets(struct world *world)
 static void check_order(struct world *world)
 {
     unsigned place[LEDGER_MAX] = {0}, count = 0;
-    for (const char *at = strchr(ask_all(world, "SMEMBERS ledger"), 'e'); at; at = strchr(at, 'e'))
+    for (const char *at = strchr(query_all(world, "SMEMBERS ledger"), 'e'); at;
+         at = strchr(at, 'e'))
         place[strtoul(++at, NULL, 10)] = ++count;
     for (unsigned entry = 1; entry <= world->entries; entry++)
         if (place[entry] && place[entry] < place[world->before[entry]])
@@ -520,25 +521,25 @@ static void check_answers(struct world *world)
             size_t length = strcspn(lines[i], "%");
             text_append(&line, "%.*s%u", (int)length, lines[i], key);
             text_append(&line, "%s", lines[i][length] ? lines[i] + length + 2 : "");
-            ask_all(world, text_get(&line));
+            query_all(world, text_get(&line));
             text_free(&line);
         }
     }
-    ask_all(world, "DBSIZE");
+    query_all(world, "DBSIZE");
 }
 
-/* Who has seen all additions removes for good, on every node. */
+/* A removal by a node that has seen all additions must take effect on every node. */
 static void check_removal(struct world *world)
 {
     struct node *node = &world->nodes[0];
-    ask_node(node, "SREM set m0 m1 m2 m3 m4 m5");
+    run_on_node(node, "SREM set m0 m1 m2 m3 m4 m5");
     sim_node_wake(&world->sim.core.nodes[0]);
     heal(world, world->count);
-    if (!world->violation[0] && strcmp(ask_all(world, "SCARD set"), ":0") != 0)
+    if (!world->violation[0] && strcmp(query_all(world, "SCARD set"), ":0") != 0)
         VIOLATION(world, "sets: something is left after all was removed");
 }
 
-/* Plays one seed. True: nothing was violated. */
+/* Runs one seed, and returns true if there was no violation. */
 static bool play(unsigned count, uint64_t seed, enum broken broken, struct world **out)
 {
     struct world *world = memory_allocate_zeroed(1, sizeof(*world));
@@ -597,13 +598,13 @@ static void all_seeds_hold(unsigned count)
                      (unsigned long long)seed);
         writes += world->writes;
         crashes += world->crashes;
-        directories += world->folders_lost;
+        directories += world->directories_lost;
         free_world(world);
     }
     print_message("%u nodes: %llu seeds, %llu writes, %llu crashes, %llu folders lost\n", count,
                   (unsigned long long)seeds, (unsigned long long)writes,
                   (unsigned long long)crashes, (unsigned long long)directories);
-    assert_compare(writes, >, 50 * seeds); /* there was something to agree on, and to survive */
+    assert_compare(writes, >, 50 * seeds); /* Check that the runs had enough writes and faults. */
     assert_compare(crashes, >, seeds);
     assert_compare(directories, >, seeds / 20);
 }
@@ -620,7 +621,7 @@ static void five_nodes_converge(void **state)
     all_seeds_hold(5);
 }
 
-static void the_same_seed_plays_the_same(void **state)
+static void the_same_seed_gives_the_same_run(void **state)
 {
     (void)state;
     struct world *first, *second;
@@ -668,7 +669,7 @@ static int repeat(char **argv)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_same_seed_plays_the_same),
+        cmocka_unit_test(the_same_seed_gives_the_same_run),
         cmocka_unit_test(three_nodes_converge),
         cmocka_unit_test(five_nodes_converge),
         cmocka_unit_test(a_broken_merge_is_found),

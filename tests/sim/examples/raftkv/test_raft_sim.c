@@ -142,7 +142,7 @@ static void the_correct_server_passes(void **state)
             sum.answered += outcome.answered;
             sum.role_changes += outcome.role_changes;
         }
-        /* There was something to survive, and the cluster did some work. */
+        /* Check that the runs had enough faults, elections and completed operations. */
         assert_compare(sum.steps, >, 10 * seeds);
         assert_compare(sum.role_changes, >, 4 * variant->nodes * seeds);
         assert_compare(sum.answered, >, 100 * seeds);

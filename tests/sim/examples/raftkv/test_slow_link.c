@@ -1,11 +1,9 @@
-/* Large entries over slow links, under virtual time: no election, and reads go on.
+/* Checks that large entries on slow links neither cause an election nor block reads.
  *
- * Theory of operation
- *
- * Three nodes in the simulator, with 10 Mbit/s from each to each. A sender does what the server's
- * connections do: a message that is in_order goes in parts of 16 KiB, those that aren't have their
- * turn between two parts, and each part that arrives is a sign of life for both ends. 1 MB takes
- * 0.8 s, nearly three election timeouts. */
+ * Three simulated nodes are connected at 10 Mbit/s, so 1 MB takes 0.8 s, which is nearly three
+ * election timeouts. The senders imitate the server. An in_order message is sent in parts of 16
+ * KiB, and other messages go between the parts. Each delivered part shows both ends that the other
+ * is alive. */
 #include "tests/sim/examples/sim.h"
 
 #include "chaos/sim/raft_disk.h"
@@ -26,11 +24,11 @@ struct queue {
     size_t count;
 };
 
-/* What one node has for another. The network gets as many bytes, a part at a time. */
+/* The messages from one node to another. The network carries the same number of bytes, in parts. */
 struct outbox {
     struct queue quick, ordered;
-    struct queue *now; /* of which a part is on its way; NULL: none is */
-    size_t gone;       /* of the first ordered message */
+    struct queue *now; /* the queue that has a part in flight, or NULL */
+    size_t gone;       /* the bytes sent so far of the first ordered message */
 };
 
 struct world {
@@ -39,7 +37,7 @@ struct world {
     struct raft_actions actions;
     struct outbox outboxes[NODES][NODES];
     unsigned elections;
-    struct raft_read read; /* the last that was granted */
+    struct raft_read read; /* the last read that was granted */
 };
 
 static size_t size_of(const struct raft_message *message)
@@ -109,7 +107,7 @@ static void show_life(struct world *world, size_t to, size_t from)
     step(world, to, &event);
 }
 
-/* ---- the core as a simulator's system; context: the simulator's node ---- */
+/* -------------------- the Raft core as a simulated system, with a sim_node as its context --- */
 
 static struct world *world_of(const struct sim_node *node)
 {
@@ -232,8 +230,8 @@ static void propose(struct world *world, unsigned node)
     raft_payload_release(event.payload);
 }
 
-/* One after the other, each through another node: a follower hands its own to the leader first. */
-static void large_entries_cost_no_election(void **state)
+/* The nodes take turns to propose an entry. A follower first has to forward it to the leader. */
+static void large_entries_cause_no_election(void **state)
 {
     struct world *world = *state;
     for (unsigned i = 0; i < 2 * NODES; i++) {
@@ -253,7 +251,7 @@ static void many_large_entries_arrive_once(void **state)
     uint64_t before = raft_commit_index(world->rafts[leader_of(world)]);
     for (unsigned i = 0; i < COUNT; i++)
         propose(world, leader_of(world));
-    run(world, COUNT * 800); /* what the link needs for their bytes alone */
+    run(world, COUNT * 800); /* The link needs this long for the payloads alone. */
     assert_compare(raft_commit_index(world->rafts[leader_of(world)]), <, before + COUNT);
     run(world, COUNT * 50);
     assert_int_equal(raft_commit_index(world->rafts[leader_of(world)]), before + COUNT);
@@ -277,7 +275,7 @@ static void reads_do_not_wait_for_large_entries(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        LINK_TEST(large_entries_cost_no_election),
+        LINK_TEST(large_entries_cause_no_election),
         LINK_TEST(many_large_entries_arrive_once),
         LINK_TEST(reads_do_not_wait_for_large_entries),
     };

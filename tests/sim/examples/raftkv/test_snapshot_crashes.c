@@ -311,7 +311,7 @@ static void run_until_idle(void)
     struct node *node = &fixture.node;
     for (unsigned idle = 0; idle < 2 && !node->ended;) {
         turn(1);
-        idle = snapshot_job(node) || node_can_go_on(node) ? 0 : idle + 1;
+        idle = snapshot_job(node) || node_has_work(node) ? 0 : idle + 1;
     }
 }
 

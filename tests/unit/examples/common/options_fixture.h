@@ -1,4 +1,4 @@
-/* What the tests of raftkv's and apkv's options share. */
+/* Provides shared helpers for the option tests of raftkv and apkv. */
 #ifndef SEVER_TESTS_OPTIONS_FIXTURE_H
 #define SEVER_TESTS_OPTIONS_FIXTURE_H
 
@@ -12,12 +12,12 @@
 static enum options_action action;
 static struct error error;
 
-/* Of the program: words are its arguments, with a space between. */
+/* Each test file defines this to parse space-separated arguments for its program. */
 static int parse(const char *words);
 
 enum { WORDS_MAX = 32 };
 
-/* Returns how many there are in argv (WORDS_MAX), the program's name included. */
+/* Splits the words into argv, which has room for WORDS_MAX. Returns argc. */
 static inline int split_words(const char *words, char **argv)
 {
     static char copy[512], name[] = "program";
@@ -54,7 +54,7 @@ static inline void assert_mistakes(const struct mistake *mistakes, size_t count)
     }
 }
 
-static void common_mistakes_say_where_and_what(void **state)
+static void invalid_common_options_are_reported(void **state)
 {
     (void)state;
     static const struct mistake mistakes[] = {
@@ -79,7 +79,7 @@ static void common_mistakes_say_where_and_what(void **state)
     assert_mistakes(mistakes, sizeof(mistakes) / sizeof(mistakes[0]));
 }
 
-/* What both understand, as the first words of a line. */
+/* Both programs accept these options. */
 #define COMMON_WORDS                                                                               \
     "--peers n3=127.0.0.3:17000,n2=127.0.0.2:17000,n1=127.0.0.1:17000 --id n2 --data /d "          \
     "--bind 127.0.0.2 -p 7000 --log-level debug "

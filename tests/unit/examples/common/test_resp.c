@@ -11,14 +11,14 @@
 
 static struct resp_command command;
 
-/* From memory of exactly this size, so that a sanitizer sees every byte too far. */
+/* Parses a copy with no spare room, so that a sanitizer detects an overread. */
 static int parse(const char *text, size_t length, size_t *used, const char **problem)
 {
     uint8_t *copy = memory_allocate(length ? length : 1);
     memcpy(copy, text, length);
     int code = resp_parse(copy, length, &command, used, problem);
     for (size_t i = 0; code == 1 && length && copy[0] == '*' && i < command.count; i++)
-        command.arguments[i].bytes = /* into text, which outlives this */
+        command.arguments[i].bytes = /* Point into `text`, because the copy is freed. */
             (const uint8_t *)text + (command.arguments[i].bytes - copy);
     free(copy);
     return code;
@@ -29,7 +29,7 @@ static void expect(const char *text, size_t count, const char *const *words)
     size_t used = 0;
     const char *problem = NULL;
     for (size_t length = 0; length < strlen(text); length++)
-        assert_int_equal(parse(text, length, &used, &problem), 0); /* every prefix: more needed */
+        assert_int_equal(parse(text, length, &used, &problem), 0); /* Every prefix is incomplete. */
     assert_int_equal(parse(text, strlen(text), &used, &problem), 1);
     assert_int_equal(used, strlen(text));
     assert_int_equal(command.count, count);
@@ -62,7 +62,7 @@ static void inline_commands_are_parsed(void **state)
     expect("   \n", 0, NULL);
 }
 
-/* The right answers are those of redis-server. */
+/* The expected results come from redis-server. */
 static void inline_words_are_quoted_as_in_redis(void **state)
 {
     (void)state;
@@ -91,7 +91,7 @@ static void inline_words_are_quoted_as_in_redis(void **state)
     }
 }
 
-static void a_pipeline_is_taken_one_by_one(void **state)
+static void pipelined_commands_are_parsed_one_at_a_time(void **state)
 {
     (void)state;
     const char *text = "*1\r\n$4\r\nPING\r\nGET x\r\n*1\r\n$4\r\nQUIT\r\n";
@@ -105,7 +105,7 @@ static void a_pipeline_is_taken_one_by_one(void **state)
     assert_int_equal(at, strlen(text));
 }
 
-static void nonsense_is_refused_with_a_reason(void **state)
+static void malformed_commands_are_refused_with_a_reason(void **state)
 {
     (void)state;
     static const char *const cases[] = {
@@ -129,7 +129,7 @@ static void nonsense_is_refused_with_a_reason(void **state)
     }
 }
 
-static void sizes_are_bounded(void **state)
+static void command_sizes_are_limited(void **state)
 {
     (void)state;
     size_t used = 0;
@@ -180,7 +180,7 @@ static void replies_are_written(void **state)
     bytes_free(&out);
 }
 
-static void version_3_has_types_of_its_own(void **state)
+static void maps_texts_and_nulls_differ_in_resp3(void **state)
 {
     (void)state;
     static const char *const wanted[] = {"*4\r\n$2\r\nhi\r\n$-1\r\n$1\r\nx\r\n$-1\r\n",
@@ -223,7 +223,7 @@ static void nulls_inside_an_array_are_translated(void **state)
     bytes_free(&out);
 }
 
-static void bytes_are_a_queue(void **state)
+static void the_byte_queue_keeps_its_order(void **state)
 {
     (void)state;
     struct bytes queue = {0};
@@ -247,13 +247,13 @@ int main(void)
         cmocka_unit_test(commands_are_parsed),
         cmocka_unit_test(inline_commands_are_parsed),
         cmocka_unit_test(inline_words_are_quoted_as_in_redis),
-        cmocka_unit_test(a_pipeline_is_taken_one_by_one),
-        cmocka_unit_test(nonsense_is_refused_with_a_reason),
-        cmocka_unit_test(sizes_are_bounded),
+        cmocka_unit_test(pipelined_commands_are_parsed_one_at_a_time),
+        cmocka_unit_test(malformed_commands_are_refused_with_a_reason),
+        cmocka_unit_test(command_sizes_are_limited),
         cmocka_unit_test(replies_are_written),
-        cmocka_unit_test(version_3_has_types_of_its_own),
+        cmocka_unit_test(maps_texts_and_nulls_differ_in_resp3),
         cmocka_unit_test(nulls_inside_an_array_are_translated),
-        cmocka_unit_test(bytes_are_a_queue),
+        cmocka_unit_test(the_byte_queue_keeps_its_order),
     };
     return cmocka_run_group_tests_name("examples/common/resp", tests, NULL, NULL);
 }

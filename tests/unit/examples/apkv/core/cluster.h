@@ -1,9 +1,8 @@
-/* Replicas side by side under virtual time: what one sends, the others get at the next step, unless
- * it is cut. */
+/* Runs several replicas in virtual time. Messages arrive at the next step unless `cut` is set. */
 #ifndef SEVER_TESTS_APKV_CLUSTER_H
 #define SEVER_TESTS_APKV_CLUSTER_H
 
-#include "tests/unit/examples/apkv/core/ask.h"
+#include "tests/unit/examples/apkv/core/run_line.h"
 
 #include <stdbool.h>
 
@@ -16,10 +15,10 @@ struct cluster {
     unsigned count;
     struct replica *replicas[CLUSTER_MAX];
     struct replica_output outputs[CLUSTER_MAX];
-    int64_t skew_ns[CLUSTER_MAX]; /* of their clocks on the wall */
-    bool cut;                     /* nothing arrives */
+    int64_t skew_ns[CLUSTER_MAX]; /* the offsets of the wall clocks */
+    bool cut;                     /* whether all messages are dropped */
     uint64_t now_ns;
-    uint64_t bytes, messages; /* that arrived */
+    uint64_t bytes, messages; /* These count the delivered traffic. */
     size_t largest;
 };
 
@@ -43,14 +42,14 @@ static inline void cluster_end(struct cluster *cluster)
     }
 }
 
-static inline const char *cluster_ask(struct cluster *cluster, unsigned i, const char *line)
+static inline const char *cluster_run(struct cluster *cluster, unsigned i, const char *line)
 {
     uint64_t wall_ns = CLUSTER_WALL_NS + cluster->now_ns + (uint64_t)cluster->skew_ns[i];
     struct replica_time time = {.now_ns = ++cluster->now_ns, .wall_ns = wall_ns};
-    return ask(cluster->replicas[i], time, &cluster->outputs[i], line);
+    return run_line(cluster->replicas[i], time, &cluster->outputs[i], line);
 }
 
-/* Everybody's turn ends, and what they send arrives. True when something did. */
+/* Ends each replica's turn and delivers its messages. Returns true if any were delivered. */
 static inline bool cluster_turn(struct cluster *cluster)
 {
     struct replica_output sent[CLUSTER_MAX] = {{.promised = false}};
@@ -78,7 +77,7 @@ static inline bool cluster_turn(struct cluster *cluster)
     return any;
 }
 
-/* Lets them compare a few times, and speak until nothing is left to say. */
+/* Runs four gossip rounds, each until no messages are left. */
 static inline void cluster_settle(struct cluster *cluster)
 {
     for (unsigned i = 0; i < 4; i++) {

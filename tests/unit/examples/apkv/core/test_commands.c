@@ -17,10 +17,10 @@ static int end_cluster(void **state)
     return 0;
 }
 
-/* The nodes' answers, in their order. */
+/* Runs a command on one node and checks its response. */
 static void expect(unsigned node, const char *line, const char *answer)
 {
-    const char *got = cluster_ask(&cluster, node, line);
+    const char *got = cluster_run(&cluster, node, line);
     if (strcmp(got, answer) != 0)
         fail_msg("%s: %s, expected %s", line, got, answer);
 }
@@ -31,7 +31,7 @@ static void expect_all(const char *line, const char *answer)
         expect(i, line, answer);
 }
 
-static void answers_are_those_of_redis(void **state)
+static void responses_match_redis(void **state)
 {
     (void)state;
     static const char *const lines[][2] = {
@@ -86,7 +86,7 @@ static void answers_are_those_of_redis(void **state)
         expect(0, lines[i][0], lines[i][1]);
 }
 
-static void what_cannot_be_done_says_so(void **state)
+static void invalid_commands_get_error_responses(void **state)
 {
     (void)state;
     static const char *const lines[][2] = {
@@ -114,14 +114,14 @@ static void what_cannot_be_done_says_so(void **state)
     expect(0, "SET least -9223372036854775808", "+OK");
     uint64_t digest = replica_get_status(cluster.replicas[0], cluster.now_ns).digest;
     for (size_t i = 0; i < sizeof(lines) / sizeof(lines[0]); i++) {
-        const char *answer = cluster_ask(&cluster, 0, lines[i][0]);
+        const char *answer = cluster_run(&cluster, 0, lines[i][0]);
         if (answer[0] != '-' || !strstr(answer, lines[i][1]))
             fail_msg("%s: %s", lines[i][0], answer);
     }
     assert_int_equal(replica_get_status(cluster.replicas[0], cluster.now_ns).digest, digest);
 }
 
-static void names_have_a_limit(void **state)
+static void overlong_keys_members_and_fields_are_refused(void **state)
 {
     (void)state;
     static struct resp_command command;
@@ -146,7 +146,7 @@ static void names_have_a_limit(void **state)
     }
 }
 
-static void a_full_node_refuses_what_adds_to_it(void **state)
+static void a_full_node_refuses_writes_that_add_data(void **state)
 {
     (void)state;
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
@@ -156,9 +156,9 @@ static void a_full_node_refuses_what_adds_to_it(void **state)
     static const char *const refused[] = {"SET k w", "INCR n", "SADD s b", "HSET h f 1",
                                           "HINCRBY h f 1"};
     for (size_t i = 0; i < sizeof(refused) / sizeof(refused[0]); i++)
-        assert_memory_equal(cluster_ask(&cluster, 0, refused[i]), "-OOM this node is full", 22);
+        assert_memory_equal(cluster_run(&cluster, 0, refused[i]), "-OOM this node is full", 22);
     cluster_settle(&cluster);
-    expect(0, "GET k", "$1 v"); /* what a peer has taken */
+    expect(0, "GET k", "$1 v"); /* A full node still merges a peer's write. */
     expect(0, "SREM s a", ":1");
     expect(0, "DEL k", ":1");
 }
@@ -179,7 +179,7 @@ static void run_with_value(const char *const words[2], uint8_t *value, size_t le
     replica_output_clear(&cluster.outputs[0]);
 }
 
-static void an_answer_has_a_limit(void **state)
+static void response_size_is_limited(void **state)
 {
     (void)state;
     static const char *const words[] = {"HSET", "h"};
@@ -190,7 +190,7 @@ static void an_answer_has_a_limit(void **state)
         run_with_value(words, value, length, &reply);
         assert_memory_equal(bytes_get(&reply), ":1", 2);
     }
-    assert_memory_equal(cluster_ask(&cluster, 0, "HGETALL h"), "-ERR the reply would have 671", 29);
+    assert_memory_equal(cluster_run(&cluster, 0, "HGETALL h"), "-ERR the reply would have 671", 29);
     expect(0, "HLEN h", ":64");
     bytes_free(&reply);
     free(value);
@@ -218,7 +218,7 @@ static void an_addition_that_the_remover_had_not_seen_survives(void **state)
     expect(0, "SADD cart milk bread", ":2");
     cluster_settle(&cluster);
     expect(0, "SREM cart milk bread", ":2");
-    expect(1, "SADD cart milk", ":0"); /* it is there; and yet this addition counts */
+    expect(1, "SADD cart milk", ":0"); /* The member exists, but the addition is recorded. */
     cluster_settle(&cluster);
     expect_all("SMEMBERS cart", "*1 $4 milk");
     expect(1, "SREM cart milk", ":1");
@@ -226,7 +226,7 @@ static void an_addition_that_the_remover_had_not_seen_survives(void **state)
     expect_all("SMEMBERS cart", "*0");
 }
 
-static void a_deletion_takes_what_was_seen_and_no_more(void **state)
+static void deletion_keeps_concurrent_updates(void **state)
 {
     (void)state;
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
@@ -263,7 +263,7 @@ static void a_key_of_two_types_has_both_until_it_is_deleted(void **state)
     expect_all("EXISTS k", ":0");
 }
 
-/* The second write knows of the first one, and is made where the clock is an hour behind. */
+/* The second write causally follows the first, on a node whose clock is an hour behind. */
 static void write_after_reading(enum replica_clock clock)
 {
     cluster_start(&cluster, 2, clock);
@@ -275,46 +275,46 @@ static void write_after_reading(enum replica_clock clock)
     cluster_settle(&cluster);
 }
 
-static void a_later_write_wins_whatever_the_clocks_say(void **state)
+static void a_later_write_wins_despite_clock_skew(void **state)
 {
     (void)state;
     write_after_reading(REPLICA_CLOCK_HYBRID);
     expect_all("GET k", "$6 second");
 }
 
-static void a_vector_clock_needs_no_time(void **state)
+static void a_vector_clock_ignores_clock_skew(void **state)
 {
     (void)state;
     write_after_reading(REPLICA_CLOCK_VECTOR);
     expect_all("GET k", "$6 second");
-    expect_all("GET apkv:clock", "$1 2"); /* so many writes */
+    expect_all("GET apkv:clock", "$1 2"); /* The clock has counted both writes. */
 }
 
-/* Each is added by who has seen those before, on a node whose clock is behind. */
+/* Adds three members in causal order. The second is added on a node whose clock is behind. */
 static void add_in_turn(enum replica_clock clock)
 {
     cluster_start(&cluster, 2, clock);
     cluster.skew_ns[1] = -2000000;
     expect(0, "SADD ledger z", ":1");
     cluster_settle(&cluster);
-    cluster.now_ns = 1 + cluster.now_ns / 2; /* no time has gone by */
+    cluster.now_ns = 1 + cluster.now_ns / 2; /* Undo the time that settling took. */
     expect(1, "SADD ledger y", ":1");
     cluster_settle(&cluster);
     expect(0, "SADD ledger x", ":1");
     cluster_settle(&cluster);
 }
 
-static void members_are_told_in_the_order_of_their_additions(void **state)
+static void members_are_listed_in_order_of_addition(void **state)
 {
     (void)state;
     add_in_turn(REPLICA_CLOCK_HYBRID);
     expect_all("SMEMBERS ledger", "*3 $1 z $1 y $1 x");
-    expect(1, "SADD ledger z", ":0"); /* again: it is the last now */
+    expect(1, "SADD ledger z", ":0"); /* Adding a member again moves it to the end. */
     cluster_settle(&cluster);
     expect_all("SMEMBERS ledger", "*3 $1 y $1 x $1 z");
 }
 
-static void by_the_wall_clock_an_acknowledged_write_is_lost(void **state)
+static void wall_clock_skew_loses_an_acknowledged_write(void **state)
 {
     (void)state;
     write_after_reading(REPLICA_CLOCK_WALL);
@@ -324,19 +324,19 @@ static void by_the_wall_clock_an_acknowledged_write_is_lost(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(answers_are_those_of_redis, end_cluster),
-        cmocka_unit_test_teardown(what_cannot_be_done_says_so, end_cluster),
-        cmocka_unit_test_teardown(names_have_a_limit, end_cluster),
-        cmocka_unit_test_teardown(a_full_node_refuses_what_adds_to_it, end_cluster),
-        cmocka_unit_test_teardown(an_answer_has_a_limit, end_cluster),
+        cmocka_unit_test_teardown(responses_match_redis, end_cluster),
+        cmocka_unit_test_teardown(invalid_commands_get_error_responses, end_cluster),
+        cmocka_unit_test_teardown(overlong_keys_members_and_fields_are_refused, end_cluster),
+        cmocka_unit_test_teardown(a_full_node_refuses_writes_that_add_data, end_cluster),
+        cmocka_unit_test_teardown(response_size_is_limited, end_cluster),
         cmocka_unit_test_teardown(increments_of_both_sides_add_up, end_cluster),
         cmocka_unit_test_teardown(an_addition_that_the_remover_had_not_seen_survives, end_cluster),
-        cmocka_unit_test_teardown(a_deletion_takes_what_was_seen_and_no_more, end_cluster),
+        cmocka_unit_test_teardown(deletion_keeps_concurrent_updates, end_cluster),
         cmocka_unit_test_teardown(a_key_of_two_types_has_both_until_it_is_deleted, end_cluster),
-        cmocka_unit_test_teardown(a_later_write_wins_whatever_the_clocks_say, end_cluster),
-        cmocka_unit_test_teardown(a_vector_clock_needs_no_time, end_cluster),
-        cmocka_unit_test_teardown(members_are_told_in_the_order_of_their_additions, end_cluster),
-        cmocka_unit_test_teardown(by_the_wall_clock_an_acknowledged_write_is_lost, end_cluster),
+        cmocka_unit_test_teardown(a_later_write_wins_despite_clock_skew, end_cluster),
+        cmocka_unit_test_teardown(a_vector_clock_ignores_clock_skew, end_cluster),
+        cmocka_unit_test_teardown(members_are_listed_in_order_of_addition, end_cluster),
+        cmocka_unit_test_teardown(wall_clock_skew_loses_an_acknowledged_write, end_cluster),
     };
     return cmocka_run_group_tests_name("examples/apkv/core/commands", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What replicas say to each other to become equal, and how much. */
+/* Tests that anti-entropy makes replicas converge, and how much traffic it needs. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -34,20 +34,20 @@ static void expect_converged(void)
     }
 }
 
-/* Keys from first on, written where nobody hears of it. */
+/* Writes `count` keys to one node while all messages are dropped. */
 static void write_alone(unsigned node, unsigned first, unsigned count)
 {
     char line[64];
     cluster.cut = true;
     for (unsigned i = first; i < first + count; i++) {
         snprintf(line, sizeof(line), "SET key%u value%u", i, i);
-        assert_string_equal(cluster_ask(&cluster, node, line), "+OK");
+        assert_string_equal(cluster_run(&cluster, node, line), "+OK");
     }
     cluster_turn(&cluster);
     cluster.cut = false;
 }
 
-static void only_what_differs_is_sent(void **state)
+static void only_differing_cells_are_sent(void **state)
 {
     (void)state;
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
@@ -68,11 +68,11 @@ static void only_what_differs_is_sent(void **state)
 
     cluster.bytes = 0;
     cluster_settle(&cluster);
-    assert_int_equal(cluster.bytes, 4 * 2 * 9); /* a digest each time, both ways */
+    assert_int_equal(cluster.bytes, 4 * 2 * 9); /* Each round sends one digest in each direction. */
 }
 
-/* Larger than a message: the rest is asked for again. */
-static void large_values_come_one_after_the_other(void **state)
+/* The values do not fit into one message, so the rest must be requested again. */
+static void large_values_are_fetched_in_separate_messages(void **state)
 {
     (void)state;
     static struct resp_command command = {.count = 3};
@@ -100,7 +100,7 @@ static void large_values_come_one_after_the_other(void **state)
     free(value);
 }
 
-static void large_differences_come_in_portions(void **state)
+static void large_differences_are_sent_in_bounded_messages(void **state)
 {
     (void)state;
     cluster_start(&cluster, 3, REPLICA_CLOCK_HYBRID);
@@ -113,7 +113,7 @@ static void large_differences_come_in_portions(void **state)
     assert_compare(cluster.largest, <, REPLICA_MESSAGE_MAX);
 }
 
-static void a_silent_peer_is_not_counted(void **state)
+static void a_silent_peer_counts_as_unreachable(void **state)
 {
     (void)state;
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
@@ -133,16 +133,16 @@ static void a_silent_peer_is_not_counted(void **state)
     assert_int_equal(status_of(0).reached, 0);
 }
 
-/* The answer to a question is lost: it is asked again, and at once when the connection is new. */
-static void a_lost_answer_is_asked_for_again(void **state)
+/* A request without a response is repeated after a timeout, or at once on a new connection. */
+static void a_lost_request_is_repeated(void **state)
 {
     (void)state;
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
     write_alone(0, 0, 3);
     cluster.now_ns += CLUSTER_GOSSIP_NS;
-    cluster_turn(&cluster); /* digests */
+    cluster_turn(&cluster); /* The digests arrive. */
     cluster.cut = true;
-    cluster_turn(&cluster); /* questions, lost */
+    cluster_turn(&cluster); /* The requests are lost. */
     cluster.cut = false;
     cluster_settle(&cluster);
     assert_int_equal(status_of(1).keys, 0);
@@ -164,7 +164,7 @@ static void a_lost_answer_is_asked_for_again(void **state)
     assert_int_equal(status_of(1).keys, 6);
 }
 
-static void what_makes_no_sense_is_refused(void **state)
+static void malformed_messages_are_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -188,7 +188,7 @@ static void what_makes_no_sense_is_refused(void **state)
         {"\6\0\0\0\0\1x", 7, "item"},
     };
     cluster_start(&cluster, 2, REPLICA_CLOCK_HYBRID);
-    cluster_ask(&cluster, 0, "SET k v");
+    cluster_run(&cluster, 0, "SET k v");
     uint64_t digest = status_of(0).digest;
     for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++) {
         const char *problem =
@@ -196,7 +196,7 @@ static void what_makes_no_sense_is_refused(void **state)
                             messages[i].length, cluster.now_ns, &cluster.outputs[0]);
         if (!problem || !strstr(problem, messages[i].problem))
             fail_msg("message %zu: %s", i, problem ? problem : "taken");
-        assert_int_equal(cluster.outputs[0].message_count, 0); /* nor answered */
+        assert_int_equal(cluster.outputs[0].message_count, 0); /* No response is sent. */
     }
     assert_int_equal(status_of(0).digest, digest);
 }
@@ -204,12 +204,12 @@ static void what_makes_no_sense_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(only_what_differs_is_sent, end_cluster),
-        cmocka_unit_test_teardown(large_values_come_one_after_the_other, end_cluster),
-        cmocka_unit_test_teardown(large_differences_come_in_portions, end_cluster),
-        cmocka_unit_test_teardown(a_silent_peer_is_not_counted, end_cluster),
-        cmocka_unit_test_teardown(a_lost_answer_is_asked_for_again, end_cluster),
-        cmocka_unit_test_teardown(what_makes_no_sense_is_refused, end_cluster),
+        cmocka_unit_test_teardown(only_differing_cells_are_sent, end_cluster),
+        cmocka_unit_test_teardown(large_values_are_fetched_in_separate_messages, end_cluster),
+        cmocka_unit_test_teardown(large_differences_are_sent_in_bounded_messages, end_cluster),
+        cmocka_unit_test_teardown(a_silent_peer_counts_as_unreachable, end_cluster),
+        cmocka_unit_test_teardown(a_lost_request_is_repeated, end_cluster),
+        cmocka_unit_test_teardown(malformed_messages_are_refused, end_cluster),
     };
     return cmocka_run_group_tests_name("examples/apkv/core/gossip", tests, NULL, NULL);
 }

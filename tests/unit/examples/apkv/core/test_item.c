@@ -15,7 +15,7 @@ static void write_shares(struct bytes *out, const struct share *shares, size_t c
         share_write(out, &shares[i]);
 }
 
-static void what_is_written_is_read_again(void **state)
+static void items_survive_a_round_trip(void **state)
 {
     (void)state;
     const struct share shares[] = {{3, 10, 4, 1, 0}, {7, 0, 2, 0, 2}};
@@ -47,8 +47,8 @@ static void what_is_written_is_read_again(void **state)
     bytes_free(&encoded);
 }
 
-/* Whether an item with these shares is taken. */
-static bool is_taken(struct item item, const struct share *shares, size_t count)
+/* Returns whether the decoder accepts an item with these shares. */
+static bool is_accepted(struct item item, const struct share *shares, size_t count)
 {
     struct bytes encoded = {0}, out = {0};
     struct item read;
@@ -62,7 +62,7 @@ static bool is_taken(struct item item, const struct share *shares, size_t count)
     return taken;
 }
 
-static void what_no_replica_says_is_refused(void **state)
+static void invalid_items_are_refused(void **state)
 {
     (void)state;
     static char long_key[ITEM_KEY_MAX + 1];
@@ -70,52 +70,52 @@ static void what_no_replica_says_is_refused(void **state)
     const struct item member = {.kind = ITEM_MEMBER, .key = TEXT("k"), .name = TEXT("m")};
     const struct share one[] = {{1, 1, 0, 0, 0}};
     struct item item = good;
-    assert_true(is_taken(good, NULL, 0));
-    assert_true(is_taken(member, one, 1));
+    assert_true(is_accepted(good, NULL, 0));
+    assert_true(is_accepted(member, one, 1));
 
     item.key = (struct resp_argument){(const uint8_t *)long_key, sizeof(long_key)};
-    assert_false(is_taken(item, NULL, 0));
+    assert_false(is_accepted(item, NULL, 0));
     item = good;
     item.name = (struct resp_argument)TEXT("a value has no name");
-    assert_false(is_taken(item, NULL, 0));
+    assert_false(is_accepted(item, NULL, 0));
     item = good;
     item.kind = ITEM_KINDS;
-    assert_false(is_taken(item, NULL, 0));
+    assert_false(is_accepted(item, NULL, 0));
     item = good;
     item.writer = 0;
-    assert_false(is_taken(item, NULL, 0));
+    assert_false(is_accepted(item, NULL, 0));
     item = good;
-    item.deleted = true; /* and yet it has a value */
-    assert_false(is_taken(item, NULL, 0));
+    item.deleted = true; /* A deleted item must not have a value. */
+    assert_false(is_accepted(item, NULL, 0));
     item = good;
     item.stamp = ITEM_STAMP_MAX + 1;
-    assert_false(is_taken(item, NULL, 0));
-    assert_false(is_taken(member, NULL, 0)); /* it says nothing */
+    assert_false(is_accepted(item, NULL, 0));
+    assert_false(is_accepted(member, NULL, 0)); /* It has neither a register nor shares. */
 
     item = member;
     item.stamp = item.writer = 1;
-    assert_true(is_taken(item, one, 1));
-    item.deleted = true; /* what a member is, its shares tell */
-    assert_false(is_taken(item, one, 1));
+    assert_true(is_accepted(item, one, 1));
+    item.deleted = true; /* A member is removed only through its shares. */
+    assert_false(is_accepted(item, one, 1));
     item.deleted = false;
     item.value = good.value;
-    assert_false(is_taken(item, one, 1));
+    assert_false(is_accepted(item, one, 1));
 
-    const struct share taken[] = {{1, 1, 1, 0, 0}}, nobody[] = {{0, 1, 0, 0, 0}};
+    const struct share taken[] = {{1, 1, 1, 0, 0}}, no_replica[] = {{0, 1, 0, 0, 0}};
     const struct share nothing[] = {{1, 0, 0, 0, 0}}, too_much_gone[] = {{1, 1, 0, 2, 0}};
     const struct share twice[] = {{1, 1, 0, 0, 0}, {1, 2, 0, 0, 0}};
-    assert_false(is_taken(member, taken, 1)); /* members are added only */
-    assert_false(is_taken(good, nobody, 1));
-    assert_false(is_taken(good, nothing, 1));
-    assert_false(is_taken(good, too_much_gone, 1));
-    assert_false(is_taken(good, twice, 2));
+    assert_false(is_accepted(member, taken, 1)); /* A member cannot be decremented. */
+    assert_false(is_accepted(good, no_replica, 1));
+    assert_false(is_accepted(good, nothing, 1));
+    assert_false(is_accepted(good, too_much_gone, 1));
+    assert_false(is_accepted(good, twice, 2));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read_again),
-        cmocka_unit_test(what_no_replica_says_is_refused),
+        cmocka_unit_test(items_survive_a_round_trip),
+        cmocka_unit_test(invalid_items_are_refused),
     };
     return cmocka_run_group_tests_name("examples/apkv/core/item", tests, NULL, NULL);
 }

@@ -10,13 +10,13 @@ static int parse(const char *words)
     return apkv_options_parse(argc, argv, &options, &action, &error);
 }
 
-static void a_whole_line_is_understood(void **state)
+static void a_full_command_line_is_parsed(void **state)
 {
     (void)state;
     char text[ADDRESS_TEXT_MAX];
     assert_int_equal(parse(COMMON_WORDS "--gossip 1s --clock wall"), 0);
     assert_common_words(&options.common);
-    assert_int_equal(options.peer_count, 2); /* without itself */
+    assert_int_equal(options.peer_count, 2); /* The node itself is not counted. */
     assert_string_equal(options.peers[0].name, "n3");
     assert_string_equal(options.peers[1].name, "n1");
     assert_string_equal(address_format(&options.peers[1].address, text), "127.0.0.1:17000");
@@ -24,7 +24,7 @@ static void a_whole_line_is_understood(void **state)
     assert_int_equal(options.clock, REPLICA_CLOCK_WALL);
 }
 
-static void defaults_are_those_of_the_manual(void **state)
+static void defaults_match_the_manual(void **state)
 {
     (void)state;
     assert_int_equal(parse("--id n1 --data d"), 0);
@@ -34,7 +34,7 @@ static void defaults_are_those_of_the_manual(void **state)
     assert_int_equal(options.clock, REPLICA_CLOCK_HYBRID);
 }
 
-static void nine_nodes_are_a_cluster(void **state)
+static void a_cluster_can_have_nine_nodes(void **state)
 {
     (void)state;
     assert_int_equal(parse("--id n1 --data d --peers " EIGHT_NODES), 0);
@@ -43,7 +43,7 @@ static void nine_nodes_are_a_cluster(void **state)
     assert_int_equal(options.peer_count, 8);
 }
 
-static void mistakes_say_where_and_what(void **state)
+static void errors_name_the_option_and_the_problem(void **state)
 {
     (void)state;
     static const struct mistake mistakes[] = {
@@ -58,11 +58,11 @@ static void mistakes_say_where_and_what(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_whole_line_is_understood),
-        cmocka_unit_test(defaults_are_those_of_the_manual),
-        cmocka_unit_test(nine_nodes_are_a_cluster),
-        cmocka_unit_test(common_mistakes_say_where_and_what),
-        cmocka_unit_test(mistakes_say_where_and_what),
+        cmocka_unit_test(a_full_command_line_is_parsed),
+        cmocka_unit_test(defaults_match_the_manual),
+        cmocka_unit_test(a_cluster_can_have_nine_nodes),
+        cmocka_unit_test(invalid_common_options_are_reported),
+        cmocka_unit_test(errors_name_the_option_and_the_problem),
     };
     return cmocka_run_group_tests_name("examples/apkv/core/options", tests, NULL, NULL);
 }

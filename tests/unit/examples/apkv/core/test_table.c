@@ -1,4 +1,4 @@
-/* The laws of the merge: order, grouping and repetition don't matter. */
+/* Tests that the merge is commutative, associative and idempotent. */
 #include "tests/lib/test.h"
 
 #include <stdbool.h>
@@ -13,7 +13,7 @@ enum { ITEMS = 24, TRIALS = 300 };
 
 typedef bool (*merge_fn)(struct table *table, const struct item *item);
 
-/* Few keys and replicas, and numbers that meet: all cases of a comparison come up. */
+/* Draws keys, replicas and numbers from small ranges, so that ties and conflicts are common. */
 static void draw_item(struct random_stream *random, struct bytes *out)
 {
     static const char *const names[] = {"a", "b"};
@@ -48,7 +48,7 @@ static void draw_item(struct random_stream *random, struct bytes *out)
     bytes_free(&shares);
 }
 
-/* A table that was given these items in this order. */
+/* Creates a table and merges the items in this order. */
 static void fill(struct table *table, merge_fn merge, struct bytes *const items[], size_t count)
 {
     struct item item;
@@ -79,8 +79,8 @@ static uint64_t root(const struct table *table)
     return table_digest(table, 0, 0);
 }
 
-/* One set of items in one order, against another order with repetitions, and against two halves
- * that are merged with each other. */
+/* Merges the same items in order, in another order with duplicates, and as two halves. Returns
+ * whether the results are equal. */
 static bool laws_hold(merge_fn merge, uint64_t seed)
 {
     struct random_stream random = {.key = seed};
@@ -113,7 +113,7 @@ static bool laws_hold(merge_fn merge, uint64_t seed)
     return hold;
 }
 
-static void merging_knows_no_order_and_no_repetition(void **state)
+static void merging_ignores_order_and_duplicates(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= TRIALS; seed++)
@@ -121,7 +121,7 @@ static void merging_knows_no_order_and_no_repetition(void **state)
             fail_msg("seed %llu", (unsigned long long)seed);
 }
 
-/* What is easily written instead. */
+/* This function and the next are plausible but wrong merges. */
 static bool last_arrival_wins(struct table *table, const struct item *item)
 {
     static uint64_t arrivals = 1000;
@@ -157,7 +157,7 @@ static void a_broken_merge_is_found(void **state)
     assert_false(laws_hold(counters_are_added, 1));
 }
 
-static void each_digest_is_the_sum_of_those_below(void **state)
+static void each_digest_is_the_sum_of_its_children(void **state)
 {
     (void)state;
     struct table table;
@@ -196,8 +196,8 @@ static void each_digest_is_the_sum_of_those_below(void **state)
     table_destroy(&table);
 }
 
-/* A replica of many lives: its cells are told in several items. */
-static void a_cell_with_many_shares_is_told_in_parts(void **state)
+/* Each restart can add a share, so a cell can outgrow one item. */
+static void a_cell_with_many_shares_is_split_into_items(void **state)
 {
     (void)state;
     enum { SHARES = 2 * ITEM_SHARES_MAX + 10 };
@@ -224,10 +224,10 @@ static void a_cell_with_many_shares_is_told_in_parts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(merging_knows_no_order_and_no_repetition),
+        cmocka_unit_test(merging_ignores_order_and_duplicates),
         cmocka_unit_test(a_broken_merge_is_found),
-        cmocka_unit_test(each_digest_is_the_sum_of_those_below),
-        cmocka_unit_test(a_cell_with_many_shares_is_told_in_parts),
+        cmocka_unit_test(each_digest_is_the_sum_of_its_children),
+        cmocka_unit_test(a_cell_with_many_shares_is_split_into_items),
     };
     return cmocka_run_group_tests_name("examples/apkv/core/table", tests, NULL, NULL);
 }

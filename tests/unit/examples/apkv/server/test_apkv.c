@@ -1,7 +1,8 @@
-/* Three nodes as processes of this program, that are killed, lose their folders and hear nonsense.
+/* Runs three apkv nodes as child processes. The tests kill them, delete their directories, and send
+ * them invalid messages.
  *
- *     127.90.S.1   127.90.S.2   127.90.S.3      clients on 6379, peers on 16379 of each
- *     n1           n2           n3              S from this process's id: runs don't collide */
+ * The nodes listen on 127.90.S.1 to 127.90.S.3, on port 6379 for clients and 16379 for peers. S is
+ * derived from the process ID, so that concurrent runs do not collide. */
 #include "tests/lib/test.h"
 
 #include <fcntl.h>
@@ -21,14 +22,14 @@
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
 
-enum { NODES = 3, PATIENCE_S = 30, RESPONSE_MAX = 4096 };
+enum { NODES = 3, TIMEOUT_S = 30, RESPONSE_MAX = 4096 };
 
 static struct {
     char directory[64];
     char host[NODES][32];
     char peers[256];
     pid_t pid[NODES];
-    int client[NODES]; /* a connection to each; -1: none */
+    int client[NODES]; /* a connection to each node, or -1 */
 } cluster;
 
 /* ------------------------------------------------------------------------------ processes --- */
@@ -110,20 +111,20 @@ static int tear_down(void **state)
 
 static uint64_t deadline(void)
 {
-    return monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    return monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
 }
 
-/* Waits until somebody listens there. */
+/* Connects to the port, and retries until it is open. */
 static int dial(const char *host, unsigned port)
 {
     struct address address;
-    struct timeval patience = {.tv_sec = PATIENCE_S};
+    struct timeval timeout = {.tv_sec = TIMEOUT_S};
     char text[48];
     snprintf(text, sizeof(text), "%s:%u", host, port);
     assert_int_equal(address_parse(text, &address, NULL), 0);
     for (uint64_t end = deadline();;) {
         int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+        setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
         if (connect(fd, (const struct sockaddr *)&address.storage, address.length) == 0)
             return fd;
         close(fd);
@@ -132,8 +133,8 @@ static int dial(const char *host, unsigned port)
     }
 }
 
-/* The answer to a line: one of RESP's lines, or a text without its length. */
-static const char *ask(unsigned i, const char *line)
+/* Sends a command, and returns the response line or the content of a bulk string. */
+static const char *query(unsigned i, const char *line)
 {
     static char answer[RESPONSE_MAX];
     size_t length = 0;
@@ -161,9 +162,9 @@ static const char *ask(unsigned i, const char *line)
 
 static void await(unsigned i, const char *line, const char *part)
 {
-    for (uint64_t end = deadline(); !strstr(ask(i, line), part);) {
+    for (uint64_t end = deadline(); !strstr(query(i, line), part);) {
         if (monotonic_now_ns() > end)
-            fail_msg("n%u: %s: %s, and not %s", i + 1, line, ask(i, line), part);
+            fail_msg("n%u: %s: %s, and not %s", i + 1, line, query(i, line), part);
         monotonic_sleep_until(monotonic_now_ns() + 5 * NS_PER_MS);
     }
 }
@@ -176,25 +177,25 @@ static void await_converged(void)
 
 /* ---------------------------------------------------------------------------------- tests --- */
 
-static void nodes_become_equal(void **state)
+static void nodes_converge(void **state)
 {
     (void)state;
-    assert_string_equal(ask(0, "SET greeting hello"), "+OK");
-    assert_string_equal(ask(1, "INCRBY n 2"), ":2");
-    assert_string_equal(ask(2, "SADD s a b"), ":2");
+    assert_string_equal(query(0, "SET greeting hello"), "+OK");
+    assert_string_equal(query(1, "INCRBY n 2"), ":2");
+    assert_string_equal(query(2, "SADD s a b"), ":2");
     await_converged();
     for (unsigned i = 0; i < NODES; i++) {
-        assert_string_equal(ask(i, "GET greeting"), "hello");
-        assert_string_equal(ask(i, "GET n"), "2");
-        assert_string_equal(ask(i, "SCARD s"), ":2");
+        assert_string_equal(query(i, "GET greeting"), "hello");
+        assert_string_equal(query(i, "GET n"), "2");
+        assert_string_equal(query(i, "SCARD s"), ":2");
         await(i, "INFO", "role:replica\r\n");
         await(i, "INFO", "ranges_agree:16\r\n");
     }
-    assert_string_equal(ask(0, "CAS a b c"), "-ERR unknown command 'CAS'");
+    assert_string_equal(query(0, "CAS a b c"), "-ERR unknown command 'CAS'");
 }
 
-/* Whatever was answered before SIGKILL is there after it, though nobody else has heard of it. */
-static void what_was_acknowledged_survives_a_kill(void **state)
+/* The other nodes are down, so the writes can only come back from this node's disk. */
+static void acknowledged_writes_survive_a_kill(void **state)
 {
     (void)state;
     kill_node(1);
@@ -204,34 +205,34 @@ static void what_was_acknowledged_survives_a_kill(void **state)
         for (unsigned i = 0; i < 50; i++) {
             char expected[24];
             snprintf(expected, sizeof(expected), ":%lld", (long long)++count);
-            assert_string_equal(ask(0, "INCR n"), expected);
+            assert_string_equal(query(0, "INCR n"), expected);
         }
-        assert_string_equal(ask(0, "SADD s member"), round ? ":0" : ":1");
+        assert_string_equal(query(0, "SADD s member"), round ? ":0" : ":1");
         kill_node(0);
         start_node(0);
     }
-    assert_string_equal(ask(0, "GET n"), "250");
-    assert_string_equal(ask(0, "SISMEMBER s member"), ":1");
+    assert_string_equal(query(0, "GET n"), "250");
+    assert_string_equal(query(0, "SISMEMBER s member"), ":1");
 }
 
-static void a_node_without_its_folder_comes_back_as_another_replica(void **state)
+static void a_wiped_node_rejoins_as_a_new_replica(void **state)
 {
     (void)state;
-    char folder[96];
+    char directory[96];
     for (unsigned i = 0; i < NODES; i++)
-        assert_int_equal(ask(i, "INCRBY n 10")[0], ':');
-    assert_string_equal(ask(0, "SADD s a"), ":1");
+        assert_int_equal(query(i, "INCRBY n 10")[0], ':');
+    assert_string_equal(query(0, "SADD s a"), ":1");
     await_converged();
     kill_node(0);
-    snprintf(folder, sizeof(folder), "%s/n1", cluster.directory);
-    assert_int_equal(files_remove_folder(folder), 0);
+    snprintf(directory, sizeof(directory), "%s/n1", cluster.directory);
+    assert_int_equal(files_remove_folder(directory), 0);
     start_node(0);
-    assert_int_equal(ask(0, "INCR n")[0], ':'); /* before or after it has heard of the others */
-    assert_int_equal(ask(0, "SADD s b")[0], ':');
+    assert_int_equal(query(0, "INCR n")[0], ':'); /* The node may not have caught up yet. */
+    assert_int_equal(query(0, "SADD s b")[0], ':');
     await_converged();
     for (unsigned i = 0; i < NODES; i++) {
-        assert_string_equal(ask(i, "GET n"), "31");
-        assert_string_equal(ask(i, "SCARD s"), ":2");
+        assert_string_equal(query(i, "GET n"), "31");
+        assert_string_equal(query(i, "SCARD s"), ":2");
     }
 }
 
@@ -257,13 +258,13 @@ static void expect_closed(const char *host, const struct bytes *bytes)
     close(fd);
 }
 
-/* Said in the name of a peer that is away. */
-static void nonsense_is_dropped_and_told(void **state)
+/* The test poses as a peer that is down. */
+static void invalid_peer_messages_are_dropped_and_logged(void **state)
 {
     (void)state;
     struct bytes out = {0};
     char log[96], line[4096] = "";
-    assert_string_equal(ask(0, "SET k v"), "+OK");
+    assert_string_equal(query(0, "SET k v"), "+OK");
     kill_node(1);
     frame_write_hello(&out, "n2", "apkv", "");
     write_message(&out, "\7what?", 6);
@@ -279,7 +280,7 @@ static void nonsense_is_dropped_and_told(void **state)
     frame_write_hello(&out, "n9", "apkv", "");
     expect_closed(cluster.host[0], &out);
     bytes_free(&out);
-    assert_string_equal(ask(0, "GET k"), "v");
+    assert_string_equal(query(0, "GET k"), "v");
     snprintf(log, sizeof(log), "%s/n1.log", cluster.directory);
     int file = open(log, O_RDONLY | O_CLOEXEC);
     assert_compare(read(file, line, sizeof(line) - 1), >, 0);
@@ -288,8 +289,8 @@ static void nonsense_is_dropped_and_told(void **state)
     assert_non_null(strstr(line, "refused: its name is not in --peers"));
 }
 
-/* A client that sends more than it reads gets every answer in the end, in order. */
-static void a_pipeline_is_answered_whole(void **state)
+/* A client that sends faster than it reads still gets every response, in order. */
+static void every_pipelined_command_gets_a_response(void **state)
 {
     (void)state;
     enum { COMMANDS = 200000, BATCH = 1000 };
@@ -320,12 +321,12 @@ static void a_pipeline_is_answered_whole(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(nodes_become_equal, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(what_was_acknowledged_survives_a_kill, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_node_without_its_folder_comes_back_as_another_replica,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(nonsense_is_dropped_and_told, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_pipeline_is_answered_whole, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(nodes_converge, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(acknowledged_writes_survive_a_kill, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_wiped_node_rejoins_as_a_new_replica, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(invalid_peer_messages_are_dropped_and_logged, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(every_pipelined_command_gets_a_response, set_up, tear_down),
     };
     return cmocka_run_group_tests_name("examples/apkv/server", tests, NULL, NULL);
 }

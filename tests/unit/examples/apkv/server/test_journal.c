@@ -13,11 +13,11 @@
 #include "proxy/base/log.h"
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
-#include "tests/unit/examples/apkv/core/ask.h"
+#include "tests/unit/examples/apkv/core/run_line.h"
 
 enum { VALUE = 1 << 20 };
 
-static char folder[64];
+static char directory[64];
 static struct replica *replica;
 static struct replica_output output;
 static struct journal *journal;
@@ -29,7 +29,7 @@ static int open_journal(const char *node)
     struct replica_config config = {.identity = ++identity, .gossip_ns = 1};
     replica = replica_create(&config, 0);
     error = (struct error){0};
-    int code = journal_open(folder, node, replica, &journal, &error);
+    int code = journal_open(directory, node, replica, &journal, &error);
     if (code)
         replica_destroy(replica);
     return code;
@@ -46,22 +46,22 @@ static int set_up(void **state)
 {
     (void)state;
     log_set_level(LOG_LEVEL_ERROR);
-    snprintf(folder, sizeof(folder), "/tmp/journal-XXXXXX");
-    return files_begin(folder) ? 0 : -1;
+    snprintf(directory, sizeof(directory), "/tmp/journal-XXXXXX");
+    return files_begin(directory) ? 0 : -1;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    return files_end(folder);
+    return files_end(directory);
 }
 
-static const char *tell(const char *line)
+static const char *execute(const char *line)
 {
-    return ask(replica, (struct replica_time){1, 1}, &output, line);
+    return run_line(replica, (struct replica_time){1, 1}, &output, line);
 }
 
-static void write_down(bool durable)
+static void persist(bool durable)
 {
     journal_add(journal, &output.changes);
     replica_output_clear(&output);
@@ -69,35 +69,35 @@ static void write_down(bool durable)
         assert_int_equal(journal_sync(journal, &error), 0);
 }
 
-static bool is_there(const char *name)
+static bool file_exists(const char *name)
 {
     char path[128];
-    snprintf(path, sizeof(path), "%s/%s", folder, name);
+    snprintf(path, sizeof(path), "%s/%s", directory, name);
     return access(path, F_OK) == 0;
 }
 
-static void what_was_synced_is_there_again(void **state)
+static void synced_changes_survive_a_restart(void **state)
 {
     (void)state;
     assert_int_equal(open_journal("n1"), 0);
-    tell("SET k v");
-    tell("INCRBY n 5");
-    write_down(true);
-    tell("SET k lost");
-    write_down(false);
+    execute("SET k v");
+    execute("INCRBY n 5");
+    persist(true);
+    execute("SET k lost");
+    persist(false);
     assert_compare(journal_waiting_bytes(journal), >, 0);
     close_journal();
     assert_int_equal(open_journal("n1"), 0);
-    assert_string_equal(tell("GET k"), "$1 v");
-    assert_string_equal(tell("INCR n"), ":6"); /* as another replica, beside what was */
-    write_down(true);
+    assert_string_equal(execute("GET k"), "$1 v");
+    assert_string_equal(execute("INCR n"), ":6"); /* The new identity adds to the old count. */
+    persist(true);
     close_journal();
     assert_int_equal(open_journal("n1"), 0);
-    assert_string_equal(tell("GET n"), "$1 6");
+    assert_string_equal(execute("GET n"), "$1 6");
     close_journal();
 }
 
-/* A megabyte of one letter under one of four keys. */
+/* Writes a value of one megabyte to one of four keys. */
 static void write_large(unsigned number)
 {
     static struct resp_command command = {.count = 3};
@@ -114,18 +114,18 @@ static void write_large(unsigned number)
     free(value);
 }
 
-/* Writes until the next log is begun; then as often as is said. */
-static void begin_renewal(void)
+/* Writes until a compaction begins. */
+static void begin_compaction(void)
 {
     bool more = false;
     for (unsigned i = 0; !more; i++) {
         assert_compare(i, <, 100);
         write_large(i);
-        write_down(true);
+        persist(true);
         assert_int_equal(journal_renew(journal, replica, &more, &error), 0);
     }
-    assert_true(is_there("journal-1"));
-    assert_true(is_there("journal-2"));
+    assert_true(file_exists("journal-1"));
+    assert_true(file_exists("journal-2"));
 }
 
 static void expect_digest(uint64_t digest)
@@ -133,28 +133,29 @@ static void expect_digest(uint64_t digest)
     assert_int_equal(replica_get_status(replica, 0).digest, digest);
 }
 
-static void a_log_that_has_grown_is_renewed(void **state)
+static void a_large_log_is_compacted(void **state)
 {
     (void)state;
     bool more = true;
     unsigned portions = 0;
     assert_int_equal(open_journal("n1"), 0);
-    tell("SADD s a b c");
-    tell("SREM s a");
-    begin_renewal();
+    execute("SADD s a b c");
+    execute("SREM s a");
+    begin_compaction();
     for (; more; portions++) {
         char line[32];
-        snprintf(line, sizeof(line), "SET late%u v", portions); /* clients go on */
-        tell(line);
-        write_down(true);
+        /* Writes continue during compaction. */
+        snprintf(line, sizeof(line), "SET late%u v", portions);
+        execute(line);
+        persist(true);
         assert_int_equal(journal_renew(journal, replica, &more, &error), 0);
     }
     assert_compare(portions, >=, 4);
-    assert_false(is_there("journal-1"));
-    assert_false(is_there("removed"));
+    assert_false(file_exists("journal-1"));
+    assert_false(file_exists("removed"));
     struct stat status;
     char path[128];
-    snprintf(path, sizeof(path), "%s/journal-2/log", folder);
+    snprintf(path, sizeof(path), "%s/journal-2/log", directory);
     assert_int_equal(stat(path, &status), 0);
     assert_compare(status.st_size, <, 6 * VALUE);
     uint64_t digest = replica_get_status(replica, 0).digest;
@@ -164,53 +165,53 @@ static void a_log_that_has_grown_is_renewed(void **state)
     close_journal();
 }
 
-static void a_crash_while_it_is_renewed_loses_nothing(void **state)
+static void a_crash_during_compaction_loses_nothing(void **state)
 {
     (void)state;
     bool more = true;
     assert_int_equal(open_journal("n1"), 0);
-    begin_renewal();
-    tell("SET in-the-new-one v");
-    write_down(true);
+    begin_compaction();
+    execute("SET in-the-new-one v");
+    persist(true);
     assert_int_equal(journal_renew(journal, replica, &more, &error), 0);
     uint64_t digest = replica_get_status(replica, 0).digest;
     close_journal();
     assert_int_equal(open_journal("n1"), 0);
     expect_digest(digest);
-    for (more = true; more;) /* it goes on by itself */
+    for (more = true; more;) /* The compaction resumes after the restart. */
         assert_int_equal(journal_renew(journal, replica, &more, &error), 0);
-    assert_false(is_there("journal-1"));
+    assert_false(file_exists("journal-1"));
     close_journal();
     assert_int_equal(open_journal("n1"), 0);
     expect_digest(digest);
     close_journal();
 }
 
-static void a_folder_is_one_nodes_and_one_process_has_it(void **state)
+static void another_node_or_process_cannot_open_the_journal(void **state)
 {
     (void)state;
     struct replica_config config = {.identity = 1, .gossip_ns = 1};
     struct replica *other = replica_create(&config, 0);
     struct journal *second;
     assert_int_equal(open_journal("n1"), 0);
-    assert_int_equal(journal_open(folder, "n1", other, &second, &error), -EBUSY);
+    assert_int_equal(journal_open(directory, "n1", other, &second, &error), -EBUSY);
     close_journal();
-    assert_int_equal(journal_open(folder, "n2", other, &second, &error), -EPERM);
+    assert_int_equal(journal_open(directory, "n2", other, &second, &error), -EPERM);
     assert_non_null(strstr(error.message, "belongs to another node"));
     replica_destroy(other);
 }
 
-static void damage_is_named(void **state)
+static void a_damaged_journal_is_reported(void **state)
 {
     (void)state;
     char path[128];
     assert_int_equal(open_journal("n1"), 0);
     for (unsigned i = 0; i < 3; i++) {
-        tell("INCR n");
-        write_down(true);
+        execute("INCR n");
+        persist(true);
     }
     close_journal();
-    snprintf(path, sizeof(path), "%s/journal-1/log", folder);
+    snprintf(path, sizeof(path), "%s/journal-1/log", directory);
     int fd = open(path, O_RDWR | O_CLOEXEC);
     assert_int_equal(pwrite(fd, "x", 1, 60), 1);
     close(fd);
@@ -221,13 +222,12 @@ static void damage_is_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_was_synced_is_there_again, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_log_that_has_grown_is_renewed, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_crash_while_it_is_renewed_loses_nothing, set_up,
+        cmocka_unit_test_setup_teardown(synced_changes_survive_a_restart, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_large_log_is_compacted, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_crash_during_compaction_loses_nothing, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(another_node_or_process_cannot_open_the_journal, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(a_folder_is_one_nodes_and_one_process_has_it, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(damage_is_named, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_damaged_journal_is_reported, set_up, tear_down),
     };
     return cmocka_run_group_tests_name("examples/apkv/server/journal", tests, NULL, NULL);
 }

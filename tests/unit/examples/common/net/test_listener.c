@@ -29,8 +29,9 @@ static void turn_until_ready(struct loop *loop, unsigned count)
     }
 }
 
-/* Out of descriptors, a connection that waits must not make the loop spin; later it is accepted. */
-static void running_out_of_descriptors_pauses(void **state)
+/* When descriptors run out, a waiting connection must not make the loop spin. It is accepted
+ * later. */
+static void accepting_pauses_when_descriptors_run_out(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -48,7 +49,8 @@ static void running_out_of_descriptors_pauses(void **state)
     assert_compare(client, >=, 0);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &before), 0);
     full = before;
-    int lowest = dup(client); /* the lowest free one: nothing may be opened from there on */
+    /* With the lowest free descriptor as the limit, nothing can be opened. */
+    int lowest = dup(client);
     close(lowest);
     full.rlim_cur = (rlim_t)lowest;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &full), 0);
@@ -64,11 +66,11 @@ static void running_out_of_descriptors_pauses(void **state)
     close(accepted);
     close(client);
     listener_close(&listener);
-    listener_close(&listener); /* fine when it is closed */
+    listener_close(&listener); /* Closing twice is allowed. */
     loop_destroy(loop);
 }
 
-static void the_soft_limit_goes_up_to_the_hard_one(void **state)
+static void the_open_file_limit_is_raised_to_the_hard_limit(void **state)
 {
     (void)state;
     struct rlimit before, low, after;
@@ -86,8 +88,8 @@ static void the_soft_limit_goes_up_to_the_hard_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(running_out_of_descriptors_pauses),
-        cmocka_unit_test(the_soft_limit_goes_up_to_the_hard_one),
+        cmocka_unit_test(accepting_pauses_when_descriptors_run_out),
+        cmocka_unit_test(the_open_file_limit_is_raised_to_the_hard_limit),
     };
     return cmocka_run_group_tests_name("examples/common/listener", tests, NULL, NULL);
 }

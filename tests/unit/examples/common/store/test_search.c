@@ -1,4 +1,4 @@
-/* The search for a good batch behind damage: what it finds, and what it costs. */
+/* Tests the results and the running time of the search for an intact batch after damage. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -13,8 +13,8 @@
 
 enum { SALT = 0x5a17 };
 
-/* What looks like headers of batches that go on to the end, as a client may store it. */
-static void add_lures(struct text *text, size_t length)
+/* Appends fake batch headers whose lengths reach to the end. A client could store such a value. */
+static void add_fake_headers(struct text *text, size_t length)
 {
     uint8_t header[BATCH_HEADER_BYTES];
     for (size_t end = text->length + length; text->length < end;) {
@@ -30,7 +30,7 @@ static void add_batch(struct text *text, uint64_t sequence, size_t length)
 {
     uint8_t header[BATCH_HEADER_BYTES];
     struct text body = {0};
-    add_lures(&body, length);
+    add_fake_headers(&body, length);
     batch_make_header(header, SALT, sequence, body.data, body.length);
     text_append_bytes(text, header, sizeof(header));
     text_append_bytes(text, body.data, body.length);
@@ -43,12 +43,12 @@ static void a_later_batch_is_found_anywhere(void **state)
     struct random_stream random = {.key = 7};
     for (unsigned turn = 0; turn < 2000; turn++) {
         struct text text = {0};
-        add_lures(&text, random_below(random_next(&random), 1200));
-        add_batch(&text, 3, 1 + random_below(random_next(&random), 900)); /* an old one */
+        add_fake_headers(&text, random_below(random_next(&random), 1200));
+        add_batch(&text, 3, 1 + random_below(random_next(&random), 900)); /* an older batch */
         size_t place = text.length;
         add_batch(&text, 4, 1 + random_below(random_next(&random), 1800));
         size_t whole = text.length;
-        add_lures(&text, random_below(random_next(&random), 300));
+        add_fake_headers(&text, random_below(random_next(&random), 300));
         const uint8_t *bytes = (const uint8_t *)text.data;
         assert_int_equal(search_later_batch(bytes, text.length, SALT, 3), place);
         assert_int_equal(search_later_batch(bytes, whole - 1, SALT, 3), whole - 1);
@@ -59,12 +59,12 @@ static void a_later_batch_is_found_anywhere(void **state)
     assert_int_equal(search_later_batch(NULL, 0, SALT, 0), 0);
 }
 
-/* 200,000 places that may begin a batch of megabytes: to sum each up would take minutes. */
+/* There are 200,000 candidate batches of megabytes each. Checksumming each would take minutes. */
 static void the_search_is_linear(void **state)
 {
     (void)state;
     struct text text = {0};
-    add_lures(&text, 4 << 20);
+    add_fake_headers(&text, 4 << 20);
     clock_t begin = clock();
     assert_int_equal(search_later_batch((const uint8_t *)text.data, text.length, SALT, 3),
                      text.length);

@@ -20,17 +20,17 @@
 
 enum { LOG_MAX = 64, DISK_MAX = 8192 };
 
-/* A disk as Linux shows it, in place of the C library's calls on the log: what was written is read
- * back at once, and is on the disk after the next sync. When that fails, the pages stay, as clean
- * ones: the sync after it succeeds and writes nothing. */
+/* This model of Linux's page cache replaces the C library's calls on the log. A write is readable
+ * at once, and durable after the next sync. A failed sync marks the pages clean, so the next one
+ * succeeds without writing them. */
 static struct {
-    ino_t log; /* other files are as they are */
+    ino_t log; /* Only the file with this inode is modelled. */
     uint8_t bytes[DISK_MAX];
     size_t size;
     bool dirty[DISK_MAX];
     unsigned syncs;
-    int sync_error, cut_error, read_error; /* what fails with that, when not 0 */
-    unsigned folder_sync;                  /* the how many-th sync of a folder fails; 0: none */
+    int sync_error, cut_error, read_error; /* the errno to inject into each operation, or 0 */
+    unsigned directory_sync;               /* the number of the directory sync that fails, or 0 */
 } disk;
 
 static bool is_log(int fd)
@@ -42,8 +42,8 @@ static bool is_log(int fd)
 static int sync_file(int fd, long number)
 {
     struct stat status;
-    if (fstat(fd, &status) == 0 && S_ISDIR(status.st_mode) && disk.folder_sync &&
-        --disk.folder_sync == 0) {
+    if (fstat(fd, &status) == 0 && S_ISDIR(status.st_mode) && disk.directory_sync &&
+        --disk.directory_sync == 0) {
         errno = EIO;
         return -1;
     }
@@ -92,7 +92,7 @@ int madvise(void *address, size_t length, int advice)
     return disk.read_error ? -1 : (int)syscall(SYS_madvise, address, length, advice);
 }
 
-/* What a visitor has put together. */
+/* The state that the visitor has loaded. */
 struct replica {
     uint64_t term;
     uint8_t vote;
@@ -162,7 +162,8 @@ static void sync_store(struct fixture *fixture)
     assert_int_equal(store_sync(fixture->store, &fixture->error), 0);
 }
 
-/* Three batches: hard state and two entries; one entry; one entry. */
+/* Writes three batches. The first has a hard state and two entries, and the others one entry
+ * each. */
 static void fill(struct fixture *fixture)
 {
     store_add_hard_state(fixture->store, 3, 1);
@@ -198,13 +199,13 @@ static int tear_down(void **state)
         snprintf(path, sizeof(path), "%s/identity", fixture->directory);
         unlink(path);
         rmdir(fixture->directory);
-        assert_int_equal(rmdir(fixture->root), 0); /* nothing else is left, no temporary file */
+        assert_int_equal(rmdir(fixture->root), 0); /* This fails if a temporary file is left. */
     }
     free(fixture);
     return 0;
 }
 
-/* From here on the disk is followed; what the log has is on it. */
+/* Starts modelling the disk, with the log's current content as durable. */
 static void follow_disk(const struct fixture *fixture)
 {
     struct stat status;
@@ -217,7 +218,7 @@ static void follow_disk(const struct fixture *fixture)
     close(fd);
 }
 
-/* What is only in memory is gone. */
+/* Simulates a power loss, which discards all unsynced data. */
 static void fail_power(struct fixture *fixture)
 {
     store_close(fixture->store);
@@ -245,7 +246,7 @@ static void flip_byte(const struct fixture *fixture, off_t at)
     close(fd);
 }
 
-static void what_was_synced_comes_back(void **state)
+static void synced_entries_survive_reopening(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
@@ -265,7 +266,7 @@ static void what_was_synced_comes_back(void **state)
     assert_string_equal(fixture->replica.texts[5], "after");
 }
 
-static void nothing_to_sync_writes_nothing(void **state)
+static void an_empty_sync_writes_nothing(void **state)
 {
     struct fixture *fixture = *state;
     off_t before = log_size(fixture);
@@ -273,11 +274,11 @@ static void nothing_to_sync_writes_nothing(void **state)
     assert_int_equal(log_size(fixture), before);
 }
 
-static void truncations_come_back(void **state)
+static void truncations_survive_reopening(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
-    store_add_truncation(fixture->store, 9); /* nothing there */
+    store_add_truncation(fixture->store, 9); /* This index is beyond the end of the log. */
     store_add_truncation(fixture->store, 3);
     add(fixture, 3, 5, "other");
     sync_store(fixture);
@@ -285,14 +286,14 @@ static void truncations_come_back(void **state)
     assert_int_equal(fixture->replica.last, 3);
     assert_int_equal(fixture->replica.terms[3], 5);
     assert_string_equal(fixture->replica.texts[3], "other");
-    add(fixture, 4, 5, "next"); /* the numbering goes on where it should */
+    add(fixture, 4, 5, "next"); /* The next index follows the truncated log. */
     sync_store(fixture);
     reopen(fixture);
     assert_int_equal(fixture->replica.last, 4);
 }
 
-/* Wherever the last batch is cut, what came before is whole and the rest is gone for good. */
-static void a_tail_torn_anywhere_is_cut(void **state)
+/* Wherever the last batch is torn, it is removed and the earlier batches stay intact. */
+static void a_tail_torn_at_any_byte_is_truncated(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
@@ -311,7 +312,7 @@ static void a_tail_torn_anywhere_is_cut(void **state)
     }
 }
 
-static void a_damaged_last_batch_is_cut(void **state)
+static void a_damaged_last_batch_is_truncated(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
@@ -324,7 +325,7 @@ static void a_damaged_last_batch_is_cut(void **state)
     assert_int_equal(fixture->replica.last, 4);
 }
 
-/* Any flipped byte before the last batch is corruption, and the place is named. */
+/* A flipped byte before the last batch is corruption, and the error gives its location. */
 static void damage_before_a_good_batch_is_refused(void **state)
 {
     struct fixture *fixture = *state;
@@ -340,11 +341,11 @@ static void damage_before_a_good_batch_is_refused(void **state)
         assert_non_null(strstr(fixture->error.message, "/log: offset "));
         flip_byte(fixture, at);
     }
-    assert_int_equal(open_store(fixture), 0); /* and nothing was changed by refusing */
+    assert_int_equal(open_store(fixture), 0); /* The failed attempts have changed nothing. */
     assert_int_equal(fixture->replica.last, 5);
 }
 
-/* What a client stored looks like a later batch: it must not pass for one when it is torn. */
+/* A client's value that looks like a later batch must not be taken for one in a torn write. */
 static void a_forged_batch_in_a_torn_tail_is_cut(void **state)
 {
     struct fixture *fixture = *state;
@@ -407,7 +408,7 @@ static void a_second_process_is_refused(void **state)
     fixture->store = held;
 }
 
-static void a_visitor_can_refuse(void **state)
+static void a_visitor_error_fails_the_open(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
@@ -422,7 +423,7 @@ static void a_visitor_can_refuse(void **state)
     assert_null(fixture->store);
 }
 
-static void a_directory_that_cannot_be_is_an_error(void **state)
+static void an_invalid_directory_path_is_an_error(void **state)
 {
     struct fixture *fixture = *state;
     struct store *store = NULL;
@@ -435,7 +436,7 @@ static void a_directory_that_cannot_be_is_an_error(void **state)
                      -ENOTDIR);
 }
 
-/* A write that fails for want of room: the error comes out, and the file's good part stays. */
+/* A write that runs out of space returns an error, and the earlier batches stay intact. */
 static void a_failing_write_is_an_error(void **state)
 {
     struct fixture *fixture = *state;
@@ -456,17 +457,17 @@ static void a_failing_write_is_an_error(void **state)
     assert_non_null(strstr(fixture->error.message, "can't sync"));
     reopen(fixture);
     assert_int_equal(fixture->replica.last, 4);
-    assert_int_equal(log_size(fixture), size); /* what was written of it is cut off at once */
+    assert_int_equal(log_size(fixture), size); /* The partial batch is truncated at once. */
 }
 
-/* Whoever was told of a batch, by an answer or by a start, finds it after a power failure. */
-static void what_the_disk_refused_is_never_believed(void **state)
+/* A batch that was acknowledged, or loaded at startup, must survive a power loss. */
+static void a_failed_sync_never_counts_as_durable(void **state)
 {
     struct fixture *fixture = *state;
     fill(fixture);
     follow_disk(fixture);
     for (unsigned turn = 0; turn < 2; turn++) {
-        disk.cut_error = turn ? EIO : 0; /* as if the process had been killed in its fdatasync */
+        disk.cut_error = turn ? EIO : 0; /* A failed truncation imitates a kill during fdatasync. */
         add(fixture, 5, 3, "lost?");
         disk.sync_error = EIO;
         assert_int_equal(store_sync(fixture->store, &fixture->error), -EIO);
@@ -478,11 +479,11 @@ static void what_the_disk_refused_is_never_believed(void **state)
         assert_non_null(strstr(fixture->error.message, "can't sync"));
         disk.sync_error = disk.cut_error = 0;
         assert_int_equal(open_store(fixture), 0);
-        uint64_t told = fixture->replica.last;
-        assert_int_equal(told, turn ? 5 : 4);
+        uint64_t reported = fixture->replica.last;
+        assert_int_equal(reported, turn ? 5 : 4);
         fail_power(fixture);
         assert_int_equal(open_store(fixture), 0);
-        assert_int_equal(fixture->replica.last, told);
+        assert_int_equal(fixture->replica.last, reported);
     }
     assert_string_equal(fixture->replica.texts[5], "lost?");
 }
@@ -495,11 +496,11 @@ static void a_disk_that_cannot_read_is_an_error(void **state)
     disk.read_error = EFAULT;
     assert_int_equal(open_store(fixture), -EIO);
     assert_non_null(strstr(fixture->error.message, "can't read"));
-    disk.read_error = EINVAL; /* a kernel that can't tell before */
+    disk.read_error = EINVAL; /* Old kernels lack MADV_POPULATE_READ. */
     assert_int_equal(open_store(fixture), 0);
 }
 
-/* ------------------------------------------------------------------------- what is missing --- */
+/* -------------------------------------------------------------------------- missing files --- */
 
 static void remove_file(const struct fixture *fixture, const char *name)
 {
@@ -516,7 +517,7 @@ static void a_lost_log_is_refused(void **state)
     store_close(fixture->store);
     fixture->store = NULL;
     remove_file(fixture, "log");
-    for (unsigned turn = 0; turn < 2; turn++) { /* and refusing makes none */
+    for (unsigned turn = 0; turn < 2; turn++) { /* The first attempt must not create a log. */
         assert_int_equal(open_store(fixture), -ENOENT);
         assert_non_null(strstr(fixture->error.message, "/log is missing"));
     }
@@ -524,19 +525,20 @@ static void a_lost_log_is_refused(void **state)
     assert_int_equal(open_store(fixture), 0); /* a new node */
 }
 
-/* A name that is not certainly on the disk is taken back; the next start makes it anew. */
-static void a_store_is_made_whole_or_again(void **state)
+/* A file whose name could not be synced is removed, and the next start creates it again. */
+static void a_failed_creation_is_redone_at_the_next_start(void **state)
 {
     struct fixture *fixture = *state;
-    for (unsigned sync = 1; sync <= 4; sync++) { /* parent, folder, log, identity */
+    /* The syncs are for the parent, the directory, the log and the identity. */
+    for (unsigned sync = 1; sync <= 4; sync++) {
         store_close(fixture->store);
         fixture->store = NULL;
         remove_file(fixture, "log");
         remove_file(fixture, "identity");
         assert_int_equal(rmdir(fixture->directory), 0);
-        disk.folder_sync = sync;
+        disk.directory_sync = sync;
         assert_int_equal(open_store(fixture), -EIO);
-        assert_int_equal(disk.folder_sync, 0);
+        assert_int_equal(disk.directory_sync, 0);
         assert_int_equal(access(fixture->directory, F_OK), sync == 1 ? -1 : 0);
         assert_int_equal(access(fixture->log, F_OK), sync <= 3 ? -1 : 0);
         assert_int_equal(open_store(fixture), 0);
@@ -548,7 +550,7 @@ static void a_lost_identity_is_refused(void **state)
     struct fixture *fixture = *state;
     store_close(fixture->store);
     remove_file(fixture, "identity");
-    assert_int_equal(open_store(fixture), 0); /* a crash on the way to a new store */
+    assert_int_equal(open_store(fixture), 0); /* A crash during creation can leave this state. */
     fill(fixture);
     store_close(fixture->store);
     fixture->store = NULL;
@@ -569,7 +571,7 @@ static void write_file(const struct fixture *fixture, const char *name, const vo
     close(fd);
 }
 
-/* Format 1, byte for byte: what was stored by an earlier version opens whole. */
+/* These are the exact bytes that an earlier version wrote in format 1. */
 static void format_1_opens(void **state)
 {
     static const char identity[] = "raftkv 1\nnode n1\ncluster n1,n2,n3\n";
@@ -617,7 +619,7 @@ static int play(const void *bytes, size_t length)
     return code;
 }
 
-static void nonsense_in_an_intact_batch_is_refused(void **state)
+static void invalid_items_in_an_intact_batch_are_refused(void **state)
 {
     struct store_entry noop = {.term = 1};
     struct text body = {0};
@@ -642,26 +644,26 @@ static void nonsense_in_an_intact_batch_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STORE_TEST(what_was_synced_comes_back),
-        STORE_TEST(nothing_to_sync_writes_nothing),
-        STORE_TEST(truncations_come_back),
-        STORE_TEST(a_tail_torn_anywhere_is_cut),
-        STORE_TEST(a_damaged_last_batch_is_cut),
+        STORE_TEST(synced_entries_survive_reopening),
+        STORE_TEST(an_empty_sync_writes_nothing),
+        STORE_TEST(truncations_survive_reopening),
+        STORE_TEST(a_tail_torn_at_any_byte_is_truncated),
+        STORE_TEST(a_damaged_last_batch_is_truncated),
         STORE_TEST(damage_before_a_good_batch_is_refused),
         STORE_TEST(a_forged_batch_in_a_torn_tail_is_cut),
         STORE_TEST(zeros_after_the_end_are_a_torn_tail),
         STORE_TEST(another_node_or_cluster_is_refused),
         STORE_TEST(a_second_process_is_refused),
-        STORE_TEST(a_visitor_can_refuse),
-        STORE_TEST(a_directory_that_cannot_be_is_an_error),
+        STORE_TEST(a_visitor_error_fails_the_open),
+        STORE_TEST(an_invalid_directory_path_is_an_error),
         STORE_TEST(a_failing_write_is_an_error),
-        STORE_TEST(what_the_disk_refused_is_never_believed),
+        STORE_TEST(a_failed_sync_never_counts_as_durable),
         STORE_TEST(a_disk_that_cannot_read_is_an_error),
         STORE_TEST(a_lost_log_is_refused),
         STORE_TEST(a_lost_identity_is_refused),
-        STORE_TEST(a_store_is_made_whole_or_again),
+        STORE_TEST(a_failed_creation_is_redone_at_the_next_start),
         STORE_TEST(format_1_opens),
-        STORE_TEST(nonsense_in_an_intact_batch_is_refused),
+        STORE_TEST(invalid_items_in_an_intact_batch_are_refused),
     };
     return cmocka_run_group_tests_name("examples/common/store", tests, NULL, NULL);
 }

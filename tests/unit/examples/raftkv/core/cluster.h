@@ -8,17 +8,17 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { A, B, C, D, E, F, G, SITES };
-enum { INDEXES = 4096, LETTERS = 16384, CHUNK = 16, SNAPSHOT_BYTES = 20 * CHUNK + 5 };
+enum { A, B, C, D, E, F, G, NODES };
+enum { INDEXES = 4096, ENVELOPES = 16384, CHUNK = 16, SNAPSHOT_BYTES = 20 * CHUNK + 5 };
 #define ALL UINT32_MAX
 #define ONLY(type) (1u << RAFT_MESSAGE_##type)
 
-struct letter {
+struct envelope {
     int from, to;
     struct raft_message message;
 };
 
-struct site {
+struct node {
     struct raft *raft;
     struct raft_actions actions;
     uint64_t incarnation, checked_index;
@@ -31,11 +31,11 @@ struct site {
 
 struct cluster {
     struct raft_config config;
-    struct site sites[SITES];
+    struct node nodes[NODES];
     uint64_t now, incarnations;
     bool elections, slow_disks;
-    uint32_t blocked[SITES][SITES]; /* These message types go to `held` instead. */
-    struct letter queue[LETTERS], held[LETTERS];
+    uint32_t blocked[NODES][NODES]; /* These message types go to `held` instead. */
+    struct envelope queue[ENVELOPES], held[ENVELOPES];
     size_t queued, held_count;
     struct raft_snapshot snapshots[INDEXES]; /* They are stored by index. */
     uint64_t committed[INDEXES];             /* These are the terms of the committed entries. */
@@ -43,11 +43,11 @@ struct cluster {
     bool unsafe; /* Two nodes have led in one term, or have committed different entries. */
 };
 
-static const char *const site_names[SITES] = {"a", "b", "c", "d", "e", "f", "g"};
+static const char *const node_names[NODES] = {"a", "b", "c", "d", "e", "f", "g"};
 
-static inline struct raft_status status_at(const struct cluster *cluster, int site)
+static inline struct raft_status status_at(const struct cluster *cluster, int node)
 {
-    return raft_get_status(cluster->sites[site].raft, cluster->now);
+    return raft_get_status(cluster->nodes[node].raft, cluster->now);
 }
 
 /* Each node encodes a snapshot differently, so that a mixture of chunks shows. */
@@ -60,7 +60,7 @@ static inline uint8_t snapshot_byte(uint64_t index, int author, uint64_t offset)
 
 static inline void post(struct cluster *cluster, int from, struct raft_message *message)
 {
-    const struct raft *raft = cluster->sites[from].raft;
+    const struct raft *raft = cluster->nodes[from].raft;
     int to = raft_node_name(raft, message->to)[0] - 'a';
     if (message->type == RAFT_MESSAGE_SNAPSHOT && message->entry_count) {
         struct raft_payload *chunk = message->entries[0].payload;
@@ -70,20 +70,20 @@ static inline void post(struct cluster *cluster, int from, struct raft_message *
     }
     bool blocked = cluster->blocked[from][to] >> message->type & 1;
     size_t *count = blocked ? &cluster->held_count : &cluster->queued;
-    assert_compare(*count, <, LETTERS);
-    (blocked ? cluster->held : cluster->queue)[(*count)++] = (struct letter){from, to, *message};
+    assert_compare(*count, <, ENVELOPES);
+    (blocked ? cluster->held : cluster->queue)[(*count)++] = (struct envelope){from, to, *message};
     *message = (struct raft_message){0};
 }
 
-static inline void check_safety(struct cluster *cluster, int site)
+static inline void check_safety(struct cluster *cluster, int node)
 {
-    struct site *self = &cluster->sites[site];
-    struct raft_status status = status_at(cluster, site);
+    struct node *self = &cluster->nodes[node];
+    struct raft_status status = status_at(cluster, node);
     assert_true(status.last_index < INDEXES && status.term < INDEXES);
     if (status.role == RAFT_LEADER) {
         cluster->unsafe |=
-            cluster->leaders[status.term] && cluster->leaders[status.term] != site + 1;
-        cluster->leaders[status.term] = site + 1;
+            cluster->leaders[status.term] && cluster->leaders[status.term] != node + 1;
+        cluster->leaders[status.term] = node + 1;
     }
     cluster->unsafe |= status.commit_index < self->checked_index || self->actions.overwritten_first;
     while (self->checked_index < status.commit_index) {
@@ -95,17 +95,17 @@ static inline void check_safety(struct cluster *cluster, int site)
 }
 
 /* Steps one node and performs its actions. */
-static inline void step_at(struct cluster *cluster, int site, struct raft_event event)
+static inline void step_at(struct cluster *cluster, int node, struct raft_event event)
 {
-    struct site *self = &cluster->sites[site];
+    struct node *self = &cluster->nodes[node];
     struct raft_actions *actions = &self->actions;
     raft_actions_clear(actions);
     event.wall_ns = cluster->now;
     raft_step(self->raft, &event, cluster->now, actions);
-    check_safety(cluster, site);
+    check_safety(cluster, node);
     self->installs += actions->install;
     for (size_t i = 0; i < actions->message_count; i++)
-        post(cluster, site, &actions->messages[i]);
+        post(cluster, node, &actions->messages[i]);
     for (size_t i = 0; i < actions->change_count; i++)
         self->result = actions->changes[i].result;
     for (size_t i = 0; i < actions->proposal_count; i++)
@@ -121,61 +121,61 @@ static inline void step_at(struct cluster *cluster, int site, struct raft_event 
 }
 
 /* Verifies a completely received snapshot, and passes it to the core. */
-static inline void finish_snapshot(struct cluster *cluster, int site)
+static inline void finish_snapshot(struct cluster *cluster, int node)
 {
-    struct site *self = &cluster->sites[site];
+    struct node *self = &cluster->nodes[node];
     if (self->file_length < SNAPSHOT_BYTES)
         return;
     uint64_t index = self->file[0] + 256u * self->file[1];
     for (size_t i = 0; i < SNAPSHOT_BYTES; i++)
         assert_int_equal(self->file[i], snapshot_byte(index, self->file[2], i));
     self->file_length = 0;
-    step_at(cluster, site,
+    step_at(cluster, node,
             (struct raft_event){.type = RAFT_EVENT_SNAPSHOT_RECEIVED,
                                 .snapshot = &cluster->snapshots[index]});
 }
 
-static inline void tick_at(struct cluster *cluster, int site)
+static inline void tick_at(struct cluster *cluster, int node)
 {
-    step_at(cluster, site, (struct raft_event){.type = RAFT_EVENT_TICK});
+    step_at(cluster, node, (struct raft_event){.type = RAFT_EVENT_TICK});
 }
 
-static inline void deliver(struct cluster *cluster, struct letter letter)
+static inline void deliver(struct cluster *cluster, struct envelope envelope)
 {
-    struct raft *raft = cluster->sites[letter.to].raft;
-    letter.message.from = raft_meet(raft, site_names[letter.from], NULL);
-    letter.message.to = raft_meet(raft, site_names[letter.to], NULL);
-    step_at(cluster, letter.to,
-            (struct raft_event){.type = RAFT_EVENT_RECEIVE, .message = &letter.message});
+    struct raft *raft = cluster->nodes[envelope.to].raft;
+    envelope.message.from = raft_meet(raft, node_names[envelope.from], NULL);
+    envelope.message.to = raft_meet(raft, node_names[envelope.to], NULL);
+    step_at(cluster, envelope.to,
+            (struct raft_event){.type = RAFT_EVENT_RECEIVE, .message = &envelope.message});
     if (!cluster->slow_disks)
-        finish_snapshot(cluster, letter.to);
-    if (status_at(cluster, letter.to).role == RAFT_LEADER)
-        tick_at(cluster, letter.to);
+        finish_snapshot(cluster, envelope.to);
+    if (status_at(cluster, envelope.to).role == RAFT_LEADER)
+        tick_at(cluster, envelope.to);
 }
 
-static inline struct letter take_letter(struct cluster *cluster, size_t place)
+static inline struct envelope take_envelope(struct cluster *cluster, size_t place)
 {
-    struct letter letter = cluster->queue[place];
+    struct envelope envelope = cluster->queue[place];
     memmove(&cluster->queue[place], &cluster->queue[place + 1],
-            (--cluster->queued - place) * sizeof(letter));
-    return letter;
+            (--cluster->queued - place) * sizeof(envelope));
+    return envelope;
 }
 
 /* Delivers the messages that are queued now, but not the responses to them. */
 static inline void deliver_once(struct cluster *cluster)
 {
     for (size_t count = cluster->queued; count > 0; count--) {
-        struct letter letter = take_letter(cluster, 0);
-        deliver(cluster, letter);
-        raft_message_release(&letter.message);
+        struct envelope envelope = take_envelope(cluster, 0);
+        deliver(cluster, envelope);
+        raft_message_release(&envelope.message);
     }
 }
 
 static inline void tick_all(struct cluster *cluster)
 {
-    for (int site = 0; site < SITES; site++)
-        if (cluster->elections || status_at(cluster, site).role == RAFT_LEADER)
-            tick_at(cluster, site);
+    for (int node = 0; node < NODES; node++)
+        if (cluster->elections || status_at(cluster, node).role == RAFT_LEADER)
+            tick_at(cluster, node);
 }
 
 /* Runs until no message is left, without letting time pass. */
@@ -195,21 +195,21 @@ static inline void run_for(struct cluster *cluster, uint64_t duration_ns)
 }
 
 /* Lets all timers expire, but only one node campaign. It returns whether that node wins. */
-static inline bool campaign(struct cluster *cluster, int site)
+static inline bool campaign(struct cluster *cluster, int node)
 {
     cluster->now += 2 * TIMEOUT;
     settle(cluster);
     cluster->now += 2 * TIMEOUT;
-    tick_at(cluster, site);
+    tick_at(cluster, node);
     settle(cluster);
-    return status_at(cluster, site).role == RAFT_LEADER;
+    return status_at(cluster, node).role == RAFT_LEADER;
 }
 
 /* Blocks these message types between a node and all others, in both directions. */
-static inline void block(struct cluster *cluster, int site, uint32_t types)
+static inline void block(struct cluster *cluster, int node, uint32_t types)
 {
-    for (int other = 0; other < SITES; other++)
-        cluster->blocked[site][other] = cluster->blocked[other][site] = types;
+    for (int other = 0; other < NODES; other++)
+        cluster->blocked[node][other] = cluster->blocked[other][node] = types;
 }
 
 static inline void heal(struct cluster *cluster)
@@ -230,26 +230,26 @@ static inline unsigned replay(struct cluster *cluster, int from, uint32_t types)
     return count;
 }
 
-static inline void boot(struct cluster *cluster, int site)
+static inline void boot(struct cluster *cluster, int node)
 {
-    struct site *self = &cluster->sites[site];
+    struct node *self = &cluster->nodes[node];
     struct raft_config config = cluster->config;
-    config.self = site < config.node_count ? (uint8_t)site : config.node_count;
-    config.seed += (uint64_t)site;
-    memcpy(config.names, site_names, sizeof(site_names));
-    config.names[config.self] = site_names[site];
+    config.self = node < config.node_count ? (uint8_t)node : config.node_count;
+    config.seed += (uint64_t)node;
+    memcpy(config.names, node_names, sizeof(node_names));
+    config.names[config.self] = node_names[node];
     assert_int_equal(raft_create(&self->raft, &config, cluster->now), 0);
     raft_load_incarnation(self->raft, self->incarnation);
     self->checked_index = self->file_length = 0;
 }
 
 /* Restarts a node with its persistent state. */
-static inline void restart(struct cluster *cluster, int site)
+static inline void restart(struct cluster *cluster, int node)
 {
-    struct raft *old = cluster->sites[site].raft;
-    struct raft_status status = status_at(cluster, site);
-    boot(cluster, site);
-    struct raft *raft = cluster->sites[site].raft;
+    struct raft *old = cluster->nodes[node].raft;
+    struct raft_status status = status_at(cluster, node);
+    boot(cluster, node);
+    struct raft *raft = cluster->nodes[node].raft;
     raft_load_hard_state(raft, status.term, status.vote);
     if (raft_get_snapshot(old)->index)
         assert_int_equal(raft_load_snapshot(raft, raft_get_snapshot(old)), 0);
@@ -260,15 +260,15 @@ static inline void restart(struct cluster *cluster, int site)
 }
 
 /* Restarts a node with an empty disk, as a new incarnation. */
-static inline void wipe(struct cluster *cluster, int site)
+static inline void wipe(struct cluster *cluster, int node)
 {
-    raft_destroy(cluster->sites[site].raft);
-    cluster->sites[site].incarnation = ++cluster->incarnations;
-    boot(cluster, site);
+    raft_destroy(cluster->nodes[node].raft);
+    cluster->nodes[node].incarnation = ++cluster->incarnations;
+    boot(cluster, node);
 }
 
 /* Starts the founders with A as their leader. The other nodes wait to join. */
-static inline struct cluster *found_with(struct raft_config config)
+static inline struct cluster *start_cluster_with(struct raft_config config)
 {
     struct cluster *cluster = calloc(1, sizeof(*cluster));
     assert_non_null(cluster);
@@ -278,29 +278,29 @@ static inline struct cluster *found_with(struct raft_config config)
     config.chunk_bytes = CHUNK;
     cluster->config = config;
     cluster->now = 1000 * MS;
-    for (int site = 0; site < SITES; site++) {
-        cluster->sites[site].incarnation = site < config.node_count ? 0 : ++cluster->incarnations;
-        boot(cluster, site);
-        tick_at(cluster, site);
+    for (int node = 0; node < NODES; node++) {
+        cluster->nodes[node].incarnation = node < config.node_count ? 0 : ++cluster->incarnations;
+        boot(cluster, node);
+        tick_at(cluster, node);
     }
     assert_true(campaign(cluster, A));
-    assert_true(raft_is_upgraded(cluster->sites[A].raft));
+    assert_true(raft_is_upgraded(cluster->nodes[A].raft));
     return cluster;
 }
 
-static inline struct cluster *found(uint8_t founders, const char *bug)
+static inline struct cluster *start_cluster(uint8_t founders, const char *bug)
 {
-    return found_with(
+    return start_cluster_with(
         (struct raft_config){.node_count = founders, .bugs = bug ? raft_bug_by_name(bug) : 0});
 }
 
 /* Frees the cluster, and checks whether it has stayed safe, or with a planted bug has not. */
-static inline void dissolve(struct cluster *cluster, bool safe)
+static inline void end_cluster(struct cluster *cluster, bool safe)
 {
     bool unsafe = cluster->unsafe;
-    for (int site = 0; site < SITES; site++) {
-        raft_actions_free(&cluster->sites[site].actions);
-        raft_destroy(cluster->sites[site].raft);
+    for (int node = 0; node < NODES; node++) {
+        raft_actions_free(&cluster->nodes[node].actions);
+        raft_destroy(cluster->nodes[node].raft);
     }
     for (size_t i = 0; i < cluster->queued; i++)
         raft_message_release(&cluster->queue[i].message);
@@ -312,50 +312,50 @@ static inline void dissolve(struct cluster *cluster, bool safe)
     assert_int_equal(!unsafe, safe);
 }
 
-static inline void submit(struct cluster *cluster, int site)
+static inline void submit(struct cluster *cluster, int node)
 {
     struct raft_payload *payload = raft_payload_create("x", 1);
-    step_at(cluster, site, (struct raft_event){.type = RAFT_EVENT_PROPOSE, .payload = payload});
+    step_at(cluster, node, (struct raft_event){.type = RAFT_EVENT_PROPOSE, .payload = payload});
     raft_payload_release(payload);
 }
 
 /* Proposes some entries, and returns whether the node has then committed its whole log. */
-static inline bool commits(struct cluster *cluster, int site, unsigned count)
+static inline bool commits(struct cluster *cluster, int node, unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
-        submit(cluster, site);
+        submit(cluster, node);
     settle(cluster);
-    return status_at(cluster, site).commit_index == status_at(cluster, site).last_index;
+    return status_at(cluster, node).commit_index == status_at(cluster, node).last_index;
 }
 
 /* Returns the immediate result of a request. */
-static inline enum raft_change_result request(struct cluster *cluster, int site,
+static inline enum raft_change_result request(struct cluster *cluster, int node,
                                               enum raft_change_kind kind, const char *name)
 {
     struct raft_change change = {.kind = kind};
     snprintf(change.name, sizeof(change.name), "%s", name);
     if (kind == RAFT_ADD)
         snprintf(change.address, sizeof(change.address), "%s:1", name);
-    step_at(cluster, site, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &change});
-    return cluster->sites[site].result;
+    step_at(cluster, node, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &change});
+    return cluster->nodes[node].result;
 }
 
 /* Repeats a request until it is done. */
-static inline void change(struct cluster *cluster, int site, enum raft_change_kind kind,
+static inline void change(struct cluster *cluster, int node, enum raft_change_kind kind,
                           const char *name)
 {
     for (int tries = 0; tries < 20; tries++, run_for(cluster, HEARTBEAT)) {
-        request(cluster, site, kind, name);
+        request(cluster, node, kind, name);
         settle(cluster);
-        if (cluster->sites[site].result == RAFT_CHANGE_DONE)
+        if (cluster->nodes[node].result == RAFT_CHANGE_DONE)
             return;
     }
-    fail_msg("the change of %s has the result %d", name, cluster->sites[site].result);
+    fail_msg("the change of %s has the result %d", name, cluster->nodes[node].result);
 }
 
-static inline bool compact_at(struct cluster *cluster, int site, uint64_t index, uint64_t tail)
+static inline bool compact_at(struct cluster *cluster, int node, uint64_t index, uint64_t tail)
 {
-    struct raft *raft = cluster->sites[site].raft;
+    struct raft *raft = cluster->nodes[node].raft;
     struct raft_snapshot *snapshot = &cluster->snapshots[index];
     if (!snapshot->membership)
         *snapshot = (struct raft_snapshot){index, raft_term_at(raft, index), SNAPSHOT_BYTES,
@@ -364,18 +364,18 @@ static inline bool compact_at(struct cluster *cluster, int site, uint64_t index,
 }
 
 /* Takes a snapshot of all that is committed, and returns its index. */
-static inline uint64_t compact(struct cluster *cluster, int site)
+static inline uint64_t compact(struct cluster *cluster, int node)
 {
-    uint64_t index = status_at(cluster, site).commit_index;
-    assert_true(compact_at(cluster, site, index, 0));
+    uint64_t index = status_at(cluster, node).commit_index;
+    assert_true(compact_at(cluster, node, index, 0));
     return index;
 }
 
 /* Returns a node's latest membership, such as "abD". Learners are in capitals. */
-static inline const char *members_at(const struct cluster *cluster, int site)
+static inline const char *members_at(const struct cluster *cluster, int node)
 {
     static char text[RAFT_NODES_MAX + 1];
-    const struct raft_membership *membership = raft_get_membership(cluster->sites[site].raft);
+    const struct raft_membership *membership = raft_get_membership(cluster->nodes[node].raft);
     memset(text, 0, sizeof(text));
     for (uint8_t i = 0; i < membership->count; i++)
         text[i] = (char)(membership->members[i].name[0] - (membership->members[i].voter ? 0 : 32));

@@ -1,4 +1,4 @@
-/* One node of the core under test, and what makes it leader. */
+/* Provides helpers that drive a single Raft core and elect it as the leader. */
 #ifndef SEVER_TESTS_RAFT_FIXTURE_H
 #define SEVER_TESTS_RAFT_FIXTURE_H
 
@@ -13,12 +13,12 @@
 #define TIMEOUT (100 * MS)
 #define HEARTBEAT (20 * MS)
 
-/* One node under test, number 0, and the last actions. */
+/* The node under test, which has number 0, and its latest actions. */
 struct fixture {
     struct raft *raft;
     struct raft_actions actions;
     uint64_t now;
-    uint64_t wall_ahead; /* of now */
+    uint64_t wall_ahead; /* the wall clock's offset from `now` */
 };
 
 static inline struct fixture create_with(struct raft_config config)
@@ -87,7 +87,7 @@ static inline void receive_vote_reply(struct fixture *fixture, enum raft_message
             (struct raft_message){.type = type, .from = from, .term = term, .success = granted});
 }
 
-/* Through pre-vote and vote to leadership, with the votes of a bare majority. */
+/* Makes the node the leader with the pre-votes and votes of a bare majority. */
 static inline void elect(struct fixture *fixture)
 {
     unsigned quorum = raft_quorum(fixture->raft);
@@ -124,7 +124,7 @@ static inline uint64_t propose(struct fixture *fixture, const char *text)
     return fixture->actions.proposals[0].index;
 }
 
-/* An AppendEntries from node 1 whose entries have these terms. */
+/* Delivers an AppendEntries from node 1 whose entries have these terms. */
 static inline void append(struct fixture *fixture, uint64_t term, uint64_t index, uint64_t log_term,
                           uint64_t commit, const uint64_t *terms, uint32_t count)
 {

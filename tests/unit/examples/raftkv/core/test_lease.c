@@ -1,10 +1,10 @@
-/* Lease reads, one node at a time. Clusters with drifting clocks are in tests/sim. */
+/* Tests lease reads on a single node. Clusters with drifting clocks are in tests/sim. */
 #include "tests/unit/examples/raftkv/core/fixture.h"
 
 #define DRIFT_PPB 250000000
 #define LEASE (60 * MS) /* TIMEOUT * 0.75 / 1.25 */
 #define HOUR (3600000 * MS)
-#define STAMP (7 * HOUR) /* of a leader whose clock is far from this node's */
+#define STAMP (7 * HOUR) /* the timestamp of a leader whose clock is far from this node's */
 
 static struct fixture create_leasing(uint8_t nodes)
 {
@@ -17,7 +17,7 @@ static struct fixture create_leasing(uint8_t nodes)
 
 /* ---- the follower ---- */
 
-/* The end of the lease that it answers with. */
+/* Delivers a heartbeat, and returns the lease expiry in the reply. */
 static uint64_t hear_leader(struct fixture *fixture, uint64_t term, uint64_t stamp)
 {
     receive(fixture, (struct raft_message){
@@ -36,13 +36,14 @@ static void expect_no_vote_for_a_timeout(struct fixture *fixture)
 {
     fixture->wall_ahead += TIMEOUT - 1;
     assert_false(grants(fixture, RAFT_MESSAGE_VOTE));
-    assert_false(grants(fixture, RAFT_MESSAGE_PRE_VOTE)); /* a newer term frees of no promise */
+    /* The promise also holds in a newer term. */
+    assert_false(grants(fixture, RAFT_MESSAGE_PRE_VOTE));
     fixture->wall_ahead++;
     assert_true(grants(fixture, RAFT_MESSAGE_PRE_VOTE));
     assert_true(grants(fixture, RAFT_MESSAGE_VOTE));
 }
 
-static void a_promise_lasts_a_timeout_of_the_wall_clock(void **state)
+static void a_lease_blocks_votes_for_a_wall_clock_timeout(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -52,7 +53,7 @@ static void a_promise_lasts_a_timeout_of_the_wall_clock(void **state)
     destroy(&fixture);
 }
 
-static void a_node_that_starts_may_have_promised(void **state)
+static void a_starting_node_refuses_votes_for_a_timeout(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -60,7 +61,7 @@ static void a_node_that_starts_may_have_promised(void **state)
     destroy(&fixture);
 }
 
-static void a_clock_that_is_set_back_begins_the_promise_anew(void **state)
+static void setting_the_clock_back_restarts_a_granted_lease(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -71,7 +72,7 @@ static void a_clock_that_is_set_back_begins_the_promise_anew(void **state)
     destroy(&fixture);
 }
 
-static void who_has_promised_does_not_campaign(void **state)
+static void a_follower_does_not_campaign_during_a_lease(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -85,7 +86,7 @@ static void who_has_promised_does_not_campaign(void **state)
     destroy(&fixture);
 }
 
-static void only_a_current_leader_that_asks_gets_a_promise(void **state)
+static void a_lease_is_granted_only_on_the_current_leaders_request(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -96,7 +97,7 @@ static void only_a_current_leader_that_asks_gets_a_promise(void **state)
     destroy(&fixture);
 }
 
-static void without_the_option_messages_are_as_ever(void **state)
+static void messages_are_unchanged_without_lease_reads(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -109,7 +110,7 @@ static void without_the_option_messages_are_as_ever(void **state)
 
 /* ---- the leader ---- */
 
-/* The stamp of its first AppendEntries. */
+/* Elects the node, and returns the timestamp of its first AppendEntries. */
 static uint64_t lead(struct fixture *fixture)
 {
     elect(fixture);
@@ -137,7 +138,7 @@ static bool reads_at_once(struct fixture *fixture)
 }
 
 /* No tick comes between the reads, as in a process that was paused. */
-static void a_lease_counts_from_the_sending_and_then_read_index_serves(void **state)
+static void a_lease_counts_from_send_time_and_falls_back_to_read_index(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -162,14 +163,14 @@ static void a_lease_needs_the_promises_of_a_majority(void **state)
     struct fixture fixture = create_leasing(5);
     uint64_t stamp = lead(&fixture);
     give_lease(&fixture, 1, 1, stamp + LEASE);
-    give_lease(&fixture, 2, 1, 0); /* an earlier version */
+    give_lease(&fixture, 2, 1, 0); /* An older version grants no lease. */
     assert_false(reads_at_once(&fixture));
     give_lease(&fixture, 3, 1, stamp + LEASE);
     assert_true(reads_at_once(&fixture));
     destroy(&fixture);
 }
 
-static void a_lease_serves_when_an_entry_of_the_term_is_committed(void **state)
+static void lease_reads_need_a_commit_in_the_current_term(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -179,7 +180,7 @@ static void a_lease_serves_when_an_entry_of_the_term_is_committed(void **state)
     destroy(&fixture);
 }
 
-static void a_lease_ends_with_a_clock_set_back_and_with_the_term(void **state)
+static void a_lease_ends_when_the_clock_goes_back_or_the_term_changes(void **state)
 {
     (void)state;
     struct fixture fixture = create_leasing(3);
@@ -213,16 +214,16 @@ static void a_slow_clock_keeps_a_lone_leader_until_its_lease_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_promise_lasts_a_timeout_of_the_wall_clock),
-        cmocka_unit_test(a_node_that_starts_may_have_promised),
-        cmocka_unit_test(a_clock_that_is_set_back_begins_the_promise_anew),
-        cmocka_unit_test(who_has_promised_does_not_campaign),
-        cmocka_unit_test(only_a_current_leader_that_asks_gets_a_promise),
-        cmocka_unit_test(without_the_option_messages_are_as_ever),
-        cmocka_unit_test(a_lease_counts_from_the_sending_and_then_read_index_serves),
+        cmocka_unit_test(a_lease_blocks_votes_for_a_wall_clock_timeout),
+        cmocka_unit_test(a_starting_node_refuses_votes_for_a_timeout),
+        cmocka_unit_test(setting_the_clock_back_restarts_a_granted_lease),
+        cmocka_unit_test(a_follower_does_not_campaign_during_a_lease),
+        cmocka_unit_test(a_lease_is_granted_only_on_the_current_leaders_request),
+        cmocka_unit_test(messages_are_unchanged_without_lease_reads),
+        cmocka_unit_test(a_lease_counts_from_send_time_and_falls_back_to_read_index),
         cmocka_unit_test(a_lease_needs_the_promises_of_a_majority),
-        cmocka_unit_test(a_lease_serves_when_an_entry_of_the_term_is_committed),
-        cmocka_unit_test(a_lease_ends_with_a_clock_set_back_and_with_the_term),
+        cmocka_unit_test(lease_reads_need_a_commit_in_the_current_term),
+        cmocka_unit_test(a_lease_ends_when_the_clock_goes_back_or_the_term_changes),
         cmocka_unit_test(a_slow_clock_keeps_a_lone_leader_until_its_lease_ends),
     };
     return cmocka_run_group_tests_name("examples/raftkv/lease", tests, NULL, NULL);

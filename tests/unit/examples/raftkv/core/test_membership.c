@@ -38,30 +38,30 @@ static void the_first_membership_entry_waits_for_every_founder(void **state)
 static void all_members_can_be_replaced_through_a_follower(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     change(cluster, B, RAFT_ADD, "d");
     change(cluster, D, RAFT_REMOVE, "a");
     change(cluster, D, RAFT_ADD, "f");
     change(cluster, B, RAFT_REMOVE, "b");
     change(cluster, F, RAFT_ADD, "e");
     change(cluster, E, RAFT_REMOVE, "c");
-    for (int site = D; site <= F; site++) {
-        assert_true(commits(cluster, site, 1));
-        restart(cluster, site);
-        assert_string_equal(members_at(cluster, site), "def");
+    for (int node = D; node <= F; node++) {
+        assert_true(commits(cluster, node, 1));
+        restart(cluster, node);
+        assert_string_equal(members_at(cluster, node), "def");
     }
     assert_true(campaign(cluster, E));
-    assert_string_equal(raft_node_address(cluster->sites[E].raft,
-                                          raft_meet(cluster->sites[E].raft, "f", "other:1")),
+    assert_string_equal(raft_node_address(cluster->nodes[E].raft,
+                                          raft_meet(cluster->nodes[E].raft, "f", "other:1")),
                         "f:1");
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_learner_counts_for_no_quorum(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
-        struct cluster *cluster = found(3, bug ? "learner-counted" : NULL);
+        struct cluster *cluster = start_cluster(3, bug ? "learner-counted" : NULL);
         block(cluster, B, ALL);
         block(cluster, C, ALL);
         assert_int_equal(request(cluster, A, RAFT_ADD, "d"), RAFT_CHANGE_PENDING);
@@ -71,17 +71,17 @@ static void a_learner_counts_for_no_quorum(void **state)
         settle(cluster);
         assert_compare(status_at(cluster, D).last_index, >=, index);
         assert_int_equal(status_at(cluster, A).commit_index >= index, bug);
-        assert_int_equal(cluster->sites[A].grants, bug);
+        assert_int_equal(cluster->nodes[A].grants, bug);
         cluster->blocked[B][C] = cluster->blocked[C][B] = 0;
         assert_true(campaign(cluster, B));
-        dissolve(cluster, !bug);
+        end_cluster(cluster, !bug);
     }
 }
 
 static void a_learner_is_promoted_only_after_a_quick_round(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, D, ALL);
     request(cluster, A, RAFT_ADD, "d");
     for (int round = 0; round < 3; round++) {
@@ -102,13 +102,13 @@ static void a_learner_is_promoted_only_after_a_quick_round(void **state)
     heal(cluster);
     assert_true(campaign(cluster, B)); /* A new leader completes the change by itself. */
     assert_string_equal(members_at(cluster, D), "abcd");
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_learner_votes_but_does_not_campaign(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(2, NULL);
+    struct cluster *cluster = start_cluster(2, NULL);
     request(cluster, A, RAFT_ADD, "c");
     for (int hops = 0; status_at(cluster, C).standing != RAFT_LEARNER; hops++) {
         assert_compare(hops, <, 20);
@@ -123,21 +123,21 @@ static void a_learner_votes_but_does_not_campaign(void **state)
     assert_false(campaign(cluster, C));
     assert_int_equal(status_at(cluster, C).role, RAFT_FOLLOWER);
     assert_true(campaign(cluster, B));
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void only_one_change_is_uncommitted(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
-        struct cluster *cluster = found(3, bug ? "two-changes-at-once" : NULL);
+        struct cluster *cluster = start_cluster(3, bug ? "two-changes-at-once" : NULL);
         block(cluster, A, ALL);
         assert_int_equal(request(cluster, A, RAFT_REMOVE, "b"), RAFT_CHANGE_PENDING);
         assert_int_equal(request(cluster, A, RAFT_REMOVE, "c"),
                          bug ? RAFT_CHANGE_PENDING : RAFT_CHANGE_BUSY);
         assert_int_equal(commits(cluster, A, 1), bug);
         assert_true(campaign(cluster, B));
-        dissolve(cluster, !bug);
+        end_cluster(cluster, !bug);
     }
 }
 
@@ -147,7 +147,7 @@ static void a_change_waits_for_a_commit_in_its_term(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
-        struct cluster *cluster = found(4, bug ? "config-too-early" : NULL);
+        struct cluster *cluster = start_cluster(4, bug ? "config-too-early" : NULL);
         block(cluster, A, ALL);
         request(cluster, A, RAFT_REMOVE, "d");
         cluster->blocked[B][C] = ONLY(APPEND);
@@ -159,7 +159,7 @@ static void a_change_waits_for_a_commit_in_its_term(void **state)
         cluster->blocked[A][C] = cluster->blocked[C][A] = 0;
         assert_false(campaign(cluster, A)); /* It learns the term that C has voted in. */
         assert_true(campaign(cluster, A));
-        dissolve(cluster, !bug);
+        end_cluster(cluster, !bug);
     }
 }
 
@@ -167,7 +167,7 @@ static void a_change_waits_for_a_commit_in_its_term(void **state)
 static void a_removed_leader_is_elected_to_commit_its_removal(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(2, NULL);
+    struct cluster *cluster = start_cluster(2, NULL);
     block(cluster, A, ALL);
     request(cluster, A, RAFT_REMOVE, "a");
     assert_false(commits(cluster, A, 1));
@@ -181,26 +181,26 @@ static void a_removed_leader_is_elected_to_commit_its_removal(void **state)
     assert_int_equal(request(cluster, A, RAFT_REMOVE, "a"), RAFT_CHANGE_DONE);
     assert_false(campaign(cluster, A));
     assert_int_equal(status_at(cluster, A).role, RAFT_FOLLOWER);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_leader_that_removes_itself_does_not_count_itself(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, C, ALL);
     request(cluster, A, RAFT_REMOVE, "a");
     step_at(cluster, A, (struct raft_event){.type = RAFT_EVENT_READ});
     assert_false(commits(cluster, A, 1));
-    assert_int_equal(cluster->sites[A].grants, 0);
+    assert_int_equal(cluster->nodes[A].grants, 0);
     heal(cluster);
     run_for(cluster, HEARTBEAT);
-    assert_int_equal(cluster->sites[A].grants, 1);
+    assert_int_equal(cluster->nodes[A].grants, 1);
     assert_true(commits(cluster, A, 0));
     assert_int_equal(status_at(cluster, A).role, RAFT_FOLLOWER);
     assert_true(status_at(cluster, B).role == RAFT_LEADER ||
                 status_at(cluster, C).role == RAFT_LEADER);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 /* The snapshot must hold the committed membership, and not the latest one. */
@@ -208,7 +208,7 @@ static void an_overwritten_change_is_rolled_back(void **state)
 {
     (void)state;
     for (int compacts = 0; compacts <= 1; compacts++) {
-        struct cluster *cluster = found(3, NULL);
+        struct cluster *cluster = start_cluster(3, NULL);
         change(cluster, A, RAFT_ADD, "d");
         block(cluster, A, ALL);
         request(cluster, A, RAFT_REMOVE, "b");
@@ -220,15 +220,15 @@ static void an_overwritten_change_is_rolled_back(void **state)
         heal(cluster);
         run_for(cluster, HEARTBEAT);
         assert_string_equal(members_at(cluster, A), "abcd");
-        assert_int_equal(raft_quorum(cluster->sites[A].raft), 3);
-        dissolve(cluster, true);
+        assert_int_equal(raft_quorum(cluster->nodes[A].raft), 3);
+        end_cluster(cluster, true);
     }
 }
 
 static void a_reply_from_before_a_removal_promotes_nobody(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     cluster->blocked[C][A] = ALL;
     assert_true(commits(cluster, A, 3));
     change(cluster, A, RAFT_REMOVE, "c");
@@ -244,14 +244,14 @@ static void a_reply_from_before_a_removal_promotes_nobody(void **state)
     replay(cluster, C, ONLY(APPEND_REPLY));
     block(cluster, B, ALL);
     assert_true(commits(cluster, A, 1));
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 /* Only A and C have the last entry. B must not be elected by a C that has lost it. */
 static void a_node_that_lost_its_disk_counts_only_when_it_is_added_again(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, B, ALL);
     assert_true(commits(cluster, A, 1));
     wipe(cluster, C);
@@ -265,14 +265,14 @@ static void a_node_that_lost_its_disk_counts_only_when_it_is_added_again(void **
     change(cluster, A, RAFT_ADD, "c");
     block(cluster, A, ALL);
     assert_true(campaign(cluster, C));
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 /* Otherwise an administrator would take a node for a voter although it never becomes one. */
 static void adding_a_silent_voter_waits_for_its_response(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     assert_int_equal(request(cluster, A, RAFT_ADD, "a"), RAFT_CHANGE_DONE);
     assert_int_equal(request(cluster, A, RAFT_ADD, "c"), RAFT_CHANGE_DONE);
     block(cluster, C, ALL);
@@ -285,19 +285,19 @@ static void adding_a_silent_voter_waits_for_its_response(void **state)
     heal(cluster);
     change(cluster, B, RAFT_ADD, "c");
     assert_int_equal(status_at(cluster, C).standing, RAFT_VOTER);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_removed_node_learns_of_it_and_deposes_nobody(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, C, ALL);
     change(cluster, A, RAFT_REMOVE, "c");
     run_for(cluster, 3 * TIMEOUT);
     for (int to = A; to <= B; to++)
         deliver(cluster,
-                (struct letter){
+                (struct envelope){
                     C, to, {.type = RAFT_MESSAGE_VOTE, .term = 9, .index = 99, .log_term = 8}});
     heal(cluster);
     cluster->elections = true;
@@ -311,45 +311,45 @@ static void a_removed_node_learns_of_it_and_deposes_nobody(void **state)
     heal(cluster);
     change(cluster, B, RAFT_ADD, "c");
     assert_int_equal(status_at(cluster, C).standing, RAFT_VOTER);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_delayed_request_cannot_undo_a_later_change(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     cluster->blocked[B][A] = ONLY(CHANGE);
     assert_int_equal(request(cluster, B, RAFT_REMOVE, "c"), RAFT_CHANGE_FORWARDED);
     change(cluster, A, RAFT_REMOVE, "c");
     change(cluster, A, RAFT_ADD, "c");
     assert_int_equal(replay(cluster, B, ONLY(CHANGE)), 1);
     assert_string_equal(members_at(cluster, A), "abc");
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void impossible_changes_are_refused(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(1, NULL);
+    struct cluster *cluster = start_cluster(1, NULL);
     struct raft_change moved = {RAFT_ADD, "b", "elsewhere:1"};
     assert_int_equal(request(cluster, A, RAFT_REMOVE, "a"), RAFT_CHANGE_LAST_VOTER);
     assert_int_equal(request(cluster, A, RAFT_REMOVE, "nobody"), RAFT_CHANGE_DONE);
     change(cluster, A, RAFT_ADD, "b");
     step_at(cluster, A, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &moved});
-    assert_int_equal(cluster->sites[A].result, RAFT_CHANGE_OTHER_ADDRESS);
+    assert_int_equal(cluster->nodes[A].result, RAFT_CHANGE_OTHER_ADDRESS);
     block(cluster, G, ALL); /* It gets the messages for every name that begins with its own. */
     for (char name[] = "g3"; name[1] <= '9'; name[1]++, settle(cluster))
         assert_int_equal(request(cluster, A, RAFT_ADD, name), RAFT_CHANGE_PENDING);
     assert_int_equal(request(cluster, A, RAFT_ADD, "c"), RAFT_CHANGE_FULL);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void numbers_are_reused_but_never_those_of_members(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     change(cluster, A, RAFT_ADD, "d");
-    uint8_t number = raft_meet(cluster->sites[A].raft, "d", NULL);
+    uint8_t number = raft_meet(cluster->nodes[A].raft, "d", NULL);
     block(cluster, G, ALL);
     for (int i = 0; i < 3 * RAFT_NUMBERS_MAX; i++) {
         char name[16];
@@ -357,20 +357,20 @@ static void numbers_are_reused_but_never_those_of_members(void **state)
         assert_int_equal(request(cluster, A, RAFT_ADD, name), RAFT_CHANGE_PENDING);
         change(cluster, A, RAFT_REMOVE, name);
     }
-    assert_string_equal(raft_node_name(cluster->sites[A].raft, number), "d");
+    assert_string_equal(raft_node_name(cluster->nodes[A].raft, number), "d");
     assert_true(campaign(cluster, D));
     assert_int_equal(status_at(cluster, A).vote, RAFT_SOMEBODY);
     restart(cluster, A);
     assert_int_equal(status_at(cluster, A).vote, RAFT_SOMEBODY);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 /* Every prefix of a valid entry is invalid, and no change of one byte may cause a crash. */
 static void damaged_memberships_are_rejected(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
-    const struct raft_payload *valid = raft_get_entry(cluster->sites[A].raft, 2)->payload;
+    struct cluster *cluster = start_cluster(3, NULL);
+    const struct raft_payload *valid = raft_get_entry(cluster->nodes[A].raft, 2)->payload;
     for (uint32_t i = 0; i < valid->length * 256; i++) {
         uint32_t place = i / 256, value = i % 256;
         struct fixture fixture = create(3, 0);
@@ -392,7 +392,7 @@ static void damaged_memberships_are_rejected(void **state)
         raft_payload_release(entries[1].payload);
         destroy(&fixture);
     }
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 int main(void)

@@ -1,5 +1,5 @@
-/* The core, one node at a time: what it answers to each message in each state. Clusters under
- * virtual time are in tests/sim. */
+/* Tests how a single Raft core responds to each message in each state. Simulated clusters are in
+ * tests/sim. */
 #include "tests/unit/examples/raftkv/core/fixture.h"
 
 /* -------------------------------------------------------------------- configuration, names --- */
@@ -40,7 +40,7 @@ static void a_quorum_is_more_than_half(void **state)
     }
 }
 
-static void every_defect_has_its_name(void **state)
+static void every_planted_bug_has_a_name(void **state)
 {
     (void)state;
     for (unsigned bug = 0; bug < RAFT_BUG_COUNT; bug++) {
@@ -62,7 +62,7 @@ static void loading_checks_the_log(void **state)
     assert_int_equal(raft_load_entry(fixture.raft, 1, &later), 0);
     assert_int_equal(raft_load_entry(fixture.raft, 2, &old), -EINVAL);
     assert_int_equal(raft_load_entry(fixture.raft, 2, &later), 0);
-    assert_int_equal(raft_load_entry(fixture.raft, 1, &old), 0); /* replaces both */
+    assert_int_equal(raft_load_entry(fixture.raft, 1, &old), 0); /* This replaces both entries. */
     assert_int_equal(raft_last_index(fixture.raft), 1);
     assert_int_equal(raft_get_entry(fixture.raft, 1)->term, 1);
     assert_null(raft_get_entry(fixture.raft, 0));
@@ -72,7 +72,7 @@ static void loading_checks_the_log(void **state)
 
 /* ------------------------------------------------------------------------------ elections --- */
 
-static void timeouts_are_random_between_one_and_two(void **state)
+static void election_timeouts_vary_up_to_twice_the_minimum(void **state)
 {
     (void)state;
     uint64_t lowest = UINT64_MAX, highest = 0;
@@ -126,11 +126,11 @@ static void pre_vote_changes_no_term(void **state)
     fixture = create(3, raft_bug_by_name("no-pre-vote"));
     for (int round = 0; round < 40; round++)
         tick_at_due(&fixture);
-    assert_compare(status_of(&fixture).term, >, 3); /* it will knock out a healthy leader */
+    assert_compare(status_of(&fixture).term, >, 3); /* This term would depose a healthy leader. */
     destroy(&fixture);
 }
 
-static void a_vote_for_itself_is_durable_before_it_asks(void **state)
+static void a_candidate_persists_its_vote_before_requesting_votes(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -143,7 +143,7 @@ static void a_vote_for_itself_is_durable_before_it_asks(void **state)
     assert_int_equal(fixture.actions.term, 1);
     assert_int_equal(fixture.actions.vote, 0);
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_VOTE, 1)->term, 1);
-    /* nobody answers: asked again, those that answered apart */
+    /* The request is repeated only to the nodes that have not responded. */
     receive_vote_reply(&fixture, RAFT_MESSAGE_VOTE_REPLY, 1, 1, false);
     fixture.now += HEARTBEAT;
     tick(&fixture);
@@ -201,17 +201,17 @@ static void one_vote_per_term_and_it_is_durable(void **state)
     assert_int_equal(fixture.actions.vote, 1);
     receive(&fixture, vote_request(2, 2, 9, 1));
     assert_false(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 2)->success);
-    receive(&fixture, vote_request(1, 2, 0, 0)); /* asked again: the same answer */
+    receive(&fixture, vote_request(1, 2, 0, 0)); /* A repeated request gets the same response. */
     assert_true(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 1)->success);
     receive(&fixture, vote_request(2, 1, 9, 1)); /* an old term */
     assert_false(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 2)->success);
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 2)->term, 2);
-    receive(&fixture, vote_request(2, 3, 0, 0)); /* a new one */
+    receive(&fixture, vote_request(2, 3, 0, 0)); /* a new term */
     assert_true(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 2)->success);
     destroy(&fixture);
 }
 
-static void a_vote_that_is_not_persisted_shows(void **state)
+static void the_vote_not_persisted_bug_skips_the_write(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, raft_bug_by_name("vote-not-persisted"));
@@ -242,7 +242,7 @@ static void only_an_up_to_date_log_wins(void **state)
     }
 }
 
-static void whoever_hears_a_leader_refuses_pre_votes(void **state)
+static void a_follower_with_a_live_leader_refuses_pre_votes(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -278,7 +278,8 @@ static void a_leader_begins_with_a_no_op(void **state)
     acknowledge(&fixture, 1, 1, 0);
     tick(&fixture);
     assert_int_equal(raft_commit_index(fixture.raft), 1);
-    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->commit, 1); /* the news */
+    /* The follower is sent the new commit index. */
+    assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->commit, 1);
     destroy(&fixture);
 }
 
@@ -293,14 +294,16 @@ static void entries_are_pipelined(void **state)
         assert_int_equal(propose(&fixture, "x"), index);
         tick(&fixture);
         const struct raft_message *message = find_message(&fixture, RAFT_MESSAGE_APPEND, 1);
-        assert_int_equal(message->index, index - 1); /* without waiting for an answer */
+        assert_int_equal(message->index, index - 1); /* The leader has not waited for a reply. */
         assert_int_equal(message->entry_count, 1);
-        assert_null(find_message(&fixture, RAFT_MESSAGE_APPEND, 2)); /* probed, unanswered */
+        /* Node 2 has not responded to its probe. */
+        assert_null(find_message(&fixture, RAFT_MESSAGE_APPEND, 2));
     }
     acknowledge(&fixture, 1, 5, 0);
     tick(&fixture);
     assert_int_equal(raft_commit_index(fixture.raft), 5);
-    /* one lost: the follower refuses the next, and gets everything from its hint on */
+    /* After a lost message, the follower rejects the next one, and the leader resends from its
+     * hint. */
     receive(
         &fixture,
         (struct raft_message){
@@ -311,7 +314,7 @@ static void entries_are_pipelined(void **state)
     destroy(&fixture);
 }
 
-/* Nobody writes and nobody else leads: heartbeats alone must find it out. */
+/* There are no writes and no elections, so heartbeats alone must detect the lost log. */
 static void a_follower_whose_log_is_gone_gets_it_again(void **state)
 {
     (void)state;
@@ -334,7 +337,7 @@ static void a_follower_whose_log_is_gone_gets_it_again(void **state)
     assert_int_equal(again->entry_count, last);
     assert_int_equal(raft_commit_index(fixture.raft), last);
     acknowledge(&fixture, 1, last, 0);
-    receive(&fixture, refusal); /* one that comes late costs a second sending, no more */
+    receive(&fixture, refusal); /* A late rejection only causes one retransmission. */
     tick(&fixture);
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->entry_count, last);
     acknowledge(&fixture, 1, last, 0);
@@ -366,7 +369,7 @@ static void many_entries_go_in_bounded_messages(void **state)
     destroy(&fixture);
 }
 
-static void a_follower_stores_answers_and_commits(void **state)
+static void a_follower_stores_acknowledges_and_commits_entries(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -377,9 +380,9 @@ static void a_follower_stores_answers_and_commits(void **state)
     assert_true(reply->success);
     assert_int_equal(reply->index, 3);
     assert_int_equal(reply->round, 1);
-    assert_int_equal(raft_commit_index(fixture.raft), 3); /* not 9 */
+    assert_int_equal(raft_commit_index(fixture.raft), 3); /* It is capped at the last entry. */
     assert_int_equal(status_of(&fixture).leader, 1);
-    append(&fixture, 2, 0, 0, 0, terms, 2); /* an old one, late: nothing is cut */
+    append(&fixture, 2, 0, 0, 0, terms, 2); /* A delayed message truncates nothing. */
     assert_int_equal(raft_last_index(fixture.raft), 3);
     assert_int_equal(fixture.actions.entries_first, 0);
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND_REPLY, 1)->index, 2);
@@ -395,9 +398,9 @@ static void conflicts_are_hinted_and_replaced(void **state)
     struct fixture fixture = create(3, 0);
     const uint64_t mine[] = {1, 2, 2, 2}, theirs[] = {3, 3};
     append(&fixture, 2, 0, 0, 1, mine, 4);
-    append(&fixture, 3, 9, 3, 0, NULL, 0); /* far beyond the end */
+    append(&fixture, 3, 9, 3, 0, NULL, 0); /* The previous index is beyond the log. */
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND_REPLY, 1)->conflict, 5);
-    append(&fixture, 3, 4, 3, 0, NULL, 0); /* another term there */
+    append(&fixture, 3, 4, 3, 0, NULL, 0); /* The previous entry has another term. */
     assert_false(find_message(&fixture, RAFT_MESSAGE_APPEND_REPLY, 1)->success);
     assert_int_equal(find_message(&fixture, RAFT_MESSAGE_APPEND_REPLY, 1)->conflict, 2);
     append(&fixture, 3, 1, 1, 3, theirs, 2);
@@ -408,7 +411,7 @@ static void conflicts_are_hinted_and_replaced(void **state)
     destroy(&fixture);
 }
 
-static void replaced_commits_are_told(void **state)
+static void overwritten_committed_entries_are_reported(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -420,7 +423,8 @@ static void replaced_commits_are_told(void **state)
     destroy(&fixture);
 }
 
-/* Paper, figure 8: (c) an entry of term 2 on a majority is not committed in term 4 by counting. */
+/* In figure 8(c) of the Raft paper, an entry of term 2 is on a majority. The leader of term 4 must
+ * not commit it by counting replicas. */
 static void figure_8_old_terms_commit_only_with_a_new_entry(void **state)
 {
     (void)state;
@@ -430,7 +434,7 @@ static void figure_8_old_terms_commit_only_with_a_new_entry(void **state)
         raft_load_hard_state(fixture.raft, 3, RAFT_NONE);
         raft_load_entry(fixture.raft, 1, &first);
         raft_load_entry(fixture.raft, 2, &second);
-        elect(&fixture); /* term 4, its no-op is index 3 */
+        elect(&fixture); /* The node leads term 4, with its no-op at index 3. */
         tick(&fixture);
         acknowledge(&fixture, 1, 2, 0);
         acknowledge(&fixture, 2, 2, 0);
@@ -439,12 +443,12 @@ static void figure_8_old_terms_commit_only_with_a_new_entry(void **state)
         acknowledge(&fixture, 1, 3, 0);
         acknowledge(&fixture, 2, 3, 0);
         tick(&fixture);
-        assert_int_equal(raft_commit_index(fixture.raft), 3); /* (e): now all of them */
+        assert_int_equal(raft_commit_index(fixture.raft), 3); /* This is figure 8(e). */
         destroy(&fixture);
     }
 }
 
-static void nonsense_acknowledgements_are_ignored(void **state)
+static void invalid_acknowledgements_are_ignored(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -480,7 +484,7 @@ static void a_leader_without_a_quorum_steps_down(void **state)
         uint64_t elected = fixture.now;
         tick(&fixture);
         fixture.now += TIMEOUT / 2;
-        acknowledge(&fixture, 2, 1, 0); /* heard: until now + TIMEOUT */
+        acknowledge(&fixture, 2, 1, 0); /* This keeps the quorum until now + TIMEOUT. */
         while (fixture.now < elected + TIMEOUT + TIMEOUT / 2 - HEARTBEAT) {
             tick_at_due(&fixture);
             assert_int_equal(status_of(&fixture).role, RAFT_LEADER);
@@ -498,8 +502,8 @@ static void a_leader_without_a_quorum_steps_down(void **state)
     }
 }
 
-/* Parts of a large message, or their acknowledgements, are all that comes. */
-static void signs_of_life_keep_leader_and_follower(void **state)
+/* The node receives only parts of a large message, or acknowledgements of parts. */
+static void partial_messages_prevent_election_timeouts(void **state)
 {
     (void)state;
     for (unsigned leads = 0; leads < 2; leads++) {
@@ -513,7 +517,7 @@ static void signs_of_life_keep_leader_and_follower(void **state)
             assert_int_equal(status_of(&fixture).role, role);
             assert_true(status_of(&fixture).quorum);
         }
-        for (unsigned i = 0; i < 3; i++) { /* of one that doesn't lead it says nothing */
+        for (unsigned i = 0; i < 3; i++) { /* Activity of an unrelated node does not count. */
             fixture.now += TIMEOUT * 9 / 10;
             step(&fixture, (struct raft_event){.type = RAFT_EVENT_ALIVE, .node = leads ? 0 : 2});
             tick(&fixture);
@@ -588,7 +592,7 @@ static void the_commit_index_waits_for_the_next_entry(void **state)
     destroy(&fixture);
 }
 
-static void with_half_quorum_one_of_three_goes_on(void **state)
+static void the_half_quorum_bug_lets_one_of_three_commit(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, raft_bug_by_name("half-quorum"));
@@ -604,7 +608,7 @@ static void with_half_quorum_one_of_three_goes_on(void **state)
     destroy(&fixture);
 }
 
-static void a_higher_term_ends_a_leader(void **state)
+static void a_higher_term_deposes_a_leader(void **state)
 {
     (void)state;
     for (unsigned bug = 0; bug < 2; bug++) {
@@ -626,7 +630,7 @@ static void a_vote_survives_within_its_term(void **state)
         struct fixture fixture = create(3, bug ? raft_bug_by_name("vote-cleared") : 0);
         receive(&fixture, vote_request(1, 2, 0, 0));
         append(&fixture, 2, 0, 0, 0, NULL, 0);
-        receive(&fixture, vote_request(2, 2, 0, 0)); /* late, of the same term */
+        receive(&fixture, vote_request(2, 2, 0, 0)); /* This late request has the same term. */
         assert_int_equal(find_message(&fixture, RAFT_MESSAGE_VOTE_REPLY, 2)->success, bug);
         destroy(&fixture);
     }
@@ -649,33 +653,33 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(bad_configurations_are_refused),
         cmocka_unit_test(a_quorum_is_more_than_half),
-        cmocka_unit_test(every_defect_has_its_name),
+        cmocka_unit_test(every_planted_bug_has_a_name),
         cmocka_unit_test(loading_checks_the_log),
-        cmocka_unit_test(timeouts_are_random_between_one_and_two),
+        cmocka_unit_test(election_timeouts_vary_up_to_twice_the_minimum),
         cmocka_unit_test(a_single_node_elects_itself_and_commits),
         cmocka_unit_test(pre_vote_changes_no_term),
-        cmocka_unit_test(a_vote_for_itself_is_durable_before_it_asks),
+        cmocka_unit_test(a_candidate_persists_its_vote_before_requesting_votes),
         cmocka_unit_test(a_vote_counts_once),
         cmocka_unit_test(old_replies_do_not_elect),
         cmocka_unit_test(one_vote_per_term_and_it_is_durable),
-        cmocka_unit_test(a_vote_that_is_not_persisted_shows),
+        cmocka_unit_test(the_vote_not_persisted_bug_skips_the_write),
         cmocka_unit_test(only_an_up_to_date_log_wins),
-        cmocka_unit_test(whoever_hears_a_leader_refuses_pre_votes),
+        cmocka_unit_test(a_follower_with_a_live_leader_refuses_pre_votes),
         cmocka_unit_test(a_leader_begins_with_a_no_op),
         cmocka_unit_test(entries_are_pipelined),
         cmocka_unit_test(a_follower_whose_log_is_gone_gets_it_again),
         cmocka_unit_test(many_entries_go_in_bounded_messages),
-        cmocka_unit_test(a_follower_stores_answers_and_commits),
+        cmocka_unit_test(a_follower_stores_acknowledges_and_commits_entries),
         cmocka_unit_test(conflicts_are_hinted_and_replaced),
-        cmocka_unit_test(replaced_commits_are_told),
+        cmocka_unit_test(overwritten_committed_entries_are_reported),
         cmocka_unit_test(figure_8_old_terms_commit_only_with_a_new_entry),
-        cmocka_unit_test(nonsense_acknowledgements_are_ignored),
+        cmocka_unit_test(invalid_acknowledgements_are_ignored),
         cmocka_unit_test(a_leader_without_a_quorum_steps_down),
-        cmocka_unit_test(signs_of_life_keep_leader_and_follower),
+        cmocka_unit_test(partial_messages_prevent_election_timeouts),
         cmocka_unit_test(the_commit_index_waits_for_the_next_entry),
         cmocka_unit_test(a_closed_connection_to_the_leader_shortens_the_timeout),
-        cmocka_unit_test(with_half_quorum_one_of_three_goes_on),
-        cmocka_unit_test(a_higher_term_ends_a_leader),
+        cmocka_unit_test(the_half_quorum_bug_lets_one_of_three_commit),
+        cmocka_unit_test(a_higher_term_deposes_a_leader),
         cmocka_unit_test(a_vote_survives_within_its_term),
         cmocka_unit_test(a_restart_remembers_its_term),
     };

@@ -1,5 +1,4 @@
-/* Reads and what is forwarded: an answer waits for its term and its round, wherever it was asked.
- */
+/* Tests ReadIndex, and the forwarding of reads and proposals to the leader. */
 #include "tests/unit/examples/raftkv/core/fixture.h"
 
 static void read(struct fixture *fixture, uint64_t request)
@@ -7,7 +6,7 @@ static void read(struct fixture *fixture, uint64_t request)
     step(fixture, (struct raft_event){.type = RAFT_EVENT_READ, .request = request});
 }
 
-static void a_read_waits_for_its_term_and_its_round(void **state)
+static void a_read_waits_for_a_commit_and_a_heartbeat_round(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -15,13 +14,14 @@ static void a_read_waits_for_its_term_and_its_round(void **state)
     tick(&fixture);
     read(&fixture, 5);
     tick(&fixture);
-    assert_int_equal(fixture.actions.read_count, 0); /* nothing of this term is committed */
+    assert_int_equal(fixture.actions.read_count, 0); /* No entry of this term is committed yet. */
     acknowledge(&fixture, 1, 1, 0);
     tick(&fixture);
-    assert_int_equal(fixture.actions.read_count, 0); /* the round has just gone out */
+    /* The heartbeat round has only just been sent. */
+    assert_int_equal(fixture.actions.read_count, 0);
     uint64_t round = find_message(&fixture, RAFT_MESSAGE_APPEND, 1)->round;
     assert_compare(round, >, 0);
-    acknowledge(&fixture, 2, 1, round - 1); /* an older answer proves nothing */
+    acknowledge(&fixture, 2, 1, round - 1); /* A reply to an earlier round does not count. */
     tick(&fixture);
     assert_int_equal(fixture.actions.read_count, 0);
     acknowledge(&fixture, 2, 1, round);
@@ -33,7 +33,7 @@ static void a_read_waits_for_its_term_and_its_round(void **state)
     destroy(&fixture);
 }
 
-static void read_defects_answer_too_early(void **state)
+static void planted_bugs_grant_reads_too_early(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, raft_bug_by_name("local-reads"));
@@ -52,7 +52,7 @@ static void read_defects_answer_too_early(void **state)
     destroy(&fixture);
 }
 
-static void losing_the_lead_refuses_reads(void **state)
+static void a_deposed_leader_refuses_pending_reads(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -70,7 +70,7 @@ static void losing_the_lead_refuses_reads(void **state)
     destroy(&fixture);
 }
 
-static void a_follower_forwards(void **state)
+static void a_follower_forwards_proposals_and_reads(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -118,17 +118,17 @@ static void only_the_leader_of_this_term_answers_reads(void **state)
                                  .success = true,
                                  .request = 6,
                                  .index = 4};
-    receive(&fixture, reply); /* of the leader before */
+    receive(&fixture, reply); /* This comes from the previous leader. */
     assert_int_equal(fixture.actions.read_count, 0);
     reply.from = 1;
-    receive(&fixture, reply); /* of this one, but from another term */
+    receive(&fixture, reply); /* This comes from the current leader, but has another term. */
     assert_int_equal(fixture.actions.read_count, 0);
     reply.from = 2;
     reply.term = 2;
-    receive(&fixture, reply); /* of this term, but not its leader */
+    receive(&fixture, reply); /* This has the current term, but does not come from the leader. */
     assert_int_equal(fixture.actions.read_count, 0);
     reply.term = 3;
-    receive(&fixture, reply); /* nor from a term whose leader isn't known */
+    receive(&fixture, reply); /* The leader of this term is unknown. */
     assert_int_equal(fixture.actions.read_count, 0);
     append(&fixture, 3, 0, 0, 0, NULL, 0);
     reply.from = 1;
@@ -138,24 +138,25 @@ static void only_the_leader_of_this_term_answers_reads(void **state)
     destroy(&fixture);
 }
 
-static void an_ask_of_an_older_term_is_refused(void **state)
+static void a_read_index_request_from_an_older_term_is_refused(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
     elect(&fixture);
-    struct raft_message ask = {.type = RAFT_MESSAGE_READ_INDEX, .from = 2, .request = 6};
-    receive(&fixture, ask);
+    struct raft_message request = {.type = RAFT_MESSAGE_READ_INDEX, .from = 2, .request = 6};
+    receive(&fixture, request);
     const struct raft_message *reply = find_message(&fixture, RAFT_MESSAGE_READ_INDEX_REPLY, 2);
     assert_non_null(reply);
     assert_false(reply->success);
     assert_int_equal(reply->term, 1);
-    ask.term = 1;
-    receive(&fixture, ask);
-    assert_null(find_message(&fixture, RAFT_MESSAGE_READ_INDEX_REPLY, 2)); /* waits for its round */
+    request.term = 1;
+    receive(&fixture, request);
+    /* The read waits for its heartbeat round. */
+    assert_null(find_message(&fixture, RAFT_MESSAGE_READ_INDEX_REPLY, 2));
     destroy(&fixture);
 }
 
-static void a_leader_takes_what_is_forwarded_and_others_refuse(void **state)
+static void only_a_leader_accepts_forwarded_proposals(void **state)
 {
     (void)state;
     struct fixture fixture = create(3, 0);
@@ -172,7 +173,7 @@ static void a_leader_takes_what_is_forwarded_and_others_refuse(void **state)
     assert_int_equal(reply->request, 9);
     assert_int_equal(reply->index, 2);
     assert_int_equal(reply->log_term, 1);
-    assert_int_equal(entry.payload->references, 2); /* the log's and ours */
+    assert_int_equal(entry.payload->references, 2); /* The log and the test each hold one. */
     raft_payload_release(entry.payload);
     destroy(&fixture);
 }
@@ -180,13 +181,13 @@ static void a_leader_takes_what_is_forwarded_and_others_refuse(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_waits_for_its_term_and_its_round),
-        cmocka_unit_test(read_defects_answer_too_early),
-        cmocka_unit_test(losing_the_lead_refuses_reads),
-        cmocka_unit_test(a_follower_forwards),
+        cmocka_unit_test(a_read_waits_for_a_commit_and_a_heartbeat_round),
+        cmocka_unit_test(planted_bugs_grant_reads_too_early),
+        cmocka_unit_test(a_deposed_leader_refuses_pending_reads),
+        cmocka_unit_test(a_follower_forwards_proposals_and_reads),
         cmocka_unit_test(only_the_leader_of_this_term_answers_reads),
-        cmocka_unit_test(an_ask_of_an_older_term_is_refused),
-        cmocka_unit_test(a_leader_takes_what_is_forwarded_and_others_refuse),
+        cmocka_unit_test(a_read_index_request_from_an_older_term_is_refused),
+        cmocka_unit_test(only_a_leader_accepts_forwarded_proposals),
     };
     return cmocka_run_group_tests_name("examples/raftkv/core/reads", tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@ enum { CHUNKS = (SNAPSHOT_BYTES + CHUNK - 1) / CHUNK };
 /* Returns a healed cluster whose leader has discarded entries that C lacks. */
 static struct cluster *leave_c_behind(void)
 {
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, C, ALL);
     assert_true(commits(cluster, A, 5));
     run_for(cluster, TIMEOUT);
@@ -15,10 +15,10 @@ static struct cluster *leave_c_behind(void)
     return cluster;
 }
 
-static void assert_caught_up(const struct cluster *cluster, int site, int leader)
+static void assert_caught_up(const struct cluster *cluster, int node, int leader)
 {
-    assert_int_equal(status_at(cluster, site).commit_index, status_at(cluster, leader).last_index);
-    assert_int_equal(status_at(cluster, site).last_term, status_at(cluster, leader).last_term);
+    assert_int_equal(status_at(cluster, node).commit_index, status_at(cluster, leader).last_index);
+    assert_int_equal(status_at(cluster, node).last_term, status_at(cluster, leader).last_term);
 }
 
 /* Runs until C has received its first chunks. */
@@ -28,14 +28,14 @@ static void begin_transfer(struct cluster *cluster)
     tick_at(cluster, A);
     for (int hop = 0; hop < 3; hop++)
         deliver_once(cluster);
-    assert_in_range(cluster->sites[C].chunks, 1, CHUNKS - 1);
+    assert_in_range(cluster->nodes[C].chunks, 1, CHUNKS - 1);
 }
 
 static void compaction_keeps_the_tail_and_never_goes_back(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
-    const struct raft *raft = cluster->sites[B].raft;
+    struct cluster *cluster = start_cluster(3, NULL);
+    const struct raft *raft = cluster->nodes[B].raft;
     assert_true(commits(cluster, A, 8));
     assert_false(compact_at(cluster, B, 1, 0)); /* The first membership entry comes later. */
     assert_true(compact_at(cluster, B, 9, 3));
@@ -47,7 +47,7 @@ static void compaction_keeps_the_tail_and_never_goes_back(void **state)
     restart(cluster, B);
     assert_int_equal(status_at(cluster, B).commit_index, 9);
     assert_int_equal(status_at(cluster, B).last_index, 10);
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void an_empty_log_after_a_snapshot_is_up_to_date(void **state)
@@ -60,9 +60,9 @@ static void an_empty_log_after_a_snapshot_is_up_to_date(void **state)
     assert_false(campaign(cluster, C));
     assert_true(campaign(cluster, B));
     assert_caught_up(cluster, C, B);
-    assert_int_equal(cluster->sites[C].chunks, CHUNKS);
-    assert_int_equal(cluster->sites[C].installs, 1);
-    dissolve(cluster, true);
+    assert_int_equal(cluster->nodes[C].chunks, CHUNKS);
+    assert_int_equal(cluster->nodes[C].installs, 1);
+    end_cluster(cluster, true);
 }
 
 static void a_delayed_append_from_before_the_snapshot_changes_nothing(void **state)
@@ -74,27 +74,27 @@ static void a_delayed_append_from_before_the_snapshot_changes_nothing(void **sta
     assert_compare(replay(cluster, A, ONLY(APPEND)), >, 0);
     settle(cluster);
     assert_int_equal(status_at(cluster, C).last_index, status_at(cluster, A).last_index);
-    assert_int_equal(cluster->sites[C].installs, 1);
-    dissolve(cluster, true);
+    assert_int_equal(cluster->nodes[C].installs, 1);
+    end_cluster(cluster, true);
 }
 
 static void chunks_may_be_lost_duplicated_and_reordered(void **state)
 {
     (void)state;
     struct cluster *cluster = leave_c_behind();
-    for (unsigned turn = 0; cluster->sites[C].installs == 0; turn++) {
+    for (unsigned turn = 0; cluster->nodes[C].installs == 0; turn++) {
         assert_compare(turn, <, 5000);
         if (cluster->queued == 0) {
             cluster->now += HEARTBEAT;
             tick_at(cluster, A);
         }
-        struct letter letter = take_letter(cluster, turn % 5 == 0 ? cluster->queued - 1 : 0);
+        struct envelope envelope = take_envelope(cluster, turn % 5 == 0 ? cluster->queued - 1 : 0);
         for (unsigned copies = turn % 7 == 3 ? 0 : 1 + (turn % 4 == 0); copies > 0; copies--)
-            deliver(cluster, letter);
-        raft_message_release(&letter.message);
+            deliver(cluster, envelope);
+        raft_message_release(&envelope.message);
     }
-    assert_int_equal(cluster->sites[C].chunks, CHUNKS);
-    dissolve(cluster, true);
+    assert_int_equal(cluster->nodes[C].chunks, CHUNKS);
+    end_cluster(cluster, true);
 }
 
 static void a_transfer_begins_again_after_a_restart_a_failure_or_an_election(void **state)
@@ -104,7 +104,7 @@ static void a_transfer_begins_again_after_a_restart_a_failure_or_an_election(voi
         struct cluster *cluster = leave_c_behind();
         compact(cluster, B); /* It has the same index as the leader's snapshot, but other bytes. */
         begin_transfer(cluster);
-        unsigned wasted = cluster->sites[C].chunks;
+        unsigned wasted = cluster->nodes[C].chunks;
         if (way == 0)
             restart(cluster, C);
         if (way == 1)
@@ -115,8 +115,8 @@ static void a_transfer_begins_again_after_a_restart_a_failure_or_an_election(voi
         }
         run_for(cluster, HEARTBEAT);
         assert_caught_up(cluster, C, way == 2 ? B : A);
-        assert_int_equal(cluster->sites[C].chunks, wasted + CHUNKS);
-        dissolve(cluster, true);
+        assert_int_equal(cluster->nodes[C].chunks, wasted + CHUNKS);
+        end_cluster(cluster, true);
     }
 }
 
@@ -124,7 +124,7 @@ static void a_slow_follower_finishes_although_newer_snapshots_are_taken(void **s
 {
     (void)state;
     struct cluster *cluster = leave_c_behind();
-    const struct raft *leader = cluster->sites[A].raft;
+    const struct raft *leader = cluster->nodes[A].raft;
     uint64_t first = raft_get_snapshot(leader)->index;
     cluster->slow_disks = true;
     begin_transfer(cluster);
@@ -140,16 +140,16 @@ static void a_slow_follower_finishes_although_newer_snapshots_are_taken(void **s
     finish_snapshot(cluster, C);
     settle(cluster);
     assert_caught_up(cluster, C, A);
-    assert_int_equal(cluster->sites[C].chunks, CHUNKS);
+    assert_int_equal(cluster->nodes[C].chunks, CHUNKS);
     assert_false(raft_needs_snapshot(leader, first));
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_silent_follower_holds_neither_entries_nor_a_snapshot(void **state)
 {
     (void)state;
     struct cluster *cluster = leave_c_behind();
-    const struct raft *leader = cluster->sites[A].raft;
+    const struct raft *leader = cluster->nodes[A].raft;
     uint64_t first = raft_get_snapshot(leader)->index;
     begin_transfer(cluster);
     block(cluster, C, ALL);
@@ -159,7 +159,7 @@ static void a_silent_follower_holds_neither_entries_nor_a_snapshot(void **state)
     settle(cluster);
     assert_int_equal(raft_first_index(leader), second + 1);
     assert_false(raft_needs_snapshot(leader, first));
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void a_follower_that_receives_a_snapshot_confirms_reads(void **state)
@@ -171,14 +171,14 @@ static void a_follower_that_receives_a_snapshot_confirms_reads(void **state)
     run_for(cluster, 3 * TIMEOUT);
     step_at(cluster, A, (struct raft_event){.type = RAFT_EVENT_READ});
     settle(cluster);
-    assert_int_equal(cluster->sites[A].grants, 1);
-    dissolve(cluster, true);
+    assert_int_equal(cluster->nodes[A].grants, 1);
+    end_cluster(cluster, true);
 }
 
 static void a_snapshot_replaces_a_conflicting_log_and_its_membership(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     block(cluster, A, ALL);
     assert_false(commits(cluster, A, 9));
     request(cluster, A, RAFT_REMOVE, "c");
@@ -189,13 +189,13 @@ static void a_snapshot_replaces_a_conflicting_log_and_its_membership(void **stat
     cluster->slow_disks = true;
     run_for(cluster, HEARTBEAT);
     finish_snapshot(cluster, A);
-    assert_int_equal(cluster->sites[A].actions.entries_first, index);
+    assert_int_equal(cluster->nodes[A].actions.entries_first, index);
     assert_int_equal(status_at(cluster, A).last_index, index);
     assert_string_equal(members_at(cluster, A), "abc");
     assert_true(commits(cluster, B, 1));
     assert_caught_up(cluster, A, B);
-    assert_int_equal(cluster->sites[A].installs, 1);
-    dissolve(cluster, true);
+    assert_int_equal(cluster->nodes[A].installs, 1);
+    end_cluster(cluster, true);
 }
 
 /* C has the entries, but its acknowledgements are lost, so the leader offers a snapshot. After a
@@ -204,7 +204,7 @@ static void entries_after_a_matching_snapshot_stay(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
-        struct cluster *cluster = found(3, bug ? "snapshot-discards-suffix" : NULL);
+        struct cluster *cluster = start_cluster(3, bug ? "snapshot-discards-suffix" : NULL);
         cluster->blocked[C][A] = ALL;
         assert_true(commits(cluster, A, 8));
         run_for(cluster, TIMEOUT);
@@ -215,8 +215,8 @@ static void entries_after_a_matching_snapshot_stay(void **state)
         run_for(cluster, HEARTBEAT);
         assert_int_equal(status_at(cluster, C).commit_index, 6);
         assert_int_equal(status_at(cluster, C).last_index, bug ? 6 : 10);
-        assert_int_equal(cluster->sites[C].chunks, bug ? CHUNKS : 0);
-        dissolve(cluster, true);
+        assert_int_equal(cluster->nodes[C].chunks, bug ? CHUNKS : 0);
+        end_cluster(cluster, true);
     }
 }
 
@@ -224,7 +224,7 @@ static void a_stale_snapshot_is_not_installed(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
-        struct cluster *cluster = found(3, bug ? "old-snapshot" : NULL);
+        struct cluster *cluster = start_cluster(3, bug ? "old-snapshot" : NULL);
         cluster->blocked[C][A] = ALL;
         assert_true(commits(cluster, A, 8));
         run_for(cluster, TIMEOUT);
@@ -232,9 +232,9 @@ static void a_stale_snapshot_is_not_installed(void **state)
         compact(cluster, C);
         heal(cluster);
         run_for(cluster, HEARTBEAT);
-        assert_int_equal(cluster->sites[C].installs, bug);
+        assert_int_equal(cluster->nodes[C].installs, bug);
         assert_caught_up(cluster, C, A);
-        dissolve(cluster, !bug);
+        end_cluster(cluster, !bug);
     }
 }
 
@@ -243,7 +243,7 @@ static void the_log_is_compared_again_when_the_snapshot_is_complete(void **state
 {
     (void)state;
     for (int committed = 0; committed <= 1; committed++) {
-        struct cluster *cluster = found(3, NULL);
+        struct cluster *cluster = start_cluster(3, NULL);
         block(cluster, C, ALL);
         assert_true(commits(cluster, A, 8));
         run_for(cluster, TIMEOUT);
@@ -251,28 +251,28 @@ static void the_log_is_compared_again_when_the_snapshot_is_complete(void **state
         heal(cluster);
         cluster->slow_disks = true;
         run_for(cluster, HEARTBEAT);
-        assert_int_equal(cluster->sites[C].chunks, CHUNKS);
+        assert_int_equal(cluster->nodes[C].chunks, CHUNKS);
         if (committed)
             assert_true(campaign(cluster, B));
         else
             deliver(cluster, cluster->held[0]);
         finish_snapshot(cluster, C);
-        assert_int_equal(cluster->sites[C].installs, !committed);
-        assert_int_equal(cluster->sites[C].actions.entries_first, 0);
+        assert_int_equal(cluster->nodes[C].installs, !committed);
+        assert_int_equal(cluster->nodes[C].actions.entries_first, 0);
         assert_int_equal(status_at(cluster, C).last_index, 10 + committed);
-        dissolve(cluster, true);
+        end_cluster(cluster, true);
     }
 }
 
 static void a_new_node_accepts_a_snapshot_that_does_not_list_it(void **state)
 {
     (void)state;
-    struct cluster *cluster = found(3, NULL);
+    struct cluster *cluster = start_cluster(3, NULL);
     compact(cluster, A);
     change(cluster, A, RAFT_ADD, "d");
-    assert_int_equal(cluster->sites[D].installs, 1);
+    assert_int_equal(cluster->nodes[D].installs, 1);
     assert_string_equal(members_at(cluster, D), "abcd");
-    dissolve(cluster, true);
+    end_cluster(cluster, true);
 }
 
 static void discarded_entries_are_released_over_several_ticks(void **state)

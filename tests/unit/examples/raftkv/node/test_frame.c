@@ -63,7 +63,7 @@ static struct raft_message sample(struct raft_entry *entries)
     };
 }
 
-static void messages_come_back(void **state)
+static void messages_survive_a_round_trip(void **state)
 {
     (void)state;
     struct bytes bytes = {0};
@@ -94,7 +94,7 @@ static void messages_come_back(void **state)
     bytes_free(&bytes);
 }
 
-static void hello_and_ack_come_back(void **state)
+static void hello_and_ack_survive_a_round_trip(void **state)
 {
     (void)state;
     struct bytes bytes = {0};
@@ -141,15 +141,16 @@ static void any_flipped_bit_is_noticed(void **state)
         bytes.data[bit / 8] ^= (uint8_t)(1u << (bit % 8));
         size_t used;
         int code = read_copy(&bytes, bytes_length(&bytes), &used);
-        assert_true(code < 0 || (code == 0 && bit < 32)); /* 0: a longer frame was announced */
+        /* A damaged length can make the frame look incomplete, which gives 0. */
+        assert_true(code < 0 || (code == 0 && bit < 32));
         bytes.data[bit / 8] ^= (uint8_t)(1u << (bit % 8));
     }
     raft_payload_release(entries[1].payload);
     bytes_free(&bytes);
 }
 
-/* Sealed with a right checksum, so that each check behind it is reached. */
-static void sealed_nonsense_is_refused(void **state)
+/* The frames have correct checksums, so that the later checks are reached. */
+static void invalid_messages_with_correct_checksums_are_refused(void **state)
 {
     (void)state;
     struct raft_entry entries[2];
@@ -158,13 +159,13 @@ static void sealed_nonsense_is_refused(void **state)
     for (size_t i = 0; i < 8; i++)
         bad[i] = good;
     bad[0].type = RAFT_MESSAGE_TYPE_COUNT;
-    bad[1].type = RAFT_MESSAGE_VOTE;    /* carries no entries */
-    bad[2].type = RAFT_MESSAGE_PROPOSE; /* carries one */
-    bad[3].term = 3;                    /* an entry is newer than its leader */
-    bad[4].log_term = 5;                /* so is the previous one */
+    bad[1].type = RAFT_MESSAGE_VOTE;    /* A vote must have no entries. */
+    bad[2].type = RAFT_MESSAGE_PROPOSE; /* A proposal must have exactly one. */
+    bad[3].term = 3;                    /* An entry's term exceeds the message's. */
+    bad[4].log_term = 5;                /* The previous entry's term exceeds the message's. */
     bad[5].index = UINT64_MAX;
     bad[6].commit = UINT64_MAX;
-    bad[7].log_term = 4; /* terms go back: 4, then 3 */
+    bad[7].log_term = 4; /* The terms decrease from 4 to 3. */
     for (size_t i = 0; i < 8; i++) {
         struct bytes bytes = {0};
         message_write_frame(&bytes, &bad[i]);
@@ -173,7 +174,7 @@ static void sealed_nonsense_is_refused(void **state)
     }
     struct bytes bytes = {0};
     message_write_frame(&bytes, &good);
-    for (size_t at = 8; at < bytes_length(&bytes); at++) { /* whatever it says, it is read safely */
+    for (size_t at = 8; at < bytes_length(&bytes); at++) { /* No changed byte may cause a crash. */
         uint8_t before = bytes.data[at];
         for (unsigned value = 0; value < 256; value += 51) {
             bytes.data[at] = (uint8_t)value;
@@ -190,7 +191,7 @@ static void sealed_nonsense_is_refused(void **state)
     raft_payload_release(entries[1].payload);
 }
 
-static void new_messages_come_back_and_are_checked(void **state)
+static void newer_message_types_are_decoded_and_validated(void **state)
 {
     (void)state;
     struct raft_payload *payload = raft_payload_create("bytes", 5);
@@ -247,11 +248,11 @@ static void impossible_lengths_are_refused_at_once(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_come_back),
-        cmocka_unit_test(hello_and_ack_come_back),
+        cmocka_unit_test(messages_survive_a_round_trip),
+        cmocka_unit_test(hello_and_ack_survive_a_round_trip),
         cmocka_unit_test(any_flipped_bit_is_noticed),
-        cmocka_unit_test(sealed_nonsense_is_refused),
-        cmocka_unit_test(new_messages_come_back_and_are_checked),
+        cmocka_unit_test(invalid_messages_with_correct_checksums_are_refused),
+        cmocka_unit_test(newer_message_types_are_decoded_and_validated),
         cmocka_unit_test(impossible_lengths_are_refused_at_once),
     };
     return cmocka_run_group_tests_name("examples/common/frame", tests, NULL, NULL);

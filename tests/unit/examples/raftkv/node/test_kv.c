@@ -31,7 +31,7 @@ static void expect(struct kv *kv, const char *wanted, enum kv_operation operatio
         expect(kv, wanted, operation, sizeof(words) / sizeof(words[0]), words);                    \
     } while (0)
 
-static void set_get_del(void **state)
+static void keys_can_be_set_read_and_deleted(void **state)
 {
     (void)state;
     struct kv *kv = kv_create();
@@ -51,7 +51,7 @@ static void set_get_del(void **state)
     kv_destroy(kv);
 }
 
-/* What released versions wrote into their logs. */
+/* Released versions wrote these bytes to their logs. */
 static void commands_of_old_logs_mean_the_same(void **state)
 {
     (void)state;
@@ -79,7 +79,7 @@ static void commands_of_old_logs_mean_the_same(void **state)
     kv_destroy(kv);
 }
 
-static void incr_is_that_of_redis(void **state)
+static void incr_matches_redis(void **state)
 {
     (void)state;
     static const char *const bad[] = {"",
@@ -125,7 +125,7 @@ static void cas_compares_bytes(void **state)
     kv_destroy(kv);
 }
 
-/* Against a plain array, through growth of the table. */
+/* Compares the table with a plain array while it grows. */
 static void many_keys_behave_like_an_array(void **state)
 {
     (void)state;
@@ -173,7 +173,7 @@ static void watch(struct exec *exec, const char *key, uint64_t version)
     kv_encode_watch(&exec->watches, &argument, version);
 }
 
-/* "SET k v": words with a space between them. */
+/* Queues a command whose arguments are separated by spaces. */
 static void add(struct exec *exec, enum kv_operation operation, const char *words)
 {
     struct resp_argument arguments[4];
@@ -194,7 +194,7 @@ static void encode(const struct exec *exec, struct bytes *out)
     kv_encode(out, KV_EXEC, arguments, 2);
 }
 
-/* Runs it, and begins anew. */
+/* Runs the EXEC, checks its reply, and clears it. */
 static void expect_exec(struct kv *kv, struct exec *exec, const char *wanted)
 {
     struct bytes encoded = {0}, reply = {0};
@@ -223,7 +223,7 @@ static void append_adds_to_the_end(void **state)
     kv_set_index(kv, 5);
     RUN(kv, ":1\r\n", KV_APPEND, "k", "1"); /* a missing key counts as "" */
     kv_set_index(kv, 6);
-    RUN(kv, ":1\r\n", KV_APPEND, "k", ""); /* and this changes nothing */
+    RUN(kv, ":1\r\n", KV_APPEND, "k", ""); /* Appending "" changes nothing. */
     assert_int_equal(version_of(kv, "k"), 5);
     RUN(kv, ":3\r\n", KV_APPEND, "k", "23");
     assert_int_equal(version_of(kv, "k"), 6);
@@ -245,7 +245,7 @@ static void a_version_is_the_index_of_the_last_write(void **state)
     assert_int_equal(version_of(kv, "k"), 0);
     kv_set_index(kv, 5);
     RUN(kv, "+OK\r\n", KV_SET, "k", "1");
-    kv_set_index(kv, 6); /* what changes nothing leaves the version */
+    kv_set_index(kv, 6); /* Commands that change nothing keep the version. */
     RUN(kv, "$1\r\n1\r\n", KV_GET, "k");
     RUN(kv, ":0\r\n", KV_CAS, "k", "2", "3");
     assert_int_equal(version_of(kv, "k"), 5);
@@ -265,7 +265,7 @@ static void a_version_is_the_index_of_the_last_write(void **state)
     kv_destroy(kv);
 }
 
-/* Nodes of different versions of this program have to agree on which they are. */
+/* All releases must agree on which keys share a deletion slot. */
 static void few_missing_keys_share_a_version(void **state)
 {
     (void)state;
@@ -296,7 +296,7 @@ static void an_exec_answers_each_command(void **state)
     expect_exec(kv, &exec, "*0\r\n");
     add(&exec, KV_GET, "a");
     add(&exec, KV_SET, "a x");
-    add(&exec, KV_INCR, "a"); /* fails alone, as in Redis */
+    add(&exec, KV_INCR, "a"); /* Only this command fails, as in Redis. */
     add(&exec, KV_CAS, "a x 7");
     add(&exec, KV_INCR, "a");
     add(&exec, KV_GET, "a");
@@ -338,8 +338,8 @@ static void an_exec_does_nothing_when_a_watched_key_changed(void **state)
     kv_destroy(kv);
 }
 
-/* One value too many is an error in its place; what comes after it is done. */
-static void the_answer_of_an_exec_has_a_bound(void **state)
+/* A value that does not fit is replaced by an error, and the later commands still run. */
+static void the_reply_size_of_an_exec_is_limited(void **state)
 {
     (void)state;
     enum { VALUE = KV_EXEC_REPLY_MAX / 4 };
@@ -366,10 +366,11 @@ static void the_answer_of_an_exec_has_a_bound(void **state)
     kv_destroy(kv);
 }
 
-static void expect_nonsense(struct kv *kv, const struct bytes *command, size_t length)
+static void expect_invalid(struct kv *kv, const struct bytes *command, size_t length)
 {
     struct bytes reply = {0};
-    uint8_t *copy = memory_allocate(length ? length : 1); /* of its own, for the sanitizer */
+    /* This lets a sanitizer detect an overread. */
+    uint8_t *copy = memory_allocate(length ? length : 1);
     if (length)
         memcpy(copy, bytes_get(command), length);
     assert_false(kv_apply(kv, copy, length, &reply));
@@ -379,7 +380,7 @@ static void expect_nonsense(struct kv *kv, const struct bytes *command, size_t l
     free(copy);
 }
 
-/* Whatever is wrong with one of its parts, the others are not done. */
+/* If any part of an EXEC is invalid, none of its commands run. */
 static void a_damaged_exec_changes_nothing(void **state)
 {
     (void)state;
@@ -391,12 +392,12 @@ static void a_damaged_exec_changes_nothing(void **state)
     add(&exec, KV_SET, "b 2");
     encode(&exec, &encoded);
     for (size_t length = 0; length < bytes_length(&encoded); length++)
-        expect_nonsense(kv, &encoded, length);
+        expect_invalid(kv, &encoded, length);
     bytes_free(&encoded);
     for (unsigned wrong = 0; wrong < 4; wrong++) {
         size_t watches = bytes_length(&exec.watches), commands = bytes_length(&exec.commands);
         if (wrong == 0)
-            bytes_append(&exec.watches, "\0\0\0\0\0\0\0\0\1\0", 10); /* a key that is not there */
+            bytes_append(&exec.watches, "\0\0\0\0\0\0\0\0\1\0", 10); /* The key is truncated. */
         else if (wrong == 1)
             bytes_append(&exec.commands, "x", 1);
         else if (wrong == 2)
@@ -405,7 +406,7 @@ static void a_damaged_exec_changes_nothing(void **state)
             for (unsigned i = 0; i < RESP_ARGUMENTS_MAX; i++)
                 add(&exec, KV_INCR, "n");
         encode(&exec, &encoded);
-        expect_nonsense(kv, &encoded, bytes_length(&encoded));
+        expect_invalid(kv, &encoded, bytes_length(&encoded));
         bytes_free(&encoded);
         exec.watches.end -= bytes_length(&exec.watches) - watches;
         exec.commands.end -= bytes_length(&exec.commands) - commands;
@@ -414,7 +415,7 @@ static void a_damaged_exec_changes_nothing(void **state)
     kv_destroy(kv);
 }
 
-static void nonsense_changes_nothing(void **state)
+static void invalid_commands_change_nothing(void **state)
 {
     (void)state;
     struct kv *kv = kv_create();
@@ -471,7 +472,7 @@ static void write_at_random(struct kv *kv, struct kv *twin, uint64_t index, uint
 }
 
 /* The table grows several times during each walk, which can also begin during a rehash. */
-static void a_saved_state_is_that_of_its_beginning(void **state)
+static void a_snapshot_ignores_concurrent_writes(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed < 600; seed += 7) {
@@ -501,9 +502,9 @@ static void a_saved_state_is_that_of_its_beginning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(set_get_del),
+        cmocka_unit_test(keys_can_be_set_read_and_deleted),
         cmocka_unit_test(commands_of_old_logs_mean_the_same),
-        cmocka_unit_test(incr_is_that_of_redis),
+        cmocka_unit_test(incr_matches_redis),
         cmocka_unit_test(cas_compares_bytes),
         cmocka_unit_test(append_adds_to_the_end),
         cmocka_unit_test(many_keys_behave_like_an_array),
@@ -511,10 +512,10 @@ int main(void)
         cmocka_unit_test(few_missing_keys_share_a_version),
         cmocka_unit_test(an_exec_answers_each_command),
         cmocka_unit_test(an_exec_does_nothing_when_a_watched_key_changed),
-        cmocka_unit_test(the_answer_of_an_exec_has_a_bound),
+        cmocka_unit_test(the_reply_size_of_an_exec_is_limited),
         cmocka_unit_test(a_damaged_exec_changes_nothing),
-        cmocka_unit_test(nonsense_changes_nothing),
-        cmocka_unit_test(a_saved_state_is_that_of_its_beginning),
+        cmocka_unit_test(invalid_commands_change_nothing),
+        cmocka_unit_test(a_snapshot_ignores_concurrent_writes),
     };
     return cmocka_run_group_tests_name("examples/raftkv/node/kv", tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@ static int parse(const char *words)
     return raftkv_options_parse(argc, argv, &options, &action, &error);
 }
 
-static void a_whole_line_is_understood(void **state)
+static void a_full_command_line_is_parsed(void **state)
 {
     (void)state;
     char text[ADDRESS_TEXT_MAX], cluster[CLUSTER_TEXT_MAX];
@@ -20,7 +20,7 @@ static void a_whole_line_is_understood(void **state)
                      0);
     assert_common_words(&options.common);
     assert_int_equal(options.common.node_count, 3);
-    assert_int_equal(options.self, 1); /* sorted by name */
+    assert_int_equal(options.self, 1); /* The nodes are sorted by name. */
     assert_string_equal(options_cluster_text(&options, cluster), "n1,n2,n3");
     assert_string_equal(address_format(&options.common.nodes[2].address, text), "127.0.0.3:17000");
     assert_int_equal(options.election_timeout_ns, 1000000000);
@@ -33,7 +33,7 @@ static void a_whole_line_is_understood(void **state)
                      raft_bug_by_name("half-quorum") | raft_bug_by_name("local-reads"));
 }
 
-static void defaults_are_those_of_the_manual(void **state)
+static void defaults_match_the_manual(void **state)
 {
     (void)state;
     assert_int_equal(parse("--id n1 --data d"), 0);
@@ -73,7 +73,7 @@ static void a_joining_node_is_a_founder_only_if_it_is_listed(void **state)
     assert_string_equal(options_cluster_text(&options, cluster), "n1,n2");
 }
 
-static void mistakes_say_where_and_what(void **state)
+static void errors_name_the_option_and_the_problem(void **state)
 {
     (void)state;
     static const struct mistake mistakes[] = {
@@ -94,12 +94,12 @@ static void mistakes_say_where_and_what(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_whole_line_is_understood),
-        cmocka_unit_test(defaults_are_those_of_the_manual),
+        cmocka_unit_test(a_full_command_line_is_parsed),
+        cmocka_unit_test(defaults_match_the_manual),
         cmocka_unit_test(a_node_may_leave_itself_out_of_its_peers),
         cmocka_unit_test(a_joining_node_is_a_founder_only_if_it_is_listed),
-        cmocka_unit_test(common_mistakes_say_where_and_what),
-        cmocka_unit_test(mistakes_say_where_and_what),
+        cmocka_unit_test(invalid_common_options_are_reported),
+        cmocka_unit_test(errors_name_the_option_and_the_problem),
     };
     return cmocka_run_group_tests_name("examples/raftkv/node/options", tests, NULL, NULL);
 }

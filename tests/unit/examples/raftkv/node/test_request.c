@@ -1,5 +1,5 @@
-/* One follower's requests, with the other nodes played by the test: what it asks its leader for,
- * and what it takes for an answer. n1 is the node under test, n2 its leader. */
+/* Tests which requests a follower sends to its leader, and which responses it accepts. n1 is under
+ * test, and the test plays its leader n2. */
 #include "tests/lib/test.h"
 
 #include <stdbool.h>
@@ -10,17 +10,17 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-enum { ROOM = 8 << 20 /* bytes on the way to a node */ };
+enum { ROOM = 8 << 20 /* the size of the send queue to a node, in bytes */ };
 #define START_NS (1000 * NS_PER_S)
 
 struct fixture {
     bool connected;
-    size_t queued; /* bytes of what was sent */
+    size_t queued; /* the number of bytes sent */
     struct raftkv_options options;
     struct node node;
 };
 
-/* ------------------------------------------------------------------------------ its outlet --- */
+/* ---------------------------------------------------------------------- the node's outlet --- */
 
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)
@@ -116,9 +116,9 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* --------------------------------------------------------------------------------- its part --- */
+/* -------------------------------------------------------------------------------- helpers --- */
 
-/* A message from n2, in its term. */
+/* Delivers a message from n2. */
 static void receive(struct node *node, struct raft_message message)
 {
     node_receive(node, 1, &message);
@@ -159,7 +159,8 @@ static const struct raft_message *find_message(const struct node *node, enum raf
     return NULL;
 }
 
-/* Submits what waits; the request number of the message of that type, 0 without one. */
+/* Submits the waiting requests. Returns the request ID in the message of this type, or 0 if none
+ * was sent. */
 static uint64_t submit(struct node *node, enum raft_message_type type)
 {
     raft_actions_clear(&node->actions);
@@ -168,54 +169,54 @@ static uint64_t submit(struct node *node, enum raft_message_type type)
     return message ? message->request : 0;
 }
 
-/* ------------------------------------------------------------------------ what an answer is --- */
+/* --------------------------------------------------------- matching responses to requests --- */
 
-/* The answer to the first ask may be older than a read that came before the second. */
-static void each_ask_for_a_read_index_has_its_own_name(void **state)
+/* The response to the first request may be too old for a read that arrived after it was sent. */
+static void each_read_index_request_has_a_unique_id(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
     follow(node, 1);
     struct request *first = add_read(node);
-    uint64_t asked = submit(node, RAFT_MESSAGE_READ_INDEX);
-    assert_int_not_equal(asked, 0);
+    uint64_t sent_id = submit(node, RAFT_MESSAGE_READ_INDEX);
+    assert_int_not_equal(sent_id, 0);
     follow(node, 2);
     assert_int_equal(first->state, REQUEST_WAITING);
     struct request *second = add_read(node);
-    uint64_t asked_again = submit(node, RAFT_MESSAGE_READ_INDEX);
-    assert_int_not_equal(asked_again, 0);
-    assert_int_not_equal(asked_again, asked);
-    struct raft_read answer = {.request = asked, .granted = true, .index = 1};
+    uint64_t next_id = submit(node, RAFT_MESSAGE_READ_INDEX);
+    assert_int_not_equal(next_id, 0);
+    assert_int_not_equal(next_id, sent_id);
+    struct raft_read answer = {.request = sent_id, .granted = true, .index = 1};
     requests_note_read(node, &answer);
-    assert_int_equal(first->state, REQUEST_ASKED);
-    assert_int_equal(second->state, REQUEST_ASKED);
-    answer.request = asked_again;
+    assert_int_equal(first->state, REQUEST_SENT);
+    assert_int_equal(second->state, REQUEST_SENT);
+    answer.request = next_id;
     requests_note_read(node, &answer);
     assert_int_equal(first->state, REQUEST_GRANTED);
     assert_int_equal(second->state, REQUEST_GRANTED);
 }
 
-/* It costs its readers two heartbeats, not the time that a request has. */
-static void a_lost_ask_is_repeated(void **state)
+/* A lost request delays its reads by two heartbeats instead of the whole request timeout. */
+static void a_lost_read_index_request_is_repeated(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
     follow(node, 1);
     struct request *first = add_read(node);
-    uint64_t asked = submit(node, RAFT_MESSAGE_READ_INDEX);
+    uint64_t sent_id = submit(node, RAFT_MESSAGE_READ_INDEX);
     for (unsigned turn = 0; turn < 3; turn++) {
         assert_int_equal(submit(node, RAFT_MESSAGE_READ_INDEX), 0);
         node_set_time(node, node->now_ns + 2 * node->options->heartbeat_ns);
-        assert_int_equal(submit(node, RAFT_MESSAGE_READ_INDEX), asked);
+        assert_int_equal(submit(node, RAFT_MESSAGE_READ_INDEX), sent_id);
     }
-    struct request *second = add_read(node); /* may want to see more than the first */
-    assert_int_not_equal(submit(node, RAFT_MESSAGE_READ_INDEX), asked);
-    struct raft_read answer = {.request = asked, .granted = true, .index = 1};
+    struct request *second = add_read(node); /* This read may need a newer index than the first. */
+    assert_int_not_equal(submit(node, RAFT_MESSAGE_READ_INDEX), sent_id);
+    struct raft_read answer = {.request = sent_id, .granted = true, .index = 1};
     requests_note_read(node, &answer);
     assert_int_equal(first->state, REQUEST_GRANTED);
-    assert_int_equal(second->state, REQUEST_ASKED);
+    assert_int_equal(second->state, REQUEST_SENT);
 }
 
-/* An answer to the process that ran here before must find nothing. */
-static void another_start_uses_other_names(void **state)
+/* A response to a request from before the restart must match nothing. */
+static void request_ids_differ_after_a_restart(void **state)
 {
     struct fixture *fixture = *state;
     struct node *node = &fixture->node;
@@ -226,7 +227,7 @@ static void another_start_uses_other_names(void **state)
         add_read(node);
         reads[life] = submit(node, RAFT_MESSAGE_READ_INDEX);
         writes[life] = write->id;
-        assert_int_equal(write->state, REQUEST_ASKED);
+        assert_int_equal(write->state, REQUEST_SENT);
         if (life == 0) {
             node_close(node);
             open_node(fixture, UINT64_C(1) << 40);
@@ -236,8 +237,7 @@ static void another_start_uses_other_names(void **state)
     assert_int_not_equal(reads[0], reads[1]);
 }
 
-/* ------------------------------------------------------------------- when nobody can be asked ---
- */
+/* ------------------------------------------------------------- without a reachable leader --- */
 
 static unsigned count_state(const struct node *node, enum request_state state)
 {
@@ -247,11 +247,11 @@ static unsigned count_state(const struct node *node, enum request_state state)
     return count;
 }
 
-static void nothing_is_asked_without_a_connection(void **state)
+static void requests_wait_for_a_connection(void **state)
 {
     struct fixture *fixture = *state;
     struct node *node = &fixture->node;
-    follow(node, 1); /* heard, but not dialled */
+    follow(node, 1); /* The leader is known, but there is no connection to it. */
     fixture->connected = false;
     struct request *write = add_write(node, 1);
     struct request *read = add_read(node);
@@ -259,15 +259,15 @@ static void nothing_is_asked_without_a_connection(void **state)
     assert_int_equal(node->actions.message_count + node->actions.proposal_count, 0);
     assert_int_equal(write->state, REQUEST_WAITING);
     assert_int_equal(read->state, REQUEST_WAITING);
-    assert_false(requests_can_go_on(node));
+    assert_false(requests_has_work(node));
     fixture->connected = true;
-    assert_true(requests_can_go_on(node));
+    assert_true(requests_has_work(node));
     assert_int_not_equal(submit(node, RAFT_MESSAGE_PROPOSE), 0);
-    assert_int_equal(write->state, REQUEST_ASKED);
-    assert_int_equal(read->state, REQUEST_ASKED);
+    assert_int_equal(write->state, REQUEST_SENT);
+    assert_int_equal(read->state, REQUEST_SENT);
 }
 
-static void an_unsent_message_is_of_its_type_only(void **state)
+static void an_unsent_message_affects_only_requests_of_its_type(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
     follow(node, 1);
@@ -280,8 +280,8 @@ static void an_unsent_message_is_of_its_type_only(void **state)
     requests_note_unsent(node, &message);
     message = (struct raft_message){.type = RAFT_MESSAGE_READ_INDEX, .request = write->id};
     requests_note_unsent(node, &message);
-    assert_int_equal(read->state, REQUEST_ASKED);
-    assert_int_equal(write->state, REQUEST_ASKED);
+    assert_int_equal(read->state, REQUEST_SENT);
+    assert_int_equal(write->state, REQUEST_SENT);
     message.type = RAFT_MESSAGE_PROPOSE;
     requests_note_unsent(node, &message);
     assert_int_equal(write->state, REQUEST_WAITING);
@@ -290,8 +290,8 @@ static void an_unsent_message_is_of_its_type_only(void **state)
     assert_int_equal(read->state, REQUEST_WAITING);
 }
 
-/* Whoever refused is asked again after a heartbeat or a change of leader, not in every turn. */
-static void a_refusal_holds_back(void **state)
+/* A rejected write is retried after a heartbeat or a change of leader, not in every turn. */
+static void a_rejection_delays_the_retry(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
     follow(node, 1);
@@ -300,7 +300,7 @@ static void a_refusal_holds_back(void **state)
     struct raft_proposal refusal = {.request = write->id, .result = RAFT_PROPOSAL_NO_LEADER};
     requests_note_proposal(node, &refusal);
     assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), 0);
-    assert_false(requests_can_go_on(node));
+    assert_false(requests_has_work(node));
     uint64_t refused = node->now_ns;
     node_set_time(node, refused + node->options->heartbeat_ns);
     assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
@@ -322,7 +322,7 @@ static void a_late_refusal_of_a_former_leader_delays_nothing(void **state)
     assert_int_equal(submit(node, RAFT_MESSAGE_PROPOSE), write->id);
 }
 
-/* ----------------------------------------------------------------------------- in portions --- */
+/* --------------------------------------------------------------------------- backpressure --- */
 
 static void writes_wait_for_room_on_the_way_to_the_leader(void **state)
 {
@@ -337,39 +337,39 @@ static void writes_wait_for_room_on_the_way_to_the_leader(void **state)
         for (size_t i = 0; i < node->actions.message_count; i++)
             assert_true(node->outlet.send(fixture, &node->actions.messages[i]));
     }
-    assert_int_equal(count_state(node, REQUEST_ASKED), ROOM / LENGTH);
+    assert_int_equal(count_state(node, REQUEST_SENT), ROOM / LENGTH);
     assert_int_equal(count_state(node, REQUEST_WAITING), WRITES - ROOM / LENGTH);
-    struct request *read = add_read(node); /* it needs none */
+    struct request *read = add_read(node); /* A read needs no room in the queue. */
     assert_int_not_equal(submit(node, RAFT_MESSAGE_READ_INDEX), 0);
-    assert_int_equal(read->state, REQUEST_ASKED);
+    assert_int_equal(read->state, REQUEST_SENT);
 }
 
-static void a_leader_proposes_so_much_in_a_turn(void **state)
+static void proposed_bytes_per_turn_are_limited(void **state)
 {
     enum { WRITES = 70, LENGTH = 1 << 20 };
     struct node *node = &((struct fixture *)*state)->node;
-    node->status.leader = node->options->self; /* who has the lead is not what this is about */
+    node->status.leader = node->options->self; /* Skip the election. */
     for (unsigned i = 0; i < WRITES; i++)
         add_write(node, LENGTH);
     submit(node, RAFT_MESSAGE_PROPOSE);
     assert_in_range(node->actions.proposal_count, 60, TURN_PROPOSALS_MAX / LENGTH);
     assert_int_equal(count_state(node, REQUEST_WAITING), WRITES - node->actions.proposal_count);
-    assert_true(requests_can_go_on(node));
+    assert_true(requests_has_work(node));
     submit(node, RAFT_MESSAGE_PROPOSE);
     assert_int_equal(count_state(node, REQUEST_WAITING), 0);
-    assert_false(requests_can_go_on(node));
+    assert_false(requests_has_work(node));
 }
 
 /* --------------------------------------------------------------------------------- --work --- */
 
-/* However late a turn is: what was worked on is a question of time alone. */
-static void requests_are_worked_on_one_after_the_other(void **state)
+/* The amount of finished work depends only on the elapsed time, however late the turns are. */
+static void the_work_option_processes_requests_sequentially(void **state)
 {
     enum { REQUESTS = 6, WORK_MS = 5 };
     struct fixture *fixture = *state;
     struct node *node = &fixture->node;
     fixture->options.work_ns = WORK_MS * NS_PER_MS;
-    node->status.leader = RAFT_NONE; /* they wait for one then */
+    node->status.leader = RAFT_NONE; /* Processed requests then wait for a leader. */
     uint64_t begin_ns = node->now_ns, worked = 0;
     for (unsigned i = 0; i < REQUESTS; i++)
         i % 2 ? add_write(node, 1) : add_read(node);
@@ -387,7 +387,7 @@ static void requests_are_worked_on_one_after_the_other(void **state)
 
 #define REQUEST_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
-static void info_says_which_nodes_it_reaches(void **state)
+static void info_reports_peer_connections(void **state)
 {
     struct fixture *fixture = *state;
     struct bytes text = {0};
@@ -396,13 +396,13 @@ static void info_says_which_nodes_it_reaches(void **state)
     fixture->connected = false;
     node_describe(&fixture->node, &text);
     bytes_append(&text, "", 1);
-    const char *said = (const char *)bytes_get(&text);
-    assert_non_null(strstr(said, "\r\npeers:n2=connected,n3=connected\r\n"));
-    assert_non_null(strstr(said, "\r\npeers:n2=connecting,n3=connecting\r\n"));
+    const char *output = (const char *)bytes_get(&text);
+    assert_non_null(strstr(output, "\r\npeers:n2=connected,n3=connected\r\n"));
+    assert_non_null(strstr(output, "\r\npeers:n2=connecting,n3=connecting\r\n"));
     bytes_free(&text);
 }
 
-static void requests_have_a_limit(void **state)
+static void pending_requests_are_limited(void **state)
 {
     struct node *node = &((struct fixture *)*state)->node;
     for (uint32_t i = 0; i < REQUESTS_MAX; i++)
@@ -413,18 +413,18 @@ static void requests_have_a_limit(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        REQUEST_TEST(each_ask_for_a_read_index_has_its_own_name),
-        REQUEST_TEST(a_lost_ask_is_repeated),
-        REQUEST_TEST(another_start_uses_other_names),
-        REQUEST_TEST(nothing_is_asked_without_a_connection),
-        REQUEST_TEST(an_unsent_message_is_of_its_type_only),
-        REQUEST_TEST(a_refusal_holds_back),
+        REQUEST_TEST(each_read_index_request_has_a_unique_id),
+        REQUEST_TEST(a_lost_read_index_request_is_repeated),
+        REQUEST_TEST(request_ids_differ_after_a_restart),
+        REQUEST_TEST(requests_wait_for_a_connection),
+        REQUEST_TEST(an_unsent_message_affects_only_requests_of_its_type),
+        REQUEST_TEST(a_rejection_delays_the_retry),
         REQUEST_TEST(a_late_refusal_of_a_former_leader_delays_nothing),
         REQUEST_TEST(writes_wait_for_room_on_the_way_to_the_leader),
-        REQUEST_TEST(a_leader_proposes_so_much_in_a_turn),
-        REQUEST_TEST(requests_are_worked_on_one_after_the_other),
-        REQUEST_TEST(info_says_which_nodes_it_reaches),
-        REQUEST_TEST(requests_have_a_limit),
+        REQUEST_TEST(proposed_bytes_per_turn_are_limited),
+        REQUEST_TEST(the_work_option_processes_requests_sequentially),
+        REQUEST_TEST(info_reports_peer_connections),
+        REQUEST_TEST(pending_requests_are_limited),
     };
     return cmocka_run_group_tests_name("examples/raftkv/request", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* What clients say first, and what Redis answers: the lines are redis-server's own, but for the
- * server's name, version and role. */
+/* Tests the commands that clients send when they connect. The expected responses come from
+ * redis-server, except for the server's name, version and role. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -8,7 +8,7 @@
 #include "examples/raftkv/node/command.h"
 #include "proxy/base/version.h"
 
-static struct node node; /* its role is all that is asked for */
+static struct node node; /* Only its role is used. */
 static struct session session;
 
 static void expect(const char *line, const char *wanted)
@@ -34,7 +34,7 @@ static int set_up(void **state)
     return 0;
 }
 
-/* HELLO's answer, which begins with head. */
+/* Returns the expected response to HELLO, which begins with `head`. */
 static const char *describe(const char *head, unsigned protocol)
 {
     static char text[256];
@@ -64,10 +64,10 @@ static void hello_chooses_the_protocol(void **state)
            "-WRONGPASS invalid username-password pair or user is disabled.\r\n");
     expect("HELLO 3 AUTH x", "-ERR Syntax error in HELLO option 'AUTH'\r\n");
     expect("HELLO 3 FOO", "-ERR Syntax error in HELLO option 'FOO'\r\n");
-    expect("CLIENT GETNAME", "$-1\r\n"); /* still version 2 */
+    expect("CLIENT GETNAME", "$-1\r\n"); /* The protocol is still RESP2. */
 }
 
-static void clients_introduce_themselves(void **state)
+static void connection_setup_commands_match_redis(void **state)
 {
     (void)state;
     static const char *const talk[][2] = {
@@ -104,7 +104,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(hello_chooses_the_protocol, set_up),
-        cmocka_unit_test_setup(clients_introduce_themselves, set_up),
+        cmocka_unit_test_setup(connection_setup_commands_match_redis, set_up),
     };
     return cmocka_run_group_tests_name("examples/raftkv/session", tests, NULL, NULL);
 }

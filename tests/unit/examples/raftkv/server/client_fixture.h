@@ -1,5 +1,5 @@
-/* One client of a server that is alone and has no Raft: the test answers for it, and turns its
- * loop. */
+/* Connects one client to a single server. The test runs the server's event loop, and supplies the
+ * results that Raft would give. */
 #ifndef SEVER_TESTS_RAFTKV_CLIENT_FIXTURE_H
 #define SEVER_TESTS_RAFTKV_CLIENT_FIXTURE_H
 
@@ -20,13 +20,13 @@
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
 
-enum { PATIENCE_S = 30 };
+enum { TIMEOUT_S = 30 };
 
 struct fixture {
     char directory[64];
     int fd;             /* the client's end, non-blocking */
-    struct bytes to_go; /* what it still has to send */
-    struct bytes got;   /* what it has read and not looked at */
+    struct bytes to_go; /* the client's unsent output */
+    struct bytes got;   /* the client's unparsed input */
     struct raftkv_options options;
     struct server server;
 };
@@ -86,7 +86,7 @@ static inline void add_command(struct fixture *fixture, const char *words[], siz
         resp_write_bulk(&fixture->to_go, words[i], strlen(words[i]));
 }
 
-/* "GET k", "PING": words without a value. */
+/* Queues an inline command such as "GET k". */
 static inline void add_line(struct fixture *fixture, const char *line)
 {
     bytes_append_format(&fixture->to_go, "%s\r\n", line);
@@ -120,7 +120,8 @@ static inline void read_some(struct fixture *fixture)
         bytes_commit(&fixture->got, (size_t)got);
 }
 
-/* What the next whole answer begins with, taken off; false: none is there. Its size in *length. */
+/* Consumes the next response, and stores its first bytes and its size. Returns false if no complete
+ * response has arrived. */
 static inline bool take_response(struct fixture *fixture, char start[16], size_t *length)
 {
     const char *bytes = (const char *)bytes_get(&fixture->got);
@@ -141,7 +142,7 @@ static inline bool take_response(struct fixture *fixture, char start[16], size_t
 
 /* ---------------------------------------------------------------------------- the server --- */
 
-/* A turn of the loop, without Raft. */
+/* Runs one turn of the event loop without Raft. */
 static inline void turn(struct fixture *fixture)
 {
     struct server *server = &fixture->server;
@@ -162,7 +163,7 @@ static inline unsigned count_state(const struct server *server, enum request_sta
 
 static inline void await_waiting(struct fixture *fixture, unsigned count)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
     while (count_state(&fixture->server, REQUEST_WAITING) != count) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
@@ -173,7 +174,7 @@ static inline void await_waiting(struct fixture *fixture, unsigned count)
 static inline size_t await_answer(struct fixture *fixture, char start[16])
 {
     size_t length = 0;
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
     while (!take_response(fixture, start, &length)) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
@@ -182,8 +183,8 @@ static inline size_t await_answer(struct fixture *fixture, char start[16])
     return length;
 }
 
-/* As if a leader had been asked: the steps of the core are of no interest. */
-static inline void ask_all(struct server *server)
+/* Submits the waiting requests as if this node led, and discards the core's actions. */
+static inline void submit_all(struct server *server)
 {
     server->node.status.leader = server->options->self;
     requests_submit(&server->node, &server->node.actions);
@@ -194,15 +195,15 @@ static inline void ask_all(struct server *server)
 
 static inline void grant_reads(struct server *server)
 {
-    ask_all(server);
+    submit_all(server);
     struct raft_read read = {.request = server->node.next_batch - 1, .granted = true};
     requests_note_read(&server->node, &read);
 }
 
-/* The writes are answered with NOTDONE. */
+/* Fails all pending writes with NOTDONE. */
 static inline void refuse_writes(struct server *server)
 {
-    ask_all(server);
+    submit_all(server);
     while (server->node.first_request) {
         struct raft_proposal full = {.request = server->node.first_request->id,
                                      .result = RAFT_PROPOSAL_FULL};

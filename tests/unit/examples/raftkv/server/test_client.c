@@ -1,4 +1,4 @@
-/* One client that asks for much and reads little. */
+/* Tests backpressure on a client that sends many commands and reads few responses. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -24,8 +24,8 @@ static void set_value(struct server *server, const char *value)
 
 /* --------------------------------------------------------------------------------- tests --- */
 
-/* A value that is set after the reads were granted is what the later ones answer: they were not
- * answered into memory before there was room. */
+/* The later reads return a value that was set after they were granted. This shows that their
+ * responses were not buffered in advance. */
 static void reads_are_answered_when_there_is_room(void **state)
 {
     enum { READS = 64 };
@@ -38,7 +38,7 @@ static void reads_are_answered_when_there_is_room(void **state)
     await_waiting(fixture, READS);
     grant_reads(server);
     requests_settle(&server->node);
-    assert_null(server->node.first_request); /* no slot, no time limit */
+    assert_null(server->node.first_request); /* Granted reads have no slot and no timeout. */
     assert_int_equal(server->node.free_count, server->node.slot_count);
     for (unsigned i = 0; i < 1000; i++) /* the sockets' buffers fill up */
         turn(fixture);
@@ -57,7 +57,7 @@ static void reads_are_answered_when_there_is_room(void **state)
     free(value);
 }
 
-static void a_write_waits_until_the_reads_before_it_have_left(void **state)
+static void a_write_waits_for_earlier_reads(void **state)
 {
     enum { READS = 40 };
     struct fixture *fixture = *state;
@@ -89,7 +89,7 @@ static void a_write_waits_until_the_reads_before_it_have_left(void **state)
     free(value);
 }
 
-static void waiting_writes_stop_the_input(void **state)
+static void pending_writes_cause_backpressure(void **state)
 {
     enum { WRITES = 50 };
     struct fixture *fixture = *state;
@@ -101,7 +101,7 @@ static void waiting_writes_stop_the_input(void **state)
     unsigned answered = 0;
     while (answered < WRITES) {
         unsigned expected =
-            CLIENT_BYTES_MAX / VALUE; /* the last of them is what passes the bound */
+            CLIENT_BYTES_MAX / VALUE; /* The last of these writes exceeds the limit. */
         if (expected > WRITES - answered)
             expected = WRITES - answered;
         await_waiting(fixture, expected);
@@ -118,7 +118,7 @@ static void waiting_writes_stop_the_input(void **state)
     free(value);
 }
 
-static void answers_behind_a_write_stop_the_input(void **state)
+static void responses_queued_behind_a_write_cause_backpressure(void **state)
 {
     enum { ECHOES = 200, LENGTH = 1 << 18 };
     struct fixture *fixture = *state;
@@ -131,7 +131,7 @@ static void answers_behind_a_write_stop_the_input(void **state)
         turn(fixture);
     assert_int_equal(count_state(&fixture->server, REQUEST_WAITING), 1);
     assert_compare(bytes_length(&fixture->to_go), >,
-                   0); /* 50 MiB: 16 queued, and the sockets' buffers */
+                   0); /* Of 50 MiB, only 16 MiB and the socket buffers are accepted. */
     refuse_writes(&fixture->server);
     await_answer(fixture, start);
     assert_memory_equal(start, "-NOTDONE", 8);
@@ -140,8 +140,8 @@ static void answers_behind_a_write_stop_the_input(void **state)
     free(value);
 }
 
-/* Open, ready and answered requests of a client that is gone. */
-static void a_client_that_goes_leaves_nothing(void **state)
+/* The client disconnects while it has pending, ready and answered requests. */
+static void a_disconnect_frees_the_clients_requests(void **state)
 {
     struct fixture *fixture = *state;
     struct server *server = &fixture->server;
@@ -158,7 +158,7 @@ static void a_client_that_goes_leaves_nothing(void **state)
     shutdown(fixture->fd, SHUT_RDWR);
     close(fixture->fd);
     fixture->fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
     while (server->node.client_count > 0) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
@@ -174,10 +174,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_TEST(reads_are_answered_when_there_is_room),
-        CLIENT_TEST(a_write_waits_until_the_reads_before_it_have_left),
-        CLIENT_TEST(waiting_writes_stop_the_input),
-        CLIENT_TEST(answers_behind_a_write_stop_the_input),
-        CLIENT_TEST(a_client_that_goes_leaves_nothing),
+        CLIENT_TEST(a_write_waits_for_earlier_reads),
+        CLIENT_TEST(pending_writes_cause_backpressure),
+        CLIENT_TEST(responses_queued_behind_a_write_cause_backpressure),
+        CLIENT_TEST(a_disconnect_frees_the_clients_requests),
     };
     return cmocka_run_group_tests_name("examples/raftkv/client", tests, NULL, NULL);
 }

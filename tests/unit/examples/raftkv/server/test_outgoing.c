@@ -1,4 +1,4 @@
-/* What n1 sends to n2, which is played by the test: large messages and small ones. */
+/* Tests how n1 sends large and small messages. The test plays n2. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -16,11 +16,11 @@
 #include "proxy/io/socket.h"
 #include "tests/lib/files.h"
 
-enum { LARGE = 100000 }; /* 7 parts */
+enum { LARGE = 100000 }; /* This size takes 7 parts. */
 
 struct fixture {
     char directory[64];
-    int listener, fd; /* n2's */
+    int listener, fd; /* n2's sockets */
     struct bytes in;
     struct raftkv_options options;
     struct server server;
@@ -33,7 +33,7 @@ static void turn(struct fixture *fixture)
     loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
 }
 
-/* The next frame from n1; the one before it is used up. */
+/* Discards the previous frame and reads the next one from n1. */
 static enum frame_kind read_frame(struct fixture *fixture, struct frame *frame, size_t *used)
 {
     uint64_t end = monotonic_now_ns() + 10 * NS_PER_S;
@@ -112,7 +112,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* A large entry, and a heartbeat after it. */
+/* Sends a large entry and then a heartbeat. */
 static void send_both(struct fixture *fixture)
 {
     uint8_t *bytes = memory_allocate_zeroed(1, LARGE);
@@ -131,7 +131,7 @@ static void send_both(struct fixture *fixture)
     free(bytes);
 }
 
-static void small_messages_pass_large_ones(void **state)
+static void small_messages_overtake_large_ones(void **state)
 {
     static const unsigned bursts[] = {2, 4, 1};
     struct fixture *fixture = *state;
@@ -147,7 +147,7 @@ static void small_messages_pass_large_ones(void **state)
             assert_int_equal(read_frame(fixture, &frame, &used), FRAME_PART);
             bytes_append(&whole, frame.payload, frame.length);
         }
-        if (burst == 0) { /* and no third part before these two have arrived */
+        if (burst == 0) { /* The third part waits until the first two are acknowledged. */
             assert_int_equal(read_frame(fixture, &frame, &used), FRAME_MESSAGE);
             assert_int_equal(decoded.entry_count, 0);
             received++;
@@ -165,7 +165,7 @@ static void small_messages_pass_large_ones(void **state)
     bytes_consume(&fixture->in, bytes_length(&fixture->in));
 }
 
-/* It never says that it takes parts. */
+/* An older peer never announces that it accepts parts. */
 static void an_earlier_version_gets_whole_messages(void **state)
 {
     struct fixture *fixture = *state;
@@ -180,8 +180,8 @@ static void an_earlier_version_gets_whole_messages(void **state)
     }
 }
 
-/* n2 reads nothing: half of the queue is left to what must not wait. */
-static void proposals_have_half_of_the_queue(void **state)
+/* n2 reads nothing. Half of the queue stays free for messages that must not wait. */
+static void proposals_use_at_most_half_of_the_queue(void **state)
 {
     enum { LENGTH = 1 << 20 };
     struct fixture *fixture = *state;
@@ -191,7 +191,7 @@ static void proposals_have_half_of_the_queue(void **state)
                                .payload = raft_payload_create(bytes, LENGTH)};
     struct raft_message message = {.type = RAFT_MESSAGE_PROPOSE,
                                    .to = 1,
-                                   .in_order = true, /* as the core sends them */
+                                   .in_order = true, /* The core sets this for proposals. */
                                    .entries = &entry,
                                    .entry_count = 1};
     assert_int_equal(peers_room(server, 1), PEER_QUEUE_PROPOSALS);
@@ -200,7 +200,7 @@ static void proposals_have_half_of_the_queue(void **state)
         assert_true(peers_send(server, &message));
     assert_compare(sent, >=, PEER_QUEUE_PROPOSALS / LENGTH);
     assert_compare(server->outgoing[1].ordered.bytes, <, PEER_QUEUE_MAX - LENGTH);
-    assert_int_not_equal(server->peers.dialers[2].state, NODE_LINK_UP); /* nobody is there */
+    assert_int_not_equal(server->peers.dialers[2].state, NODE_LINK_UP); /* n3 is not running. */
     assert_int_equal(peers_room(server, 2), 0);
     raft_payload_release(entry.payload);
     free(bytes);
@@ -209,9 +209,9 @@ static void proposals_have_half_of_the_queue(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(small_messages_pass_large_ones, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(small_messages_overtake_large_ones, set_up, tear_down),
         cmocka_unit_test_setup_teardown(an_earlier_version_gets_whole_messages, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(proposals_have_half_of_the_queue, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(proposals_use_at_most_half_of_the_queue, set_up, tear_down),
     };
     return cmocka_run_group_tests_name("examples/raftkv/outgoing", tests, NULL, NULL);
 }

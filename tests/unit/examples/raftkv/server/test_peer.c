@@ -1,4 +1,4 @@
-/* A node's port for peers, with peers and strangers played by the test. n1 is under test. */
+/* Tests the peer port of n1. The test plays both its peers and unrelated clients. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -21,7 +21,7 @@ struct fixture {
     char directory[64];
     struct raftkv_options options;
     struct server server;
-    struct loop_timer patience;
+    struct loop_timer timeout;
 };
 
 static int set_up_with(void **state, const char *election_timeout)
@@ -49,7 +49,7 @@ static int set_up_with(void **state, const char *election_timeout)
                                           &fixture->options, &action, &error),
                      0);
     assert_int_equal(server_open(&fixture->server, &fixture->options, &error), 0);
-    loop_turn(fixture->server.loop, 0); /* it takes the time */
+    loop_turn(fixture->server.loop, 0); /* This sets the loop's time. */
     *state = fixture;
     return 0;
 }
@@ -59,7 +59,7 @@ static int set_up(void **state)
     return set_up_with(state, "10s");
 }
 
-static int set_up_impatient(void **state)
+static int set_up_short_timeout(void **state)
 {
     return set_up_with(state, "100ms");
 }
@@ -73,7 +73,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* A connection to the port for peers that says nothing. */
+/* Connects to the peer port without sending anything. */
 static int dial(const struct fixture *fixture)
 {
     struct error error = {0};
@@ -82,7 +82,7 @@ static int dial(const struct fixture *fixture)
     return fd;
 }
 
-static void say_hello(const struct fixture *fixture, int fd, const char *name)
+static void send_hello(const struct fixture *fixture, int fd, const char *name)
 {
     struct bytes hello = {0};
     frame_write_hello(&hello, name, fixture->server.node.cluster, "");
@@ -91,7 +91,7 @@ static void say_hello(const struct fixture *fixture, int fd, const char *name)
     bytes_free(&hello);
 }
 
-/* Turns until fd has something to read: its acknowledgement, or (0) its end. */
+/* Runs the loop until fd is readable. Returns the number of bytes read, or 0 if it was closed. */
 static ssize_t await_bytes(struct fixture *fixture, int fd)
 {
     uint8_t room[64];
@@ -114,19 +114,19 @@ static bool is_open(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) < 0 && errno == EAGAIN;
 }
 
-static void strangers_do_not_keep_peers_out(void **state)
+static void idle_connections_do_not_lock_out_peers(void **state)
 {
     struct fixture *fixture = *state;
     int early = dial(fixture), strangers[2 * INCOMING_MAX];
-    say_hello(fixture, early, "n2");
+    send_hello(fixture, early, "n2");
     assert_compare(await_bytes(fixture, early), >, 0);
     for (unsigned i = 0; i < 2 * INCOMING_MAX; i++)
         strangers[i] = dial(fixture);
-    assert_int_equal(await_bytes(fixture, strangers[0]), 0); /* the oldest had to go */
+    assert_int_equal(await_bytes(fixture, strangers[0]), 0); /* The oldest connection was closed. */
     int late = dial(fixture);
-    say_hello(fixture, late, "n3");
+    send_hello(fixture, late, "n3");
     assert_compare(await_bytes(fixture, late), >, 0);
-    assert_true(is_open(early)); /* who has said hello stays */
+    assert_true(is_open(early)); /* A connection that has sent HELLO stays open. */
     assert_true(is_open(late));
     assert_true(is_open(strangers[2 * INCOMING_MAX - 1]));
     for (unsigned i = 0; i < 2 * INCOMING_MAX; i++)
@@ -135,23 +135,23 @@ static void strangers_do_not_keep_peers_out(void **state)
     close(late);
 }
 
-static void who_says_nothing_is_closed_in_time(void **state)
+static void a_connection_without_hello_times_out(void **state)
 {
     struct fixture *fixture = *state;
     int peer = dial(fixture);
-    say_hello(fixture, peer, "n2");
+    send_hello(fixture, peer, "n2");
     assert_compare(await_bytes(fixture, peer), >, 0);
     int stranger = dial(fixture);
     uint64_t dialled = monotonic_now_ns();
     assert_int_equal(await_bytes(fixture, stranger), 0);
     assert_compare(monotonic_now_ns() - dialled, >=,
-                   50 * NS_PER_MS); /* accepted at the turn's time */
+                   50 * NS_PER_MS); /* The timeout counts from the start of the accepting turn. */
     assert_true(is_open(peer));
     close(peer);
     close(stranger);
 }
 
-/* Each byte of a message as a part of its own. */
+/* Sends each byte of a message in a separate PART frame. */
 static void send_parts(int fd, const struct bytes *message)
 {
     struct bytes parts = {0};
@@ -162,8 +162,8 @@ static void send_parts(int fd, const struct bytes *message)
     bytes_free(&parts);
 }
 
-/* Turns until the node has closed fd: what it says meanwhile. */
-static void await_end(struct fixture *fixture, int fd, char *said, size_t size)
+/* Runs the loop until the node closes fd, and captures its log output. */
+static void await_end(struct fixture *fixture, int fd, char *logged, size_t size)
 {
     int saved = dup(STDERR_FILENO), ends[2];
     assert_int_equal(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
@@ -171,8 +171,8 @@ static void await_end(struct fixture *fixture, int fd, char *said, size_t size)
     while (await_bytes(fixture, fd) > 0)
         continue;
     dup2(saved, STDERR_FILENO);
-    ssize_t got = read(ends[0], said, size - 1);
-    said[got > 0 ? got : 0] = '\0';
+    ssize_t got = read(ends[0], logged, size - 1);
+    logged[got > 0 ? got : 0] = '\0';
     close(saved);
     close(ends[0]);
     close(ends[1]);
@@ -183,9 +183,9 @@ static void parts_become_a_message_or_end_the_connection(void **state)
     struct fixture *fixture = *state;
     const struct raft_message message = {.type = RAFT_MESSAGE_VOTE, .term = 7};
     struct bytes bytes = {0};
-    char said[1024];
+    char logged[1024];
     int peer = dial(fixture);
-    say_hello(fixture, peer, "n2");
+    send_hello(fixture, peer, "n2");
     assert_compare(await_bytes(fixture, peer), >, 0);
     message_write_frame(&bytes, &message);
     send_parts(peer, &bytes);
@@ -193,8 +193,8 @@ static void parts_become_a_message_or_end_the_connection(void **state)
     assert_int_equal(raft_get_status(fixture->server.node.raft, monotonic_now_ns()).term, 7);
     bytes.data[bytes.end - 1] ^= 1;
     send_parts(peer, &bytes);
-    await_end(fixture, peer, said, sizeof(said));
-    assert_non_null(strstr(said, "connection from n2 closed: a frame is corrupt"));
+    await_end(fixture, peer, logged, sizeof(logged));
+    assert_non_null(strstr(logged, "connection from n2 closed: a frame is corrupt"));
     bytes_free(&bytes);
     close(peer);
 }
@@ -202,16 +202,16 @@ static void parts_become_a_message_or_end_the_connection(void **state)
 static void a_second_hello_ends_the_connection(void **state)
 {
     struct fixture *fixture = *state;
-    char said[1024];
+    char logged[1024];
     int peer = dial(fixture);
-    say_hello(fixture, peer, "n2");
-    say_hello(fixture, peer, "n3");
-    await_end(fixture, peer, said, sizeof(said));
-    assert_non_null(strstr(said, "connection from n2 closed: it sent an unexpected frame"));
+    send_hello(fixture, peer, "n2");
+    send_hello(fixture, peer, "n3");
+    await_end(fixture, peer, logged, sizeof(logged));
+    assert_non_null(strstr(logged, "connection from n2 closed: it sent an unexpected frame"));
     close(peer);
 }
 
-/* As `name`, which leads in this term, has one entry, and says that it is committed. */
+/* Connects as the leader `name` of this term, and sends one committed entry. */
 static int lead(struct fixture *fixture, const char *name, uint64_t term)
 {
     struct raft_entry entry = {.term = term};
@@ -222,7 +222,7 @@ static int lead(struct fixture *fixture, const char *name, uint64_t term)
                                          .entry_count = 1};
     struct bytes bytes = {0};
     int peer = dial(fixture);
-    say_hello(fixture, peer, name);
+    send_hello(fixture, peer, name);
     assert_compare(await_bytes(fixture, peer), >, 0);
     message_write_frame(&bytes, &message);
     assert_int_equal(send(peer, bytes_get(&bytes), bytes_length(&bytes), MSG_NOSIGNAL),
@@ -234,24 +234,24 @@ static int lead(struct fixture *fixture, const char *name, uint64_t term)
 
 static void stop(struct loop_timer *timer)
 {
-    loop_container(timer, struct fixture, patience)->server.stop = 2;
+    loop_container(timer, struct fixture, timeout)->server.stop = 2;
 }
 
-static void who_sees_committed_entries_overwritten_stops(void **state)
+static void a_node_stops_if_committed_entries_are_overwritten(void **state)
 {
     struct fixture *fixture = *state;
     int first = lead(fixture, "n2", 1), second = lead(fixture, "n3", 2);
     assert_int_equal(fixture->server.node.applied_index,
-                     0); /* what is not applied yet counts, too */
-    fixture->patience.fn = stop;
-    loop_timer_set(fixture->server.loop, &fixture->patience, monotonic_now_ns() + 2 * NS_PER_S);
+                     0); /* The check also covers entries that are not applied yet. */
+    fixture->timeout.fn = stop;
+    loop_timer_set(fixture->server.loop, &fixture->timeout, monotonic_now_ns() + 2 * NS_PER_S);
     assert_int_equal(server_run(&fixture->server), NODE_EXIT_FAILED);
     close(first);
     close(second);
 }
 
-/* What the log says of an earlier process's requests must mean nothing to this one. */
-static void each_start_has_another_origin(void **state)
+/* Log entries from before a restart must not match the requests of the new process. */
+static void each_start_has_a_new_origin_id(void **state)
 {
     struct fixture *fixture = *state;
     struct server *server = &fixture->server;
@@ -271,7 +271,7 @@ static void a_node_that_connects_is_dialled_at_once(void **state)
     uint64_t redials = dialer->redials, end = monotonic_now_ns() + 10 * NS_PER_S;
     loop_timer_set(fixture->server.loop, &dialer->timer, end + 100 * NS_PER_S);
     int fd = dial(fixture);
-    say_hello(fixture, fd, "n2");
+    send_hello(fixture, fd, "n2");
     while (dialer->redials == redials) { /* Nothing listens at n2's address. */
         assert_compare(monotonic_now_ns(), <, end);
         loop_turn(fixture->server.loop, monotonic_now_ns() + 5 * NS_PER_MS);
@@ -283,15 +283,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_node_that_connects_is_dialled_at_once, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(strangers_do_not_keep_peers_out, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(who_says_nothing_is_closed_in_time, set_up_impatient,
+        cmocka_unit_test_setup_teardown(idle_connections_do_not_lock_out_peers, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_connection_without_hello_times_out, set_up_short_timeout,
                                         tear_down),
         cmocka_unit_test_setup_teardown(parts_become_a_message_or_end_the_connection, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(a_second_hello_ends_the_connection, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(who_sees_committed_entries_overwritten_stops, set_up,
+        cmocka_unit_test_setup_teardown(a_node_stops_if_committed_entries_are_overwritten, set_up,
                                         tear_down),
-        cmocka_unit_test_setup_teardown(each_start_has_another_origin, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(each_start_has_a_new_origin_id, set_up, tear_down),
     };
     return cmocka_run_group_tests_name("examples/raftkv/peer", tests, NULL, NULL);
 }

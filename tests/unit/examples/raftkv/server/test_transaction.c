@@ -1,5 +1,5 @@
-/* Transactions as a client speaks of them. What Redis has too is answered with the lines of
- * redis-server 7.0. */
+/* Tests transactions through a client connection. For commands that Redis also has, the expected
+ * responses come from redis-server 7.0. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 
 #include "tests/unit/examples/raftkv/server/client_fixture.h"
 
-/* What a leader does that is alone: writes are applied at once, reads granted. */
+/* Applies writes and grants reads at once, as the leader of a one-node cluster would. */
 static void serve(struct server *server)
 {
     if (server->node.waiting_count == 0)
@@ -25,11 +25,11 @@ static void serve(struct server *server)
     requests_settle(&server->node);
 }
 
-/* What was sent so far is answered with these bytes. */
+/* Expects these bytes in response to the commands sent so far. */
 static void expect_bytes(struct fixture *fixture, const char *wanted)
 {
     size_t length = strlen(wanted);
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
     while (bytes_length(&fixture->got) < length) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
@@ -41,12 +41,12 @@ static void expect_bytes(struct fixture *fixture, const char *wanted)
     bytes_consume(&fixture->got, length + 1);
 }
 
-/* What the next answer's line is, whatever comes after it. */
+/* Checks only the first line of the next response. */
 static void expect_line(struct fixture *fixture, const char *wanted)
 {
     char start[16];
     size_t length;
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + TIMEOUT_S * NS_PER_S;
     while (!take_response(fixture, start, &length)) {
         assert_compare(monotonic_now_ns(), <, end);
         turn(fixture);
@@ -70,7 +70,7 @@ static void talk(struct fixture *fixture, const struct line *lines, size_t count
 
 #define TALK(fixture, lines) talk(fixture, lines, sizeof(lines) / sizeof((lines)[0]))
 
-static void exec_answers_what_its_commands_do(void **state)
+static void exec_returns_the_results_of_its_commands(void **state)
 {
     static const struct line lines[] = {
         {"MULTI", "+OK\r\n"},
@@ -92,13 +92,13 @@ static void exec_answers_what_its_commands_do(void **state)
     TALK(*state, lines);
 }
 
-static void watched_keys_decide(void **state)
+static void a_changed_watched_key_aborts_exec(void **state)
 {
     static const struct line lines[] = {
         {"SET a 1", "+OK\r\n"},
         {"WATCH a b", "+OK\r\n"},
         {"SET a 2", "+OK\r\n"},
-        {"WATCH a", "+OK\r\n"}, /* too late: it is watched since before */
+        {"WATCH a", "+OK\r\n"}, /* The key keeps the version from its first WATCH. */
         {"MULTI", "+OK\r\n"},
         {"SET b 1", "+QUEUED\r\n"},
         {"EXEC", "*-1\r\n"},
@@ -107,7 +107,7 @@ static void watched_keys_decide(void **state)
         {"EXEC", "*0\r\n"},
         {"WATCH a", "+OK\r\n"},
         {"SET a 3", "+OK\r\n"},
-        {"DISCARD", "-ERR DISCARD without MULTI\r\n"}, /* and nothing forgotten */
+        {"DISCARD", "-ERR DISCARD without MULTI\r\n"}, /* The key stays watched. */
         {"MULTI", "+OK\r\n"},
         {"EXEC", "*-1\r\n"},
         {"WATCH a", "+OK\r\n"},
@@ -126,8 +126,8 @@ static void watched_keys_decide(void **state)
     TALK(*state, lines);
 }
 
-/* Read while it was there, and gone before EXEC, as it was before WATCH. */
-static void a_key_that_came_and_went_has_changed(void **state)
+/* The key is missing at both WATCH and EXEC, but the client has read a value in between. */
+static void creating_and_deleting_a_watched_key_aborts_exec(void **state)
 {
     static const struct line lines[] = {
         {"WATCH a", "+OK\r\n"}, {"SET a 5", "+OK\r\n"},     {"GET a", "$1\r\n5\r\n"},
@@ -138,12 +138,12 @@ static void a_key_that_came_and_went_has_changed(void **state)
     TALK(*state, lines);
 }
 
-static void errors_are_those_of_redis(void **state)
+static void transaction_errors_match_redis(void **state)
 {
     static const struct line lines[] = {
         {"EXEC", "-ERR EXEC without MULTI\r\n"},
         {"WATCH", "-ERR wrong number of arguments for 'WATCH' command\r\n"},
-        {"MULTI", "+OK\r\n"}, /* these two spoil nothing */
+        {"MULTI", "+OK\r\n"}, /* The next two errors do not abort the transaction. */
         {"MULTI", "-ERR MULTI calls can not be nested\r\n"},
         {"WATCH a", "-ERR WATCH inside MULTI is not allowed\r\n"},
         {"SET a 1", "+QUEUED\r\n"},
@@ -165,7 +165,7 @@ static void errors_are_those_of_redis(void **state)
     TALK(*state, lines);
 }
 
-static void what_has_nothing_to_do_with_keys_is_refused(void **state)
+static void non_data_commands_are_refused_after_multi(void **state)
 {
     static const char *const others[] = {"INFO", "PING", "UNWATCH", "HELLO 3", "SHUTDOWN"};
     struct fixture *fixture = *state;
@@ -187,7 +187,7 @@ static void what_has_nothing_to_do_with_keys_is_refused(void **state)
     expect_bytes(fixture, "$-1\r\n");
 }
 
-static void reset_forgets_and_hello_does_not(void **state)
+static void reset_clears_the_transaction_but_hello_does_not(void **state)
 {
     static const struct line lines[] = {
         {"MULTI", "+OK\r\n"},   {"RESET", "+RESET\r\n"},  {"EXEC", "-ERR EXEC without MULTI\r\n"},
@@ -207,10 +207,10 @@ static void reset_forgets_and_hello_does_not(void **state)
     expect_bytes(fixture, "+OK\r\n*-1\r\n");
 }
 
-static void version_3_has_its_nulls(void **state)
+static void exec_uses_resp3_nulls(void **state)
 {
     static const struct line lines[] = {
-        {"SET a $-1", "+OK\r\n"}, /* no null */
+        {"SET a $-1", "+OK\r\n"}, /* This value only looks like a null. */
         {"WATCH a", "+OK\r\n"},   {"MULTI", "+OK\r\n"},
         {"GET b", "+QUEUED\r\n"}, {"GET a", "+QUEUED\r\n"},
         {"GET b", "+QUEUED\r\n"}, {"EXEC", "*3\r\n_\r\n$3\r\n$-1\r\n_\r\n"},
@@ -247,7 +247,7 @@ static void add_command_with(struct fixture *fixture, const char *name, const ch
     add_command(fixture, words, value ? 3 : 2);
 }
 
-static void commands_have_a_limit(void **state)
+static void commands_per_transaction_are_limited(void **state)
 {
     struct fixture *fixture = *state;
     for (unsigned more = 0; more <= 1; more++) {
@@ -281,8 +281,8 @@ static void commands_have_a_limit(void **state)
     expect_bytes(fixture, "$4\r\n1024\r\n");
 }
 
-/* A client that queues for ever costs no more than one that ends. */
-static void bytes_have_a_limit(void **state)
+/* A client that never sends EXEC cannot use unbounded memory. */
+static void transaction_size_is_limited(void **state)
 {
     enum { VALUE = 1 << 20 };
     struct fixture *fixture = *state;
@@ -318,7 +318,7 @@ static void nothing_is_kept_for_a_transaction_that_is_refused(void **state)
     bytes_free(&reply);
 }
 
-/* An EXEC after a WATCH that was refused must not do what the watched key would have forbidden. */
+/* EXEC must fail after a refused WATCH, because it could miss a change to that key. */
 static void watched_keys_have_a_limit(void **state)
 {
     struct fixture *fixture = *state;
@@ -349,7 +349,7 @@ static void watched_keys_have_a_limit(void **state)
     expect_bytes(fixture, "+OK\r\n+OK\r\n*0\r\n");
 }
 
-/* Their answers are made when they are applied, so there is room for them before they are asked. */
+/* The response to an EXEC is created when it is applied, so its space is reserved in advance. */
 static void pipelined_transactions_wait_for_room(void **state)
 {
     enum { VALUE = 1 << 20, READS = 5, EXECS = 12 };
@@ -366,7 +366,8 @@ static void pipelined_transactions_wait_for_room(void **state)
     for (unsigned i = 0; i < 500; i++)
         turn(fixture);
     assert_int_equal(count_state(&fixture->server, REQUEST_WAITING),
-                     CLIENT_BYTES_MAX / KV_EXEC_REPLY_MAX + 1); /* the last passes the bound */
+                     /* The last one exceeds the limit. */
+                     CLIENT_BYTES_MAX / KV_EXEC_REPLY_MAX + 1);
     for (unsigned i = 0; i < EXECS; i++) {
         expect_line(fixture, "+OK");
         for (unsigned read = 0; read < READS; read++)
@@ -379,8 +380,8 @@ static void pipelined_transactions_wait_for_room(void **state)
     free(value);
 }
 
-/* What an error means for a SET, it means for an EXEC; and the transaction is over. */
-static void a_refused_exec_is_over(void **state)
+/* An EXEC fails with the same errors as a SET, and the failure ends the transaction. */
+static void a_refused_exec_ends_the_transaction(void **state)
 {
     struct fixture *fixture = *state;
     char start[16];
@@ -461,7 +462,7 @@ static void a_write_that_a_snapshot_covers_is_unknown(void **state)
     struct node *node = &fixture->server.node;
     add_line(fixture, "INCR a\r\nINCR b\r\nINCR c");
     await_waiting(fixture, 3);
-    ask_all(&fixture->server);
+    submit_all(&fixture->server);
     struct request *request = node->first_request;
     for (uint64_t index = 4; index <= 6; index++, request = request->next) {
         if (index == 5)
@@ -479,20 +480,20 @@ static void a_write_that_a_snapshot_covers_is_unknown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CLIENT_TEST(exec_answers_what_its_commands_do),
-        CLIENT_TEST(watched_keys_decide),
-        CLIENT_TEST(a_key_that_came_and_went_has_changed),
-        CLIENT_TEST(errors_are_those_of_redis),
-        CLIENT_TEST(what_has_nothing_to_do_with_keys_is_refused),
-        CLIENT_TEST(reset_forgets_and_hello_does_not),
-        CLIENT_TEST(version_3_has_its_nulls),
+        CLIENT_TEST(exec_returns_the_results_of_its_commands),
+        CLIENT_TEST(a_changed_watched_key_aborts_exec),
+        CLIENT_TEST(creating_and_deleting_a_watched_key_aborts_exec),
+        CLIENT_TEST(transaction_errors_match_redis),
+        CLIENT_TEST(non_data_commands_are_refused_after_multi),
+        CLIENT_TEST(reset_clears_the_transaction_but_hello_does_not),
+        CLIENT_TEST(exec_uses_resp3_nulls),
         CLIENT_TEST(a_pipeline_is_answered_in_order),
-        CLIENT_TEST(commands_have_a_limit),
-        CLIENT_TEST(bytes_have_a_limit),
+        CLIENT_TEST(commands_per_transaction_are_limited),
+        CLIENT_TEST(transaction_size_is_limited),
         cmocka_unit_test(nothing_is_kept_for_a_transaction_that_is_refused),
         CLIENT_TEST(watched_keys_have_a_limit),
         CLIENT_TEST(pipelined_transactions_wait_for_room),
-        CLIENT_TEST(a_refused_exec_is_over),
+        CLIENT_TEST(a_refused_exec_ends_the_transaction),
         CLIENT_TEST(a_session_runs_writes_and_transactions_once),
         CLIENT_TEST(invalid_session_commands_are_refused),
         CLIENT_TEST(a_write_that_a_snapshot_covers_is_unknown),

@@ -1,6 +1,6 @@
-/* Commands as text for a replica, and its answers as text. */
-#ifndef SEVER_TESTS_APKV_ASK_H
-#define SEVER_TESTS_APKV_ASK_H
+/* Runs commands on a replica, with both the command and the response as text. */
+#ifndef SEVER_TESTS_APKV_RUN_LINE_H
+#define SEVER_TESTS_APKV_RUN_LINE_H
 
 #include "tests/lib/test.h"
 
@@ -9,10 +9,10 @@
 
 #include "examples/apkv/core/replica.h"
 
-/* The answer to one line, as RESP without its line breaks: "+OK", ":1", "$5 hello", "*2 $1 a $1 b".
- * Valid until the next call. */
-static inline const char *ask(struct replica *replica, struct replica_time time,
-                              struct replica_output *output, const char *line)
+/* Runs an inline command. Returns its RESP response without line breaks, such as "+OK" or "*2 $1 a
+ * $1 b". The result is valid until the next call. */
+static inline const char *run_line(struct replica *replica, struct replica_time time,
+                                   struct replica_output *output, const char *line)
 {
     static struct resp_command command;
     static char answer[4096];
