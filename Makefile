@@ -116,6 +116,18 @@ $(BUILD)/bin/$(1): MODULE = $(2)
 $(BUILD)/bin/$(1): $(BUILD)/obj/$(2)/main.o $$$$(call all_archives,$(2))
 endef
 
+# A fixture is a header under tests/ with a source file of the same name. It is compiled once, and
+# linked into each program that includes the header, directly or not. Fixtures don't share an
+# archive, because the linker would silently choose between two that define the same name.
+$(foreach assignment,$(shell grep -r --include='*.[ch]' '^.include "tests/' tests | \
+    sed 's/\.[ch]:.include "/+=/; s/\.h".*//'),$(eval INCLUDES_$(assignment)))
+included = $(foreach name,$(filter-out $(1),$(INCLUDES_$(1))),$(name) $(call included,$(name)))
+fixture_objects = $(patsubst %.c,$(BUILD)/obj/%.o,$(wildcard $(addsuffix .c,$(sort $(1)))))
+fixtures = $(call fixture_objects,$(call included,$(1)))
+FIXTURES := $(call fixture_objects,$(basename $(shell find tests -name '*.h')))
+OBJECTS += $(FIXTURES)
+$(FIXTURES): PKG_CFLAGS = $(call pkg_cflags,cmocka $(call all_pkgs,$(MODULE)) $(EXTRA_PKGS))
+
 # $(call tests,KIND,DIRECTORY UNDER tests/KIND OR NOTHING,MODULES,EXTRA PACKAGES): every test_*.c there is one
 # program, one cmocka group, linked with only these modules (and what they may use).
 define tests
@@ -125,9 +137,10 @@ $(1)_ALL += $$($(1)_BIN_$(2))
 OBJECTS += $$(patsubst %.c,$(BUILD)/obj/%.o,$$($(1)_SRC_$(2)))
 $$(patsubst %.c,$(BUILD)/obj/%.o,$$($(1)_SRC_$(2))): \
     PKG_CFLAGS = $$(call pkg_cflags,cmocka $$(call all_pkgs,$(3)) $(4))
-$$($(1)_BIN_$(2)): MODULE = $(3) tests/lib
+$$($(1)_BIN_$(2)): MODULE = $(3) proxy/base
 $$($(1)_BIN_$(2)): EXTRA_PKGS = cmocka $(4)
-$$($(1)_BIN_$(2)): $(BUILD)/tests/%: $(BUILD)/obj/tests/%.o $$$$(call all_archives,$(3) tests/lib)
+$$($(1)_BIN_$(2)): $(BUILD)/tests/%: $(BUILD)/obj/tests/%.o $$$$(call fixtures,tests/$$$$*) \
+    $$$$(call all_archives,$(3) proxy/base)
 endef
 
 # $(call fuzzer,NAME,MODULES,EXTRA PACKAGES): tests/fuzz/fuzz_NAME.c with libFuzzer, corpus in
@@ -138,7 +151,8 @@ OBJECTS += $(BUILD)/obj/tests/fuzz/fuzz_$(1).o
 $(BUILD)/obj/tests/fuzz/fuzz_$(1).o: PKG_CFLAGS = $$(call pkg_cflags,$$(call all_pkgs,$(2)) $(3))
 $(BUILD)/fuzz/$(1): MODULE = $(2)
 $(BUILD)/fuzz/$(1): EXTRA_PKGS = $(3)
-$(BUILD)/fuzz/$(1): $(BUILD)/obj/tests/fuzz/fuzz_$(1).o $$$$(call all_archives,$(2))
+$(BUILD)/fuzz/$(1): $(BUILD)/obj/tests/fuzz/fuzz_$(1).o $(call fixtures,tests/fuzz/fuzz_$(1)) \
+    $$$$(call all_archives,$(2))
 endef
 
 include $(sort $(shell find proxy ctl chaos examples tests -name module.mk))

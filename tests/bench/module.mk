@@ -8,7 +8,8 @@ OBJECTS += $(BUILD)/obj/tests/bench/$(1).o
 $(BUILD)/obj/tests/bench/$(1).o: PKG_CFLAGS = $$(call pkg_cflags,$$(call all_pkgs,$(2)) $(3))
 $(BUILD)/bench/$(1): MODULE = $(2) tests/bench/lib
 $(BUILD)/bench/$(1): EXTRA_PKGS = $(3)
-$(BUILD)/bench/$(1): $(BUILD)/obj/tests/bench/$(1).o $$$$(call all_archives,$(2) tests/bench/lib)
+$(BUILD)/bench/$(1): $(BUILD)/obj/tests/bench/$(1).o $(call fixtures,tests/bench/$(1)) \
+    $$$$(call all_archives,$(2) tests/bench/lib)
 	$$(call say,LINK,$$@)$$(call link)
 endef
 

@@ -1,1 +1,0 @@
-$(eval $(call module,tests/lib,proxy/base,))
