@@ -100,7 +100,7 @@ def on(node, script):
     return output.read_text()
 
 
-def a_run_loses_only_what_is_not_synced():
+def test_a_run_loses_only_what_is_not_synced():
     output = run(*experiment(
         'out', script='test -e lost || echo unsynced > lost',
         check='test -s template -a -s installed -a -e lost -a ! -s lost && echo late > late'),
@@ -113,7 +113,7 @@ def a_run_loses_only_what_is_not_synced():
     assert "write 'network: lab'" in run(*experiment('routes', network='routes'), status=2)
 
 
-def unsynced_acknowledgements_are_lost():
+def test_unsynced_acknowledgements_are_lost():
     examples = Path(os.environ['SEVER_SOURCE_DIR'], 'examples/raftkv')
     output = run('sever', 'run', examples / 'power-loss.yaml', '--out', 'out',
                  '--', '--bug', 'ack-before-fsync', status=1, otherwise=3)
@@ -129,7 +129,7 @@ def run_until(is_expected, out, **changes):
     sys.exit(output)
 
 
-def data_outside_the_disk_does_not_pass():
+def test_data_outside_the_disk_does_not_pass():
     """The node syncs a PID file and reads it at its next start, and it keeps syncing a log."""
     script = 'cat pid; echo $$ > pid; sync pid; while sleep .1; do date >> notes; sync; done & true'
     run_until(lambda output: 'verdict: pass' in output and 'read back' not in output, 'inside',
@@ -143,7 +143,7 @@ def data_outside_the_disk_does_not_pass():
     assert 'NO EFFECT' in output and 'no file that matches the path' in output, output
 
 
-def a_second_power_loss_keeps_the_evidence():
+def test_a_second_power_loss_keeps_the_evidence():
     """A file is written during the workload, touched at each start, and read only at the end."""
     timeline = '''
   - {at: 100ms, run: {node: n1, command: [sh, -c, 'echo 1 > lazy; sync']}}
@@ -162,7 +162,7 @@ def a_second_power_loss_keeps_the_evidence():
             sys.exit(output)
 
 
-def only_damage_that_is_read_has_an_effect():
+def test_only_damage_that_is_read_has_an_effect():
     timeline = '''
   - {at: 100ms, kill: n1, for: 100ms}
   - {at: 100ms, disk: {node: n1, fault: corrupt, path: installed}}
@@ -172,7 +172,7 @@ def only_damage_that_is_read_has_an_effect():
     assert re.search('NO EFFECT.*of installed.*never read', output), output
 
 
-def a_dead_server_is_a_run_error():
+def test_a_dead_server_is_a_run_error():
     words = experiment('out', check=f'touch {os.getcwd()}/reached; sleep 600')
     with subprocess.Popen(words, **CAPTURE) as sever:
         await_true(lambda: Path('reached').exists() or sever.poll() is not None)
@@ -181,7 +181,7 @@ def a_dead_server_is_a_run_error():
     assert sever.returncode == 2 and 'the disk of n1, failed: killed by signal 9' in output, output
 
 
-def severctl_does_every_step():
+def test_severctl_does_every_step():
     with wrap('lab', ['a', 'b']):
         on('lab.a', 'echo one > synced; sync; echo two > lost')
         on('lab.b', 'echo one > synced; sync -f .; echo two >> synced')
@@ -206,7 +206,7 @@ def severctl_does_every_step():
         assert '6 bytes of waiting' in run('severctl', 'power-off', 'a')
 
 
-def nothing_is_left_whoever_is_killed():
+def test_nothing_is_left_whoever_is_killed():
     os.environ['SEVER_CLOCK'] = 'library'  # The filter for sync then stands alone.
     for victim in 'sever', 'severd', 'sever-disk':
         with wrap(victim, ['a']) as sever:
@@ -224,7 +224,7 @@ def nothing_is_left_whoever_is_killed():
             assert Path(victim, 'a/data/file').read_text() == 'one\ntwo\n'
 
 
-def an_ordinary_user_needs_only_the_device():
+def test_an_ordinary_user_needs_only_the_device():
     os.mkdir('devices')
     run('mount', '-t', 'tmpfs', 'none', 'devices')
     os.mknod('devices/fuse', stat.S_IFCHR | 0o600, os.stat('/dev/fuse').st_rdev)

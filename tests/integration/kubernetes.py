@@ -91,7 +91,7 @@ def await_true(condition):
         select.select([], [], [], 0.005)
 
 
-def commands():
+def test_commands_change_the_resource_and_show_all_hosts():
     ctl("status", "nothing is adopted")
     ctl("cut db-0 db-1", "run severctl --kube adopt", status=1)
     ctl("adopt statefulset/db", "db-0  adopted  running  h1    10.0.0.1", "db-2")
@@ -125,7 +125,7 @@ def commands():
     assert KEY not in store.objects
 
 
-def targets():
+def test_targets_are_adopted_released_or_refused():
     add_pod("web-x", "h2", "web")
     add_pod("agent", "h2", "agent", hostNetwork=True)
     ctl("adopt db", "write statefulset/NAME", status=1)
@@ -151,7 +151,7 @@ def targets():
     assert KEY not in store.objects
 
 
-def failing_hosts():
+def test_a_host_that_fails_or_is_silent_is_named():
     del hosts["h2"]
     ctl("adopt app=db --host-timeout 1s", "h2", "not reported", "sever.yaml", status=1)
     assert KEY not in store.objects
@@ -172,14 +172,14 @@ def failing_hosts():
     assert KEY not in store.objects
 
 
-def concurrency():
+def test_concurrent_changes_are_all_kept():
     ctl("adopt app=db")
     processes = [start("cut db-0 db-1") for _ in range(6)]
     assert all(p.communicate()[0].startswith("cut ") for p in processes)
     assert names("partitions") == [f"cut-{i}" for i in range(1, 7)]
 
 
-def watching():
+def test_watch_shows_changes_and_warnings():
     ctl("adopt app=db")
     with start("watch") as watch:
         try:
@@ -205,7 +205,7 @@ def is_running(pid):
         return False
 
 
-def kubectl():
+def test_kubectl_gets_its_options_and_does_not_outlive_severctl():
     ctl("status", "needs kubectl", status=3, env={"PATH": "/nonexistent"})
     ctl("status --context missing", "no usable context", status=3)
     fail("rulesets", 404)
@@ -233,7 +233,7 @@ def write(name, text):
         file.write(text)
 
 
-def service_account():
+def test_a_pod_uses_its_service_account_and_follows_its_token():
     for certificate in ("other.crt", "ca.crt"):
         subprocess.run(["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-keyout", "key",
                         "-out", certificate, "-subj", "/CN=mock", "-addext",

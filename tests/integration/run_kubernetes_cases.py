@@ -131,7 +131,7 @@ class Cluster:
         return output
 
 
-def a_run_passes_and_follows_a_replaced_pod():
+def test_a_run_passes_and_follows_a_replaced_pod():
     def replace(cluster, spec, report):
         """The host confirms the first and the last step only when the clients have caught up."""
         if spec.get('partitions'):
@@ -158,7 +158,7 @@ def a_run_passes_and_follows_a_replaced_pod():
     assert (cluster.path / 'deleted').exists() and cluster.key not in cluster.store.objects
 
 
-def clients_can_use_services():
+def test_clients_can_use_services():
     def await_clients(cluster, spec, _):
         if spec.get('partitions'):
             await_true(lambda: len(set(cluster.lines('addresses'))) > 1)
@@ -172,7 +172,7 @@ def clients_can_use_services():
     assert set(cluster.lines('addresses')) == {'127.0.0.20', '127.0.0.21'}
 
 
-def doubtful_reports_never_allow_a_pass():
+def test_doubtful_reports_never_allow_a_pass():
     def once(action):
         def tamper(cluster, spec, _):
             if spec.get('partitions') and not hasattr(cluster, 'done'):
@@ -198,7 +198,7 @@ def doubtful_reports_never_allow_a_pass():
         Cluster(duration='100ms', tamper=tamper).expect(status, text)
 
 
-def the_job_is_deleted_however_the_run_ends():
+def test_the_job_is_deleted_however_the_run_ends():
     def is_gone(pid):
         try:
             return pathlib.Path(f'/proc/{pid}/stat').read_text().split()[2] == 'Z'
@@ -223,7 +223,7 @@ def the_job_is_deleted_however_the_run_ends():
         assert (cluster.path / 'out/history.jsonl').exists() == (number == signal.SIGINT)
 
 
-def what_cannot_work_creates_nothing():
+def test_what_cannot_work_creates_nothing():
     for timeline, words, text in [
         ('{at: 0s, clock: {node: db-0, offset: +1s}}', ['run'], "can't be shifted"),
         ('{at: 0s, power-off: db-0}', ['run'], "can't have disk faults"),

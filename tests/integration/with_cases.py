@@ -24,6 +24,16 @@ import urllib.request
 PATIENCE_S = 60
 
 
+def also_as_nobody(case):
+    """Marks a case for python_cases.c, which starts it a second time as an ordinary user."""
+    return case
+
+
+def only_as_nobody(case):
+    """Marks a case for python_cases.c, which never starts it as root."""
+    return case
+
+
 class Echo(socketserver.BaseRequestHandler):
     def handle(self):
         with contextlib.suppress(OSError):
@@ -124,7 +134,8 @@ def descendants(pid):
     return found
 
 
-def faults_act_on_packets():
+@also_as_nobody
+def test_faults_act_on_packets():
     db, cache, other = serve(), serve(), serve()
     hosts = ['127.0.0.1', 'localhost'] + ['::1'] * has_ipv6()
     ports = f'--network lab --port db={db} --port cache={cache}'
@@ -138,14 +149,16 @@ def faults_act_on_packets():
     finish(cut, 0, '--cut db took effect: dropped')
 
 
-def the_command_changes_faults():
+@also_as_nobody
+def test_the_command_changes_faults():
     db = serve()
     finish(start(f'--network lab --port db={db}', client(
         f'subprocess.run("severctl cut app db".split(), check=True); expect_connect_timeout({db})\n'
         f'call_api("DELETE", "partitions"); echo({db})')), 0)
 
 
-def the_clock_is_shifted():
+@also_as_nobody
+def test_the_clock_is_shifted():
     ahead = start('--clock 2100-01-01T00:00:00Z,freeze', ['sh', '-c', 'date -u +%FT%T; true'])
     behind = start('--network routes --clock -48h', ['date', '+now=%s'])
     fast = start('--clock drift=10x', client(
@@ -162,7 +175,7 @@ def the_clock_is_shifted():
     finish(ended, 0)
 
 
-def a_clock_that_is_not_used_is_no_pass():
+def test_a_clock_that_is_not_used_is_no_pass():
     os.environ['SEVER_CLOCK'] = 'library'
     # Sever inspects the processes once a second, which the command cannot observe.
     script = client('subprocess.Popen(["/bin/sleep", "600"], env={}); time.sleep(2.5)')
@@ -177,7 +190,7 @@ def a_clock_that_is_not_used_is_no_pass():
     finish(exempt, 0, 'took effect')
 
 
-def every_fault_of_severctl_is_an_option():
+def test_every_fault_of_severctl_is_an_option():
     """A new command of severctl must become an option, or be listed here."""
     def listed(pattern, *command):
         text = subprocess.check_output([*command, '--help'], text=True)
@@ -200,13 +213,13 @@ def every_fault_of_severctl_is_an_option():
                      client(f'assert echo({db}) >= 0.08')), 0, 'took effect')
 
 
-def a_fault_ends_by_itself():
+def test_a_fault_ends_by_itself():
     db = serve()
     finish(start(f'--network lab --port {db} --cut 300ms --cut @1h', client(
         f'echo({db}); sys.exit(7)')), 7, '--cut @1h had no effect: the command ended after')
 
 
-def an_idle_timeout_catches_a_pooled_connection():
+def test_an_idle_timeout_catches_a_pooled_connection():
     db = serve()
     reuse = client(f'pooled = socket.create_connection(("localhost", {db})); time.sleep(2)\n'
                    'pooled.settimeout(0.3); pooled.send(b"x"); pooled.recv(1)')
@@ -226,7 +239,7 @@ def an_idle_timeout_catches_a_pooled_connection():
     finish(brief, 2, 'had no effect')
 
 
-def a_fault_without_effect_is_no_pass():
+def test_a_fault_without_effect_is_no_pass():
     db, cache = serve(), serve()
     idle = start(f'--port db={db} --port cache={cache} --delay 1ms --loss cache,100% --cut cache',
                  client(f'echo({db})'))
@@ -244,7 +257,7 @@ def a_fault_without_effect_is_no_pass():
     finish(announcer, 2, '--delay 1ms had no effect')
 
 
-def the_random_nemesis_proves_its_faults():
+def test_the_random_nemesis_proves_its_faults():
     db = serve()
     knock = client(
         'while not (any(link["dropped"]["cut"] for link in call_api("GET", "links")["links"]) or\n'
@@ -263,7 +276,7 @@ def the_random_nemesis_proves_its_faults():
     assert ('sever: at ' in brief) != ('no random fault was injected' in brief), brief
 
 
-def the_command_keeps_its_files_and_status():
+def test_the_command_keeps_its_files_and_status():
     options = f'--port {serve()}'
     with tempfile.TemporaryFile() as file:
         script = f'read line; echo "$line $WORD" >/dev/fd/{file.fileno()}; exit 3'
@@ -275,7 +288,8 @@ def the_command_keeps_its_files_and_status():
     finish(start(f'{options} --delay 1ms,match=nonsense@', ['echo', 'ran']), 2, '--delay 1ms,match')
 
 
-def signals_reach_the_command_once():
+@also_as_nobody
+def test_signals_reach_the_command_once():
     port = serve()
     counter = client(
         'signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGINT, signal.SIGTERM])\n'
@@ -293,7 +307,8 @@ def signals_reach_the_command_once():
     assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == signal.SIGTERM
 
 
-def nothing_is_left_behind():
+@also_as_nobody
+def test_nothing_is_left_behind():
     script = '(setsid sleep 600 &); sleep 600 & echo ready; read line'
     for ending in 'exit', 'kill', 'kill group':
         process = start(f'--port {serve()}', ['sh', '-c', script], stdin=subprocess.PIPE,
@@ -330,7 +345,7 @@ def with_other_machines():
     finish(start('--delay dns,40ms', client('assert query("192.0.2.1") >= 0.08')), 0, 'took effect')
 
 
-def other_machines_stay_reachable():
+def test_other_machines_stay_reachable():
     in_own_namespaces('with_other_machines')
 
 
@@ -349,11 +364,13 @@ def without_namespaces():
                                'user namespace').split()
 
 
-def routes_replace_a_forbidden_lab():
+# This needs a user namespace of its own, in which it forbids further ones.
+@only_as_nobody
+def test_routes_replace_a_forbidden_lab():
     in_own_namespaces('without_namespaces')
 
 
-def a_node_of_wrap_uses_the_users_token():
+def test_a_node_of_wrap_uses_the_users_token():
     directory = tempfile.mkdtemp()
     os.environ.update(SEVER_TOKEN='my-token', SEVER_URL=f'unix:{directory}/severd.sock')
     wrap = subprocess.Popen(['sever', 'wrap', '--nodes', 'db', '--out', directory, '--', 'sh', '-c',
