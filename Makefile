@@ -127,6 +127,8 @@ fixtures = $(call fixture_objects,$(call included,$(1)))
 FIXTURES := $(call fixture_objects,$(basename $(shell find tests -name '*.h')))
 OBJECTS += $(FIXTURES)
 $(FIXTURES): PKG_CFLAGS = $(call pkg_cflags,cmocka $(call all_pkgs,$(MODULE)) $(EXTRA_PKGS))
+# A name such as `error` must not replace the C library's symbol for shared libraries.
+$(FIXTURES): ALL_CFLAGS += -fvisibility=hidden
 
 # $(call tests,KIND,DIRECTORY UNDER tests/KIND OR NOTHING,MODULES,EXTRA PACKAGES): every test_*.c there is one
 # program, one cmocka group, linked with only these modules (and what they may use).
