@@ -336,7 +336,8 @@ static void a_change_that_the_child_rejects_has_no_effect(void **state)
 {
     (void)state;
     start(CUT);
-    child.errors[PLAN_RULES] = (struct error){-EINVAL, "faults[0].match", "it is no filter"};
+    child.errors[PLAN_RULES] =
+        (struct error){.code = -EINVAL, .place = "faults[0].match", .message = "it is no filter"};
     set_spec("'killed': ['a']");
     take_turn();
     child.errors[PLAN_RULES].code = 0;
@@ -545,7 +546,8 @@ static void a_pod_that_cannot_be_found_adopted_or_paused_has_failed(void **state
     pass_ms(2100);
     expect_part(reported_a("problem"), "cannot find its processes");
     processes = (struct pod_view){.valid = true, .network = 7, .program = true};
-    child.errors[PLAN_PODS] = (struct error){-EIO, "a", "it has no Ethernet device"};
+    child.errors[PLAN_PODS] =
+        (struct error){.code = -EIO, .place = "a", .message = "it has no Ethernet device"};
     pass_ms(1500);
     assert_string_equal(reported_a("problem"), "it has no Ethernet device");
     child.errors[PLAN_PODS].code = 0;
