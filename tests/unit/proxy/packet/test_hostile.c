@@ -9,9 +9,11 @@
 #include <linux/if_xdp.h>
 #include <linux/rtnetlink.h>
 
+#include "proxy/packet/internal.h"
+
 /* --- frames shorter than an Ethernet header --- */
 
-/* The kernel does not check the length of frames that are sent through an AF_XDP socket. */
+/* An AF_XDP socket does not check the length of its frames, although the device may. */
 struct xdp {
     int fd;
     unsigned char *memory, *ring;
@@ -74,7 +76,7 @@ static void xdp_close(struct xdp *xdp)
     close(xdp->fd);
 }
 
-static void frames_without_an_ethernet_header_are_counted(void **state)
+static void a_port_is_still_read_after_short_frames(void **state)
 {
     struct rig rig;
     struct xdp xdp;
@@ -87,9 +89,32 @@ static void frames_without_an_ethernet_header_are_counted(void **state)
     for (uint32_t length = 1; length < RIG_HEADER; length++)
         xdp_send(&xdp, length);
     rig_turn_for(&rig, 5 * NS_PER_MS);
+    uint64_t before = rig_stray(&rig, 0, FAULT_CAUSE_DISCARD);
     xdp_send(&xdp, RIG_HEADER); /* No node has this frame's address. */
-    await(&rig, rig_stray(&rig, 0, FAULT_CAUSE_DISCARD) >= 1);
+    await(&rig, rig_stray(&rig, 0, FAULT_CAUSE_DISCARD) > before);
     xdp_close(&xdp);
+    rig_close(&rig);
+}
+
+/* The veth devices of recent kernels drop such frames, so the test passes them to the reader. They
+ * are truncated broadcasts, which would be forwarded if their length were not checked. */
+static void frames_without_an_ethernet_header_are_counted(void **state)
+{
+    struct rig rig;
+    struct {
+        struct virtio_net_hdr header;
+        unsigned char bytes[RIG_HEADER];
+    } broadcast = {.bytes = {0xff, 0xff, 0xff, 0xff, 0xff, 0xff}};
+    (void)state;
+    rig_open(&rig, (struct rig_options){.nodes = 2, .quiet = true});
+    struct packet_plane *plane = rig.workers[0].plane;
+    for (uint32_t length = 1; length < RIG_HEADER; length++) {
+        plane->frames[0] = (struct packet_frame){
+            .header = &broadcast.header, .bytes = broadcast.bytes, .length = length};
+        packet_switch_frames(&plane->nodes[rig_slot(&rig, 0)].reader, 1);
+        packet_plane_settle(plane);
+        assert_int_equal(rig_stray(&rig, 0, FAULT_CAUSE_DISCARD), length);
+    }
     rig_close(&rig);
 }
 
@@ -308,6 +333,7 @@ static void a_capture_shows_each_segment_dropped_for_lack_of_memory(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_port_is_still_read_after_short_frames),
         cmocka_unit_test(frames_without_an_ethernet_header_are_counted),
         cmocka_unit_test(a_gso_packet_with_too_many_segments_is_not_split),
         cmocka_unit_test(a_frame_longer_than_its_slot_is_lost_and_counted),
