@@ -161,7 +161,7 @@ struct survey {
     uint64_t last_ns, pause_ns;
 };
 
-static void survey_when_due(const struct real_cluster *cluster, struct survey *survey)
+static void survey_when_due(struct real_cluster *cluster, struct survey *survey)
 {
     size_t printed = survey->warnings.length;
     if (monotonic_now_ns() - survey->last_ns < survey->pause_ns)
