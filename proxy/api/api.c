@@ -22,12 +22,12 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-/* Accepting again after a shortage. */
+/* Accepting pauses for this long when descriptors or memory run out. */
 #define ACCEPT_RETRY_NS (100 * NS_PER_MS)
 
 enum {
-    ACCEPTS = 16, /* in one run, a listening socket */
-    /* Ended connections stay until libmicrohttpd has seen it: room for them. */
+    ACCEPTS = 16, /* the limit per listening socket in one api_run */
+    /* Closed connections count until libmicrohttpd notices them, so they need extra room. */
     CONNECTIONS_LIMIT = API_CONNECTIONS_MAX + 64,
     CONNECTION_MEMORY_BYTES = 32768,
 };
@@ -37,14 +37,16 @@ log_library(void *server, const char *format, va_list args)
 {
     char line[256];
     bool no_tcp = errno == EOPNOTSUPP && ((const struct api_server *)server)->unix_socket;
-    if (!log_shows(LOG_LEVEL_DEBUG) || no_tcp) /* whose options it asks for with each response */
+    /* libmicrohttpd sets TCP options for each response, which fails on a Unix socket. */
+    if (!log_shows(LOG_LEVEL_DEBUG) || no_tcp)
         return;
     vsnprintf(line, sizeof(line), format, args);
     line[strcspn(line, "\n")] = '\0';
     log_debug("api: %s", line);
 }
 
-/* Paths and queries are decoded segment by segment (url.c): a name may have a slash. */
+/* Disables libmicrohttpd's decoding. A name may contain an encoded slash, so url.c decodes each
+ * segment separately. */
 static size_t keep_escapes(void *context, struct MHD_Connection *connection, char *text)
 {
     (void)context;
@@ -76,8 +78,8 @@ static void set_accepting(struct api_server *server, bool accepting)
     server->paused = !accepting;
 }
 
-/* Descriptors or memory have run out: who has been silent for longest, wherever, makes room. (The
- * kernel says so before it looks whether anybody is waiting.) */
+/* Closes the longest idle connection of any server when descriptors or memory have run out. The
+ * kernel reports such a shortage even if no connection is pending. */
 static void pause_accepting(struct api_server *server)
 {
     struct api *api = server->api;
@@ -102,7 +104,7 @@ static void accept_some(struct api_server *server)
         }
         int fd = accept4(server->listener, (struct sockaddr *)&peer, &length,
                          SOCK_NONBLOCK | SOCK_CLOEXEC);
-        if (fd >= 0) /* closed when it is not taken */
+        if (fd >= 0) /* libmicrohttpd closes the descriptor if it cannot add it. */
             MHD_add_connection(server->daemon, fd, (struct sockaddr *)&peer, length);
         else if (is_shortage(errno))
             pause_accepting(server);
@@ -125,7 +127,7 @@ static void accept_on_all(struct api *api)
     }
 }
 
-/* --- start and end --- */
+/* --- startup and shutdown --- */
 
 static int start_server(struct api *api, int listener, struct error *error)
 {
@@ -164,7 +166,7 @@ static int watch_others(struct api *api, struct error *error)
                 : 0;
 }
 
-/* The listening sockets stay. */
+/* Leaves the listening sockets open. */
 static void stop_servers(struct api *api)
 {
     for (size_t i = 0; i < api->server_count; i++)
@@ -184,7 +186,7 @@ int api_create(const struct api_backend *backend, const int *listeners, size_t l
     made->now_ns = monotonic_now_ns();
     made->request_ids.key = random_mix((uint64_t)wall_now_ns() ^ made->now_ns);
     made->accept_ns = UINT64_MAX;
-    api_ends_open(made);
+    api_expiry_open(made);
     made->doctor.over_fd = -1;
     made->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
     int code = made->epoll_fd < 0 ? -errno : 0;
@@ -248,8 +250,8 @@ uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns)
         return now_ns;
     if (api->accept_ns < deadline_ns)
         deadline_ns = api->accept_ns;
-    if (api->ends.next_ns < deadline_ns)
-        deadline_ns = api->ends.next_ns;
+    if (api->expiry.next_ns < deadline_ns)
+        deadline_ns = api->expiry.next_ns;
     for (size_t i = 0; i < api->server_count; i++) {
         MHD_UNSIGNED_LONG_LONG wait_ms;
         if (MHD_get_timeout(api->servers[i].daemon, &wait_ms) == MHD_YES &&
@@ -277,5 +279,5 @@ void api_run(struct api *api, uint64_t now_ns)
     accept_on_all(api);
     for (size_t i = 0; i < api->server_count; i++)
         MHD_run(api->servers[i].daemon);
-    api_ends_run(api);
+    api_expiry_run(api);
 }

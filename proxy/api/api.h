@@ -22,7 +22,7 @@ enum {
     API_NEWS_MAX = 256
 };
 
-/* Sums over all workers since the thing was set. */
+/* Holds a link's cumulative counters, summed over all workers. */
 struct api_link_state {
     uint64_t units, bytes;
     uint64_t dropped_cut, dropped_loss, dropped_queue, dropped_reject, dropped_discard;
@@ -31,28 +31,30 @@ struct api_link_state {
     uint64_t untold_reset, untold_unreachable;
 };
 
-/* By direction: 0 upstream (client to server), 1 downstream. Sums since the route was set; received
- * is what peers sent, sent what the other side was given, dropped what it never will be given (of
- * streams). What is left is on its way. */
+/* Holds a route's counters since its creation. Index 0 is upstream (client to server), and 1 is
+ * downstream. Received bytes that were neither sent nor dropped are still in flight. Only streams
+ * count dropped bytes. */
 struct api_route_state {
     uint64_t received_bytes[2], sent_bytes[2], dropped_bytes[2];
-    uint64_t connections, ended; /* or sessions; ended: of these */
+    uint64_t connections, ended; /* all connections or UDP sessions, and those that have ended */
     uint64_t untold;             /* Counts ICMP replies that the rate limit suppressed. */
-    bool refusing;               /* the kernel refuses all its connections: nobody counts them */
-    bool unfiltered; /* the kernel refuses a filter: a cut stalls there, and a loss is none */
+    bool refusing;               /* The kernel refuses all connections, so they are not counted. */
+    /* The kernel refused the filter, so partitions stall and loss has no effect. */
+    bool unfiltered;
 };
 
-enum { API_LATENESS_BUCKETS = 32 }; /* bucket i: below 2^(i+1) ns, and not in one before */
+/* Bucket i counts the values below 2^(i+1) ns that fit in no earlier bucket. */
+enum { API_LATENESS_BUCKETS = 32 };
 
 struct api_status {
     uint64_t uptime_ns;
     unsigned workers;
     uint64_t connections_open, connections_total;
     uint64_t sessions_open, sessions_total;
-    uint64_t buffer_bytes;         /* in use for what is on its way */
-    const char *cut_tcp, *cut_udp; /* what a cut does on such routes */
-    const char *cut_lab;           /* and in the lab; NULL: there is none */
-    const char *cut_adopted;       /* and for adopted nodes; NULL: there are none */
+    uint64_t buffer_bytes;         /* the memory used by data in flight */
+    const char *cut_tcp, *cut_udp; /* how partitions work on TCP and UDP routes */
+    const char *cut_lab;           /* how partitions work in the lab, or NULL if there is no lab */
+    const char *cut_adopted; /* how partitions work on adopted nodes, or NULL if there are none */
     size_t lab_nodes;
     bool loss_tcp; /* whether loss does anything on TCP routes */
     const char *clock_library, *clock_directory;
@@ -61,13 +63,13 @@ struct api_status {
     json_t *kubernetes; /* A gateway describes its cluster here. The reference is borrowed. */
 };
 
-/* One thing that this machine allows or not. Texts are static but for `found`. */
+/* Holds the result of checking one feature of this machine. The pointers are to static strings. */
 struct api_check {
     const char *name;
     bool ok;
-    bool needed; /* severd's own work needs it; without the others some feature is missing */
+    bool needed; /* severd cannot work without this feature. The others are optional. */
     char found[API_CHECK_FOUND_MAX];
-    const char *means;                 /* what follows from it, for what severd can do */
+    const char *means;                 /* what the result means for severd's capabilities */
     char advice[API_CHECK_ADVICE_MAX]; /* what to do if it is not ok; otherwise "" */
 };
 
@@ -80,91 +82,95 @@ enum api_lab_verb {
     API_LAB_REMOVE_PORT,
 };
 
-/* A change of the lab: what is asked for, and what has come of it. */
+/* Holds a requested change of the lab and its result. */
 struct api_lab_change {
     enum api_lab_verb verb;
-    struct wire_lab_wanted wanted; /* up */
-    struct wire_lab_member member; /* add_node */
-    char name[RULESET_NAME_MAX];   /* remove_node */
-    struct wire_lab_port port;     /* add_port, and then its `listen` is the address really bound;
-                                      remove_port: `listen` */
+    struct wire_lab_wanted wanted; /* the argument of API_LAB_UP */
+    struct wire_lab_member member; /* the argument of API_LAB_ADD_NODE */
+    char name[RULESET_NAME_MAX];   /* the argument of API_LAB_REMOVE_NODE */
+    /* API_LAB_ADD_PORT sets `listen` to the bound address. API_LAB_REMOVE_PORT reads only
+     * `listen`. */
+    struct wire_lab_port port;
     char by[RULESET_NAME_MAX];
-    struct wire_lab_node node; /* add_node: what it has become */
-    int result;                /* 0, or -errno with error */
+    struct wire_lab_node node; /* the node that was added */
+    int result;                /* 0, or a negative errno that `error` explains */
     struct error error;
 };
 
 enum api_lab_event { API_LAB_NOTHING, API_LAB_STEP, API_LAB_NEWS, API_LAB_ENDED };
 
-/* The lab. Each change of its nodes is one change of the ruleset, all or nothing. It takes some
- * milliseconds a node, and seconds when the machine is slow, so it is begun, and ends some time
- * later; the lab does what concerns the control thread in steps. */
+/* Controls the lab. Each change of its nodes is one atomic change of the ruleset. A change takes a
+ * few milliseconds per node, or seconds on a slow machine, so it is asynchronous. Its work on the
+ * control thread is divided into steps. */
 struct api_lab {
     void (*get)(void *context, struct wire_lab *lab);
     bool (*has_node)(void *context, const char *name);
-    /* One change at a time: the one begun before has ended. Copied. 0, or what it would end with at
-     * once: -EEXIST: it is up, or the node is there. -EINVAL, place "subnet", "nodes[2]", ...;
-     * -EPERM: not on this machine, with what to do about it. -ENOENT: no lab, or no such node or
-     * port. The first port adds the gateway, a node. */
+    /* Copies and starts a change. The previous one must have ended. Adding the first port also adds
+     * the gateway node. Returns 0 or an immediate failure: -EEXIST if the lab or node exists,
+     * -EINVAL with a place such as "subnet" or "nodes[2]", -EPERM with advice if this machine does
+     * not allow labs, or -ENOENT if there is no such lab, node or port. */
     int (*begin)(void *context, const struct api_lab_change *change, struct error *error);
-    /* Readable when there is a step to do, the same as long as the context; whether there is one;
-     * and doing it. A step may change the ruleset, once. API_LAB_NEWS: something has happened
-     * unasked, written to text. API_LAB_ENDED: the change begun has. */
+    /* While a step is pending, `waits` returns true and the descriptor, which never changes, is
+     * readable. `step` performs it, and may change the ruleset once. It returns API_LAB_NEWS for an
+     * unrequested event, which it describes in `text`, or API_LAB_ENDED when the change has
+     * finished. */
     int (*poll_fd)(void *context);
     bool (*waits)(void *context);
     enum api_lab_event (*step)(void *context, char text[API_NEWS_MAX]);
-    /* The change that has ended, until the next is begun. */
+    /* Returns the finished change, which is valid until the next one begins. */
     const struct api_lab_change *(*ended)(void *context);
-    /* Writes the TCP connections that the nodes have, WIRE_LAB_CONNECTIONS_MAX at most; *more: how
-     * many it left out. */
+    /* Lists at most WIRE_LAB_CONNECTIONS_MAX of the nodes' TCP connections, and sets *more to the
+     * number omitted. */
     int (*connections)(void *context, struct wire_lab_connection *list, size_t *count, size_t *more,
                        struct error *error);
 };
 
 struct api;
 
-/* Containers and namespaces of others as nodes. */
+/* Adopts existing containers and network namespaces as nodes. */
 struct api_adoption {
     json_t *(*describe)(void *context);
-    bool (*has_node)(void *context, const char *name); /* NULL: any */
-    bool (*admits)(uid_t user);                        /* who could do it without severd */
-    /* Adopts the targets; without any releases the node, or all for "". One change at a time. */
+    bool (*has_node)(void *context, const char *name); /* A NULL name matches any node. */
+    /* Returns whether the user could control the containers without severd. */
+    bool (*admits)(uid_t user);
+    /* Adopts the targets. Without targets, releases the node, or all nodes if it is "". Only one
+     * change may be in progress. */
     void (*begin)(void *context, json_t *targets, const char *node, const char *by);
-    /* `run` is due when that is readable, and at that time. It calls api_note_change and
-     * api_note_adoption, and returns what has come of the last change: -EINPROGRESS at first. */
+    /* Call `run` when poll_fd is readable or due_ns has passed. It calls api_note_change and
+     * api_note_adoption, and returns the result of the last change, or -EINPROGRESS. */
     int (*poll_fd)(void *context);
     uint64_t (*due_ns)(void *context);
     int (*run)(void *context, struct api *api, struct error *error);
 };
 
-struct capture; /* one capture, the backend's */
+struct capture; /* The backend defines this type. */
 
-/* What is captured: the whole lab when node and link are not asked for. */
+/* Selects the packets to capture. Without a node or a link, the whole lab is captured. */
 struct api_capture_spec {
-    const char *node;                /* NULL: not one node */
-    const struct ruleset_link *link; /* NULL: not one link */
-    bool both_ways;                  /* of the link */
-    const char *filter;              /* "": none */
-    uint32_t snaplen;                /* 0: the default */
+    const char *node;                /* the node to capture, or NULL */
+    const struct ruleset_link *link; /* the link to capture, or NULL */
+    bool both_ways;                  /* whether to include the link's reverse direction */
+    const char *filter;              /* a filter expression, or "" */
+    uint32_t snaplen;                /* the snapshot length, or 0 for the default */
 };
 
 enum {
-    API_CAPTURE_BYTES = 1 << 17, /* to read at once: room for any packet */
+    API_CAPTURE_BYTES = 1 << 17, /* the size of the read buffer, which fits any packet */
 };
 
-/* Captures of the lab's packets, as pcapng. */
+/* Captures the lab's packets in the pcapng format. */
 struct api_captures {
-    /* -ENOENT: no lab, no such node (place "node" or "link"); -EINVAL: place "filter", "snaplen";
-     * -EBUSY: too many. */
+    /* Returns -ENOENT if there is no lab or no such node (place "node" or "link"), -EINVAL (place
+     * "filter" or "snaplen"), or -EBUSY if there are too many captures. */
     int (*open)(void *context, const struct api_capture_spec *spec, struct capture **capture,
                 struct error *error);
     void (*close)(void *context, struct capture *capture);
-    /* Whole blocks of the file, in a buffer of API_CAPTURE_BYTES; 0: nothing now. */
+    /* Reads whole blocks into a buffer of API_CAPTURE_BYTES. Returns 0 if none is ready. */
     size_t (*read)(void *context, struct capture *capture, uint64_t now_ns, void *buffer);
-    /* When there is something to read; UINT64_MAX: when wake_fd has been readable. */
+    /* Returns when data will be ready, or UINT64_MAX if wake_fd will signal that. */
     uint64_t (*due_ns)(void *context, struct capture *capture);
     bool (*is_over)(void *context, const struct capture *capture);
-    /* No more will come: all are over as soon as they were read. */
+    /* Stops all captures. Each one is over once its remaining data has been read. */
     void (*end_all)(void *context);
     int (*wake_fd)(void *context);
     void (*take_wake)(void *context);
@@ -181,61 +187,62 @@ struct api_backend {
     int (*change)(void *context, const struct ruleset *next, const char *by, struct error *error);
     void (*link_state)(void *context, const char *from, const char *to, struct api_link_state *out);
     uint64_t (*fault_touched)(void *context, const char *fault);
-    /* What the fault does where it is placed, for people ("all routes", "udp routes only: ...");
-     * valid until the next call. */
+    /* Describes where the fault takes effect, such as "all routes" or "udp routes only: ...". The
+     * text is valid until the next call. */
     const char *(*fault_applied)(void *context, const struct ruleset_fault *fault);
-    /* The address a route listens on ("" when it does not), buffer ADDRESS_TEXT_MAX. */
+    /* Returns the route's bound address, or "". `buffer` has ADDRESS_TEXT_MAX bytes. */
     const char *(*route_listening)(void *context, const char *route, char *buffer);
-    /* Path of the node's clock page; "" when there is none. */
+    /* Returns the path of the node's clock page, or "" if there is none. */
     const char *(*clock_page)(void *context, const char *node);
     void (*status)(void *context, struct api_status *out);
     void (*route_state)(void *context, const char *route, struct api_route_state *out);
-    /* Tries what this machine allows; writes at most API_CHECKS_MAX checks and returns how many.
-     * Takes some tenths of a second, leaves nothing behind. On a thread of its own, one at a time:
-     * it reads nothing that a change changes. */
+    /* Probes this machine, writes at most API_CHECKS_MAX checks and returns their number. It takes
+     * a few tenths of a second and leaves nothing behind. Calls run one at a time on a separate
+     * thread, so they must not read state that a change modifies. */
     size_t (*doctor)(void *context, struct api_check checks[]);
     /* If this is set, it sees each /v1 request first, with the pattern of its path, and may refuse
      * it. A backend that refuses labs, captures, routes, clocks or checks omits their functions. */
     int (*screen)(void *context, const char *method, const char *pattern, json_t *body,
                   struct error *error);
-    struct api_lab lab; /* with the same context, as the next */
+    struct api_lab lab; /* These three interfaces also receive `context`. */
     struct api_adoption adoption;
     struct api_captures captures;
 };
 
 enum {
-    API_SERVERS_MAX = 8,           /* listening sockets */
-    API_CONNECTIONS_MAX = 256,     /* a listening socket; one more ends the one idle for longest */
-    API_BODIES_MAX = 64 << 20,     /* bytes of all bodies that are being handed in */
-    API_LISTENERS_MAX = 64,        /* of GET /v1/events */
-    API_LISTENER_EVENTS_MAX = 256, /* unsent; one more and the listener is dropped */
+    API_SERVERS_MAX = 8, /* listening sockets */
+    /* This limit is per listening socket. An extra connection closes the longest idle one. */
+    API_CONNECTIONS_MAX = 256,
+    API_BODIES_MAX = 64 << 20,     /* the total bytes of all request bodies being received */
+    API_LISTENERS_MAX = 64,        /* subscribers to GET /v1/events */
+    API_LISTENER_EVENTS_MAX = 256, /* A listener with more unsent events is disconnected. */
 };
 
-/* Starts serving on the listening sockets (made by the caller with socket_listen; ownership passes
- * on success). backend: copied, its context stays the caller's. -EINVAL for no
- * socket or more than API_SERVERS_MAX, other -errno when libmicrohttpd refuses. */
+/* Starts serving on sockets from socket_listen, and takes ownership of them on success. `backend`
+ * is copied, but the caller still owns its context. Returns -EINVAL unless there are 1 to
+ * API_SERVERS_MAX sockets, or another negative errno if the server cannot start. */
 int api_create(const struct api_backend *backend, const int *listeners, size_t listener_count,
                struct api **api, struct error *error);
 
 struct api_options {
-    /* What every request to a TCP socket has to carry, as a bearer token or as the password of
-     * basic authentication; "": none. 401 otherwise. A unix socket has its file's permissions
-     * instead. */
+    /* Unless this is "", every request over TCP must carry it as a bearer token or as the password
+     * of basic authentication, or it gets 401. Unix sockets rely on file permissions instead. */
     const char *token;
-    bool any_host;        /* Host need not be a loopback name: a token protects, or nothing shall */
+    bool any_host;        /* The Host header need not be a loopback name. */
     bool open_to_all;     /* Every client has the permissions of severd's user (permissions.h). */
-    bool proxy_metrics;   /* GET /metrics has toxiproxy_proxy_* */
-    bool runtime_metrics; /* ... and process_* */
+    bool proxy_metrics;   /* GET /metrics includes toxiproxy_proxy_*. */
+    bool runtime_metrics; /* GET /metrics includes process_*. */
 };
-/* Before the first api_run; copied. Without it there is no token, and Host must be loopback. */
+/* Copies the options. Call this before the first api_run. By default, there is no token, and the
+ * Host header must be a loopback name. */
 void api_configure(struct api *api, const struct api_options *options);
-void api_destroy(struct api *api); /* closes the listening sockets too; NULL is fine */
+void api_destroy(struct api *api); /* Also closes the listening sockets. NULL is allowed. */
 
-/* Nesting in the caller's loop: when any of these descriptors is readable, or the deadline has
- * passed, call api_run. The deadline changes with every api_run and api_note_change: ask again.
- * Returns how many were written (at most size). */
+/* Writes at most `size` descriptors for the caller's event loop, and returns their number. Call
+ * api_run when one of them is readable or the deadline has passed. */
 size_t api_poll_fds(const struct api *api, int *fds, size_t size);
-uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns); /* UINT64_MAX: none */
+/* Returns UINT64_MAX if there is no deadline. Call it again after api_run or api_note_change. */
+uint64_t api_deadline_ns(const struct api *api, uint64_t now_ns);
 void api_run(struct api *api, uint64_t now_ns);
 
 /* Notifies listeners of a change that did not come through the API, such as one on SIGHUP. */

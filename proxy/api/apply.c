@@ -6,9 +6,8 @@
 #include "proxy/api/changes.h"
 #include "proxy/api/internal.h"
 
-/* What a file or an address was refused with says nothing about the request's path or who asks:
- * -ENOENT is no 404 here. An address that can't be had is the request's fault, all else severd's.
- */
+/* Keeps a system call's errno from becoming a misleading HTTP status, such as 404 for a missing
+ * file. An address that cannot be bound is a client error, and the rest are server errors. */
 static int code_of_failure(int code, const char *place)
 {
     switch (-code) {

@@ -29,7 +29,7 @@ static const void *element_at(const struct array *array, size_t i)
     return (const char *)array->elements + i * array->size;
 }
 
-/* The element of that name; *hint: where to begin, moved behind what was found. */
+/* Finds an element by name. The search starts at *hint, which is then moved past the match. */
 static const void *find(const struct array *array, const char *name, size_t *hint)
 {
     for (size_t step = 0; step < array->count; step++) {
@@ -83,7 +83,7 @@ static bool same_table(const void *a, const void *b)
     return ruleset_same_table(a, b);
 }
 
-/* --- telling --- */
+/* --- descriptions --- */
 
 struct change_list {
     json_t *texts;
@@ -105,7 +105,7 @@ add_change(struct change_list *list, const char *format, ...)
     json_array_append_new(list->texts, json_string(text));
 }
 
-/* How one kind of element is compared and spoken of. */
+/* Defines how one kind of element is compared and described. */
 struct kind {
     const char *noun, *appeared, *gone;
     bool (*same)(const void *a, const void *b);

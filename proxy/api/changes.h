@@ -6,9 +6,9 @@
 
 #include "proxy/fault/ruleset.h"
 
-enum { API_CHANGES_MAX = 64 }; /* texts in one description; more are only counted */
+enum { API_CHANGES_MAX = 64 }; /* Further changes are only counted. */
 
-/* An array of texts such as "partition split set", "fault latency-1 removed", "clock n1 +2ms". */
+/* Returns a new array of strings such as "partition split set" or "clock n1 +2ms". */
 json_t *api_describe_changes(const struct ruleset *before, const struct ruleset *after);
 
 #endif

@@ -16,7 +16,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-/* To hand in a request, and between two requests. */
+/* A new connection has this long to send a request. */
 #define IDLE_NS (30 * NS_PER_S)
 
 static struct api_connection *connection_of(struct MHD_Connection *connection)

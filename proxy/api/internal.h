@@ -11,7 +11,7 @@
 
 #include "proxy/api/access/permissions.h"
 #include "proxy/api/api.h"
-#include "proxy/api/ends.h"
+#include "proxy/api/expiry.h"
 #include "proxy/api/listeners.h"
 #include "proxy/api/v1/captures.h"
 #include "proxy/api/v1/doctor.h"
@@ -22,49 +22,48 @@
 #include "proxy/base/text.h"
 
 enum {
-    API_SEGMENT_MAX = 256, /* a path segment, decoded, with the NUL */
-    API_TOKEN_MAX = 256,   /* with the NUL */
+    API_SEGMENT_MAX = 256, /* the size of a decoded path segment, including the NUL */
+    API_TOKEN_MAX = 256,   /* the size of a token, including the NUL */
     API_OK = 200,
     API_CREATED = 201,
     API_ACCEPTED = 202,
     API_NO_CONTENT = 204,
-    API_LATER = 102, /* the handler is called again when the request is resumed */
+    API_LATER = 102, /* The handler is called again when the request is resumed. */
 };
 
-/* One listening socket. */
+/* Serves one listening socket. */
 struct api_server {
     struct api *api;
     struct MHD_Daemon *daemon;
     int listener;
     bool unix_socket;
-    bool paused; /* nothing is accepted until api->accept_ns */
+    bool paused; /* No connections are accepted until api->accept_ns. */
     unsigned connection_count;
 };
 
-/* One accepted connection, known from accept to close. */
 struct api_connection {
     struct api_server *server;
     struct MHD_Connection *connection;
     struct api_connection *next, **link;
-    uint64_t deadline_ns; /* when it is ended, UINT64_MAX: never */
+    uint64_t deadline_ns; /* when the connection times out, or UINT64_MAX for never */
 };
 
 struct api {
     struct api_backend backend;
     struct api_server servers[API_SERVERS_MAX];
     size_t server_count;
-    int epoll_fd;       /* watches the listeners, and libmicrohttpd's own */
-    uint64_t accept_ns; /* when servers that are paused accept again; UINT64_MAX: none is */
+    int epoll_fd;       /* Watches the listening sockets and libmicrohttpd's epoll descriptors. */
+    uint64_t accept_ns; /* when paused servers accept again, or UINT64_MAX if none is paused */
     struct api_connection *connections;
-    uint64_t now_ns;   /* of this api_run */
-    size_t body_bytes; /* of all requests that are being handed in; at most API_BODIES_MAX */
+    uint64_t now_ns;   /* the time passed to the current api_run */
+    size_t body_bytes; /* the total size of the bodies being received, at most API_BODIES_MAX */
     bool was_large;    /* A large body or response has left holes in the heap. */
-    bool resumed;      /* libmicrohttpd has to run for a wait that is over */
-    struct api_ends ends;
+    bool resumed;      /* A request was resumed, so libmicrohttpd must run. */
+    struct api_expiry expiry;
     struct api_listeners listeners;
     struct api_lab_changes lab_changes;
     struct api_lab_process lab_processes[WIRE_LAB_NODES_MAX];
-    struct api_wait *adopting; /* changes of what is adopted; the first is under way */
+    struct api_wait *adopting; /* the queue of adoptions and releases, whose head is in progress */
     struct api_capture_streams captures;
     struct api_doctor doctor;
     struct api_options options;
@@ -72,18 +71,18 @@ struct api {
     struct random_stream request_ids;
 };
 
-/* One request that is being answered. */
+/* Holds a request and its response while it is being handled. */
 struct api_call {
     struct api *api;
     const struct api_server *server;
     struct MHD_Connection *connection;
     char name[API_SEGMENT_MAX]; /* the {name} of the path, decoded */
     char by[RULESET_NAME_MAX];
-    json_t *body;                  /* POST, PUT, PATCH: an object; NULL otherwise */
-    json_t *answer;                /* set by the handler; NULL for none */
-    struct text text;              /* If not empty, this encoded JSON replaces `answer`. */
-    struct MHD_Response *response; /* instead of both: the handler's own */
-    struct api_wait *wait;         /* what it waits, or has waited, for; NULL: nothing */
+    json_t *body;                  /* the JSON object of a POST, PUT or PATCH, or NULL */
+    json_t *result;                /* the response body that the handler sets, or NULL */
+    struct text text;              /* If not empty, this encoded JSON replaces `result`. */
+    struct MHD_Response *response; /* If the handler sets this, it replaces both bodies. */
+    struct api_wait *wait;         /* the deferred work of this request, or NULL */
 };
 
 /* Handles the call. Returns a successful HTTP status, a negative errno with *error, or
@@ -91,28 +90,27 @@ struct api_call {
 typedef int (*api_handler)(struct api_call *call, struct error *error);
 
 struct api_query {
-    const char *key, *example; /* a query always has a value; example: one, for the error */
+    const char *key, *example; /* The example value appears in the error for a missing value. */
 };
 
 struct api_path {
     const char *method, *pattern;
     api_handler handler;
-    const struct api_query *query; /* the query keys that it takes, up to one without a key; NULL
-                                      for none */
-    const struct api_need *need;   /* NULL: anybody may ask for it */
+    const struct api_query *query; /* the allowed query keys, ending with a NULL key, or NULL */
+    const struct api_need *need;   /* the required permission, or NULL if anyone may call it */
 };
 extern const struct api_path api_paths[];
 extern const size_t api_path_count;
 
-/* Finds the path for a method and an undecoded path, writing what {name} stands for. HEAD is GET,
- * but not for events and captures, which have no end. NULL with *error: -ENOENT naming the closest
- * path; -EOPNOTSUPP, then allow (size bytes) has the methods; -EINVAL for a name that is too long.
- */
+/* Finds the endpoint for a method and an undecoded path, and writes the value of {name}. HEAD
+ * matches GET, except on the endless streams of events and captures. On failure, returns NULL and
+ * sets *error to -ENOENT with the closest path, -EOPNOTSUPP with the allowed methods in `allow`, or
+ * -EINVAL if the name is too long. */
 const struct api_path *api_find_path(const char *method, const char *path,
                                      char name[API_SEGMENT_MAX], char *allow, size_t size,
                                      struct error *error);
 
-/* libmicrohttpd's callbacks (request.c); their context is the struct api_server. */
+/* libmicrohttpd calls these functions of request.c with a struct api_server as their context. */
 enum MHD_Result api_handle_request(void *server, struct MHD_Connection *connection, const char *url,
                                    const char *method, const char *version, const char *upload_data,
                                    size_t *upload_data_size, void **request);
@@ -121,45 +119,45 @@ void api_complete_request(void *server, struct MHD_Connection *connection, void 
 
 /* connection.c */
 
-/* libmicrohttpd's callback; server: a struct api_server. */
+/* libmicrohttpd calls this with a struct api_server when a connection opens or closes. */
 void api_note_connection(void *server, struct MHD_Connection *connection, void **context,
                          enum MHD_ConnectionNotificationCode what);
-/* Ends the one that is next to be ended anyway, event listeners apart, and those that have come, or
- * have asked for something, just now. server: one of this server's; NULL: of any. */
+/* Closes the connection of `server` (of any server if NULL) that has the nearest deadline. It
+ * spares event listeners, and connections that were opened or used in this api_run. */
 void api_end_nearest(const struct api *api, const struct api_server *server);
-void api_end_overdue(const struct api *api); /* whose deadline has come */
-/* Whether its peer has closed it, or said that it sends no more. For those who have asked for a
- * stream and have nothing more to say. */
+void api_end_overdue(const struct api *api); /* Closes the connections that have timed out. */
+/* Returns whether the peer has closed or half-closed the connection. This is meant for streaming
+ * responses, during which the client sends nothing. */
 bool api_is_gone(struct MHD_Connection *connection);
-/* Ends a connection with RST: the kernel keeps nothing of what the peer does not read. */
+/* Closes a connection with RST, so that the kernel discards the data that is still unsent. */
 void api_reset(struct MHD_Connection *connection);
-/* Sets when a connection is ended. */
 void api_set_deadline(struct MHD_Connection *connection, uint64_t deadline_ns);
 
 /* authorization.c */
 
-/* Whether an Authorization header (NULL: none) carries the token. Takes the same time for every
- * wrong one of a length. */
+/* Returns whether an Authorization header, which may be NULL, carries the token. The comparison
+ * takes the same time for all wrong tokens of one length. */
 bool api_is_authorized(const char *authorization, const char *token);
 
-/* call.c: for handlers. */
+/* call.c */
 
 const struct ruleset *api_current(const struct api_call *call);
-/* -ENOENT: "there is no WHAT 'NAME'", for "node" with those that there are. */
+/* Returns -ENOENT with "there is no WHAT 'NAME'". For "node", it also lists the existing nodes. */
 int api_no_such(const struct api_call *call, const char *what, struct error *error);
-/* Does the fault name this table? */
+/* Returns whether the fault refers to the table. */
 bool api_names_table(const struct ruleset_fault *fault, const char *table);
-/* A query value, percent-decoded; NULL when absent. -EINVAL for a malformed one. */
+/* Percent-decodes a query value, and reports whether it is present. Returns -EINVAL if it is
+ * malformed. */
 int api_get_query(const struct api_call *call, const char *key, char buffer[API_SEGMENT_MAX],
                   bool *there, struct error *error);
-/* A text of the backend's, which may be NULL or not UTF-8. */
+/* Creates a JSON string from text that may be NULL or invalid UTF-8. */
 json_t *api_json_text(const char *text);
-/* The lowest free "PREFIX-N", N from 1. taken: is this name in the ruleset? */
+/* Writes the name "PREFIX-N" with the lowest positive N for which `taken` returns false. */
 void api_choose_name(const struct ruleset *ruleset, const char *prefix,
                      bool (*taken)(const struct ruleset *ruleset, const char *name), char *name,
                      size_t size);
 
-/* apply.c: for handlers. */
+/* apply.c */
 
 /* Activates `next` and notifies the listeners. Returns 0, or a negative errno that status_of maps
  * to a fitting status. error->code may differ, and be that of the failed system call. */
@@ -174,7 +172,7 @@ int api_apply_element(struct api_call *call, const struct ruleset *next, const c
 void api_adopted_run(struct api *api);
 void api_adopted_close(struct api *api);
 
-/* The handlers, one file a family. */
+/* The handlers are in v1/, with one file for each resource. */
 json_t *api_cut_mechanism(const struct api_status *status);
 int api_get_status(struct api_call *call, struct error *error);
 int api_get_ruleset(struct api_call *call, struct error *error);

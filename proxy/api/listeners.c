@@ -36,7 +36,7 @@ struct api_listener {
     struct MHD_Connection *connection;
     struct api_event *queue[API_LISTENER_EVENTS_MAX];
     size_t head, count;
-    size_t sent; /* bytes of the head that are out */
+    size_t sent; /* the bytes of the first event that have been sent */
     bool suspended, closing;
 };
 
@@ -76,8 +76,8 @@ static void resume(struct api_listener *listener)
     MHD_resume_connection(listener->connection);
 }
 
-/* The connection ends soon; nothing more is sent. It ends with RST, or the kernel would keep what
- * the peer does not read. */
+/* Disconnects a listener. It uses RST, because the kernel would otherwise keep the data that the
+ * peer does not read. */
 static void drop(struct api_listener *listener)
 {
     if (listener->closing)
@@ -111,7 +111,7 @@ static void push_to_all(struct api_listeners *listeners, struct api_event *event
         push(l, event);
 }
 
-/* What came to be, by whom: `changes` is borrowed. */
+/* `changes` is borrowed. */
 static struct api_event *create_change_event(uint64_t version, const char *type, const char *by,
                                              json_t *changes)
 {
@@ -165,7 +165,7 @@ uint64_t api_listeners_deadline_ns(const struct api_listeners *listeners)
     return listeners->count > 0 ? listeners->heartbeat_ns : UINT64_MAX;
 }
 
-/* libmicrohttpd's content reader. */
+/* libmicrohttpd calls this for the next part of the response. */
 static ssize_t read_events(void *context, uint64_t position, char *buffer, size_t size)
 {
     struct api_listener *listener = context;

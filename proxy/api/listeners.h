@@ -17,29 +17,29 @@
 struct api_event;
 struct api_listener;
 
-/* Zero-initialised is fine. */
+/* A zeroed struct is ready for use. */
 struct api_listeners {
     struct api_listener *first;
-    size_t count;          /* of those that are not being ended */
-    bool resumed;          /* libmicrohttpd has to run for someone, though no descriptor says so */
+    size_t count;          /* the number of listeners that are not closing */
+    bool resumed;          /* A listener was resumed, so libmicrohttpd must run. */
     uint64_t heartbeat_ns; /* when the next heartbeat is due; meaningful while count > 0 */
-    struct api_event *history[API_LISTENER_EVENTS_MAX]; /* the last changes, oldest overwritten */
-    size_t history_count;                               /* ever */
+    struct api_event *history[API_LISTENER_EVENTS_MAX]; /* a ring buffer of recent changes */
+    size_t history_count;                               /* the number of changes ever recorded */
 };
 
-/* A change came into force. changes: an array of texts, borrowed. */
+/* Publishes a change of the ruleset. `changes` is a borrowed array of strings. */
 void api_listeners_report_change(struct api_listeners *listeners, uint64_t version, const char *by,
                                  json_t *changes);
-/* Something happened that is no change of the ruleset; it is not kept for later ones. */
+/* Publishes an event that does not change the ruleset. It is not kept in the history. */
 void api_listeners_report_news(struct api_listeners *listeners, uint64_t version, const char *type,
                                const char *by, const char *text);
 /* Sends a heartbeat if it is due. */
 void api_listeners_run(struct api_listeners *listeners, uint64_t version, uint64_t now_ns);
-/* 0 when libmicrohttpd has to run at once, UINT64_MAX when there is no listener. */
+/* Returns 0 if libmicrohttpd must run at once, and UINT64_MAX if there are no listeners. */
 uint64_t api_listeners_deadline_ns(const struct api_listeners *listeners);
 
-/* Makes the response of a new listener. since: NULL, or the version after which it wants the
- * changes. NULL when there are too many listeners, whose peers are all there. */
+/* Creates the response for a new listener. Unless `since` is NULL, the changes after that version
+ * are replayed. Returns NULL if too many listeners are connected. */
 struct MHD_Response *api_listeners_add(struct api_listeners *listeners,
                                        struct MHD_Connection *connection, const uint64_t *since,
                                        uint64_t version, const char *by, uint64_t now_ns);

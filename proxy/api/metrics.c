@@ -20,7 +20,7 @@ static void head(struct text *page, const char *name, const char *type, const ch
     text_append(page, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
-/* A label's value, with what the format wants escaped. */
+/* Appends a label, and escapes its value as the format requires. */
 static void label(struct text *page, const char *name, const char *value)
 {
     text_append(page, "%s=\"", name);
@@ -40,7 +40,7 @@ static void single(struct text *page, const char *name, const char *type, const 
     text_append(page, "%s %" PRIu64 "\n", name, value);
 }
 
-/* --- the whole --- */
+/* --- global metrics --- */
 
 static void report_program(struct text *page, const struct ruleset *ruleset,
                            const struct api_status *status)
@@ -90,8 +90,8 @@ struct reported_link {
 };
 
 static const struct link_metric {
-    const char *name, *help, *label; /* label: one more, NULL for none */
-    size_t offset;                   /* in struct api_link_state */
+    const char *name, *help, *label; /* `label` is an additional label, or NULL. */
+    size_t offset;                   /* the counter's offset in struct api_link_state */
 } link_metrics[] = {
 #define FIELD(field) offsetof(struct api_link_state, field)
     {"sever_link_units_total", "Packets, datagrams and stream chunks delivered.", NULL,
@@ -122,7 +122,7 @@ static bool has_activity(const struct api_link_state *state)
     return memcmp(state, &nothing, sizeof(nothing)) != 0;
 }
 
-/* Caller frees. */
+/* The caller frees the result. */
 static struct reported_link *read_links(const struct api_backend *backend,
                                         const struct ruleset *ruleset, size_t *count)
 {
@@ -164,11 +164,11 @@ static void report_links(struct text *page, const struct api_backend *backend,
 
 struct reported_route {
     const struct ruleset_route *route;
-    char listen[ADDRESS_TEXT_MAX]; /* "" when it does not */
+    char listen[ADDRESS_TEXT_MAX]; /* the bound address, or "" */
     struct api_route_state state;
 };
 
-/* Caller frees. */
+/* The caller frees the result. */
 static struct reported_route *read_routes(const struct api_backend *backend,
                                           const struct ruleset *ruleset)
 {
@@ -182,11 +182,10 @@ static struct reported_route *read_routes(const struct api_backend *backend,
     return routes;
 }
 
-/* What becomes of a route's bytes. */
 static const struct byte_metric {
     const char *name, *help;
-    size_t offset; /* in struct api_route_state, two directions */
-    bool streams;  /* is not counted of datagrams */
+    size_t offset; /* the offset of the pair of counters in struct api_route_state */
+    bool streams;  /* Only stream routes have this metric. */
 } byte_metrics[] = {
     {"received", "Bytes received from peers.", offsetof(struct api_route_state, received_bytes),
      false},
@@ -196,7 +195,8 @@ static const struct byte_metric {
      offsetof(struct api_route_state, dropped_bytes), true},
 };
 
-/* One family. proxies: with Toxiproxy's names and labels, and of streams only. */
+/* Writes one metric family. With `proxies`, it uses Toxiproxy's names and labels, and covers only
+ * TCP routes. */
 static void report_bytes(struct text *page, const struct reported_route *routes, size_t count,
                          const struct byte_metric *metric, bool proxies)
 {
@@ -244,7 +244,8 @@ static void report_route_connections(struct text *page, const struct reported_ro
     }
 }
 
-static void report_untold(struct text *page, const struct reported_route *routes, size_t count)
+static void report_suppressed_replies(struct text *page, const struct reported_route *routes,
+                                      size_t count)
 {
     static const char name[] = "sever_route_untold_total";
     head(page, name, "counter",
@@ -279,7 +280,7 @@ static void report_routes(struct text *page, const struct api *api, const struct
     for (size_t i = 0; i < sizeof(byte_metrics) / sizeof(byte_metrics[0]); i++)
         report_bytes(page, routes, ruleset->route_count, &byte_metrics[i], false);
     report_route_connections(page, routes, ruleset->route_count);
-    report_untold(page, routes, ruleset->route_count);
+    report_suppressed_replies(page, routes, ruleset->route_count);
     if (api->options.proxy_metrics) {
         report_bytes(page, routes, ruleset->route_count, &byte_metrics[0], true);
         report_bytes(page, routes, ruleset->route_count, &byte_metrics[1], true);

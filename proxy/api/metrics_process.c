@@ -19,8 +19,8 @@ static void write_metric(struct text *page, const char *name, const char *type, 
                 name, type, name, value == (double)(uint64_t)value ? 0 : 2, value);
 }
 
-/* Field `index` of /proc/self/stat, counted from the one after the program's name, which may have
- * anything in it. */
+/* Returns a field of /proc/self/stat. Counting starts after the program's name, which may contain
+ * any character. */
 static uint64_t stat_field(const char *stat, unsigned index)
 {
     const char *at = strrchr(stat, ')');
@@ -29,7 +29,7 @@ static uint64_t stat_field(const char *stat, unsigned index)
     return at ? strtoull(at + 1, NULL, 10) : 0;
 }
 
-/* When the machine started, seconds since 1970; 0 when unknown. */
+/* Returns the boot time in seconds since 1970, or 0 if it is unknown. */
 static double boot_time(void)
 {
     char line[256];
@@ -51,7 +51,7 @@ static unsigned count_descriptors(void)
         count++;
     if (directory)
         closedir(directory);
-    return count > 3 ? count - 3 : 0; /* ".", "..", and the directory's own */
+    return count > 3 ? count - 3 : 0; /* Exclude ".", ".." and the directory's descriptor. */
 }
 
 static void report_descriptors(struct text *page)

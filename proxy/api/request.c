@@ -39,22 +39,21 @@
 
 enum { ALLOW_MAX = 128, LARGE_BYTES = 1 << 20 };
 
-/* Success, or an HTTP status for the error. */
 struct outcome {
     unsigned status;
-    char allow[ALLOW_MAX]; /* for 405 */
+    char allow[ALLOW_MAX]; /* the Allow header of a 405 response */
 };
 
 struct api_request {
     struct api_call call;
     const struct api_path *path;
     bool for_toxiproxy;
-    struct toxiproxy_request toxiproxy; /* then, instead of path */
-    const struct web_ui_file *file;     /* instead of both */
+    struct toxiproxy_request toxiproxy; /* This replaces `path` if for_toxiproxy is set. */
+    const struct web_ui_file *file;     /* the requested file of the web UI, or NULL */
     struct text body;
     struct outcome outcome;
     struct error error;
-    int code; /* negative: it is refused, whatever else comes */
+    int code; /* 0, or the negative errno with which the request will be refused */
 };
 
 static const char *header_of(struct MHD_Connection *connection, const char *name)
@@ -62,8 +61,8 @@ static const char *header_of(struct MHD_Connection *connection, const char *name
     return MHD_lookup_connection_value(connection, MHD_HEADER_KIND, name);
 }
 
-/* Whether it comes from a browser: then it may come from a page. */
-static bool is_browsed(struct MHD_Connection *connection)
+/* A request from a browser may have been sent by any web page. */
+static bool is_from_browser(struct MHD_Connection *connection)
 {
     const char *agent = header_of(connection, MHD_HTTP_HEADER_USER_AGENT);
     return header_of(connection, MHD_HTTP_HEADER_ORIGIN) ||
@@ -81,7 +80,8 @@ static int check_host(const struct api_server *server, struct MHD_Connection *co
         return error_set_at(
             error, -EPERM, "Host",
             "the API accepts only requests addressed to localhost, 127.0.0.0/8 or [::1]");
-    if (api->options.any_host && is_browsed(connection) && (!host || !api_host_is_address(host)))
+    if (api->options.any_host && is_from_browser(connection) &&
+        (!host || !api_host_is_address(host)))
         return error_set_at(error, -EPERM, "Host",
                             "without a token, a browser must address the API by an IP address");
     return 0;
@@ -154,8 +154,8 @@ static int check_if_match(struct api_call *call, struct error *error)
 }
 
 struct query_check {
-    const struct api_query *allowed; /* NULL: none */
-    unsigned seen;                   /* bit i: allowed[i] */
+    const struct api_query *allowed; /* the allowed keys, or NULL */
+    unsigned seen;                   /* Bit i is set once allowed[i] has occurred. */
     struct error *error;
     int code;
 };
@@ -214,21 +214,21 @@ static bool wants_body(const struct api_request *request)
            strcmp(request->path->method, "DELETE") != 0;
 }
 
-/* What the headers decide. 0 or a negative errno. */
+/* Runs the checks that do not need the body. Returns 0 or a negative errno. */
 static int check_headers(struct api_request *request, const struct api_server *server,
                          const char *url, const char *method)
 {
     struct api_call *call = &request->call;
     struct error *error = &request->error;
     request->for_toxiproxy = toxiproxy_has(url);
-    request->file = is_browsed(call->connection) ? web_ui_find(method, url) : NULL;
+    request->file = is_from_browser(call->connection) ? web_ui_find(method, url) : NULL;
     int code = check_host(server, call->connection, error);
     if (code == 0)
         code = check_origin(call->connection, error);
     if (code == 0 && !request->file)
         code = check_token(server, call->connection, error);
     if (code == 0)
-        code = api_check_place(call, error);
+        code = api_check_namespace(call, error);
     if (code < 0 || request->file)
         return code;
     if (request->for_toxiproxy) {
@@ -275,7 +275,7 @@ static void take_body(struct api_request *request, const char *bytes, size_t len
 }
 
 /* Does all the work between the last byte of a request and the first byte of its response. */
-static int decide(struct api_request *request)
+static int run_handler(struct api_request *request)
 {
     struct api_call *call = &request->call;
     struct error *error = &request->error;
@@ -316,7 +316,7 @@ static unsigned status_of(int code)
         return MHD_HTTP_CONTENT_TOO_LARGE;
     case EBUSY:
         return MHD_HTTP_SERVICE_UNAVAILABLE;
-    case EINVAL: /* and what binding an address ends with */
+    case EINVAL: /* Most of the following errors come from binding an address. */
     case E2BIG:
     case EADDRINUSE:
     case EADDRNOTAVAIL:
@@ -337,12 +337,12 @@ static json_t *encode_error(const struct error *error)
                      "place", api_json_text(error->place), "code", name ? name : "EIO");
 }
 
-/* Creates the response from call->text, which it takes over, or else from call->answer. */
+/* Creates the response from call->text, which it takes over, or else from call->result. */
 static struct MHD_Response *create_json_response(struct api_call *call)
 {
     struct text *text = &call->text;
-    if (text->length == 0 && call->answer) {
-        text->data = memory_must(json_dumps(call->answer, WIRE_DUMP_FLAGS));
+    if (text->length == 0 && call->result) {
+        text->data = memory_must(json_dumps(call->result, WIRE_DUMP_FLAGS));
         text->length = strlen(text->data);
     }
     if (text->length == 0)
@@ -384,7 +384,7 @@ static enum MHD_Result respond_toxiproxy(struct api_request *request)
     return send_response(&request->call, status, response);
 }
 
-static enum MHD_Result send_answer(struct api_call *call, const struct outcome *outcome)
+static enum MHD_Result send_outcome(struct api_call *call, const struct outcome *outcome)
 {
     char etag[32];
     struct MHD_Response *response = call->response;
@@ -399,23 +399,23 @@ static enum MHD_Result send_answer(struct api_call *call, const struct outcome *
     return send_response(call, outcome->status, response);
 }
 
-static enum MHD_Result answer(struct api_request *request)
+static enum MHD_Result respond_native(struct api_request *request)
 {
     struct api_call *call = &request->call;
-    int code = decide(request);
+    int code = run_handler(request);
     if (code == API_LATER)
         return MHD_YES;
     if (code < 0) {
-        json_decref(call->answer);
-        call->answer = encode_error(&request->error);
+        json_decref(call->result);
+        call->result = encode_error(&request->error);
         request->outcome.status = status_of(code);
     } else {
         request->outcome.status = (unsigned)code;
     }
-    enum MHD_Result result = send_answer(call, &request->outcome);
-    json_decref(call->answer);
+    enum MHD_Result result = send_outcome(call, &request->outcome);
+    json_decref(call->result);
     json_decref(call->body);
-    call->answer = call->body = NULL;
+    call->result = call->body = NULL;
     return result;
 }
 
@@ -439,7 +439,7 @@ enum MHD_Result api_handle_request(void *context, struct MHD_Connection *connect
         api_set_deadline(connection, server->api->now_ns + REQUEST_NS);
         if (request->file && request->code == 0)
             return send_response(&request->call, MHD_HTTP_OK, web_ui_respond(request->file));
-        return request->for_toxiproxy ? respond_toxiproxy(request) : answer(request);
+        return request->for_toxiproxy ? respond_toxiproxy(request) : respond_native(request);
     }
     take_body(request, upload_data, *upload_data_size);
     *upload_data_size = 0;
@@ -462,6 +462,6 @@ void api_complete_request(void *context, struct MHD_Connection *connection, void
     free(request);
     *request_context = NULL;
     if (server->api->was_large)
-        malloc_trim(0); /* the machine is the cluster's, too */
+        malloc_trim(0); /* Return the memory, which the system under test may need. */
     server->api->was_large = false;
 }

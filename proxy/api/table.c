@@ -17,9 +17,9 @@ static const struct api_query query_link[] = {{"link", "n1->n2"}, {NULL, NULL}},
                                                  {"snaplen", "96"},
                                                  {NULL, NULL}};
 
-static const struct api_need changing = {"changing a lab", API_ABOUT_LAB},
-                             watching = {"inspecting a lab's traffic", API_ABOUT_PACKETS},
-                             adopting = {"adopting containers", API_ABOUT_ADOPTED};
+static const struct api_need changing = {"changing a lab", API_SCOPE_LAB},
+                             watching = {"inspecting a lab's traffic", API_SCOPE_PACKETS},
+                             adopting = {"adopting containers", API_SCOPE_ADOPTED};
 
 const struct api_path api_paths[] = {
     {"GET", "/v1/status", api_get_status, NULL, NULL},
@@ -80,7 +80,7 @@ struct segments {
     size_t count; /* SEGMENTS_MAX when there are that many or more */
 };
 
-/* "/v1/nodes" -> v1, nodes. A trailing slash makes an empty last segment. */
+/* Splits "/v1/nodes" into "v1" and "nodes". A trailing slash adds an empty segment. */
 static struct segments split(const char *path)
 {
     struct segments segments = {0};
@@ -118,7 +118,7 @@ static bool matches(const struct segments *path, const struct segments *pattern,
     return true;
 }
 
-/* Is a segment longer than any name, so that it is no use to look further? */
+/* Returns whether a segment is longer than any valid name. */
 static bool too_long(const struct segments *path)
 {
     char decoded[API_SEGMENT_MAX];
@@ -138,7 +138,7 @@ static const char *methods_of(const struct api_path *path)
     return head ? "GET, HEAD" : path->method;
 }
 
-/* How much has to change for path to match pattern. */
+/* Returns the edit distance between a path and a pattern. */
 static unsigned cost_of(const struct segments *path, const struct segments *pattern)
 {
     size_t common = path->count < pattern->count ? path->count : pattern->count;
@@ -161,7 +161,7 @@ static const char *closest_to(const char *path)
         path = with_version;
     }
     struct segments segments = split(path);
-    if (segments.count == SEGMENTS_MAX) /* ignore what is beyond the longest pattern */
+    if (segments.count == SEGMENTS_MAX) /* Ignore segments beyond the longest pattern. */
         segments.count--;
     for (size_t i = 0; i < api_path_count; i++) {
         struct segments pattern = split(api_paths[i].pattern);

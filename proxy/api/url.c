@@ -46,7 +46,7 @@ static bool is_port(const char *text)
     return text[0] == '\0' || (text[0] == ':' && text[1 + strspn(text + 1, "0123456789")] == '\0');
 }
 
-/* The host in front of the port, without brackets. False when it is malformed. */
+/* Extracts the host without its port and brackets. Returns false if it is malformed. */
 static bool read_host(const char *host, char name[HOST_MAX], bool *v6)
 {
     *v6 = host[0] == '[';

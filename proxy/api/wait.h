@@ -12,17 +12,17 @@
 
 struct api;
 
-/* The first member of what its owner keeps for the request, which is freed with the request; until
- * it is over the request stays. Zero-initialise. */
+/* This is the first member of a handler's per-request state, which starts zeroed and is freed with
+ * the request. The request stays alive until the wait is over. */
 struct api_wait {
-    struct api_wait *next; /* for its owner */
+    struct api_wait *next; /* the link in the owner's queue */
     struct MHD_Connection *connection;
     bool over, suspended;
 };
 
 /* The handler calls this. It returns false if the work is done and the handler may respond. */
 bool api_wait_begin(struct api_wait *wait);
-/* Also before it has begun to wait. */
+/* Resumes the request. This may be called before api_wait_begin. */
 void api_wait_end(struct api *api, struct api_wait *wait);
 
 #endif

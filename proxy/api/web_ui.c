@@ -18,8 +18,7 @@ static const struct web_ui_file {
     {"/page.css", "text/css; charset=utf-8", web_ui_style},
 };
 
-/* Names that others chose can't run as a script, and no other page can put this one under a
- * visitor's mouse. */
+/* This policy prevents script injection through user-chosen names, and clickjacking. */
 static const char policy[] = "default-src 'none'; script-src 'self'; style-src 'self'; "
                              "connect-src 'self'; img-src data:; base-uri 'none'; "
                              "form-action 'none'; frame-ancestors 'none'";

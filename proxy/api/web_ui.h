@@ -7,7 +7,7 @@
 
 struct web_ui_file;
 
-/* NULL: the request is not for one of them. */
+/* Returns NULL if the request is not for a file of the web UI. */
 const struct web_ui_file *web_ui_find(const char *method, const char *url);
 struct MHD_Response *web_ui_respond(const struct web_ui_file *file);
 

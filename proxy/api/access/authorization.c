@@ -14,7 +14,7 @@ static int base64_value(char c)
     return found ? (int)(found - digits) : -1;
 }
 
-/* RFC 4648, padded or not. False for what is none or does not fit. */
+/* Decodes base64 (RFC 4648), padded or not. Returns false if it is invalid or does not fit. */
 static bool decode_base64(const char *text, char *buffer, size_t size)
 {
     size_t length = strcspn(text, "="), used = 0;

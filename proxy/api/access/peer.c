@@ -92,6 +92,6 @@ static uint64_t namespace_of(int fd)
 
 bool api_peer_is_elsewhere(int fd, int listener)
 {
-    /* an accepted unix socket has the namespace of the one that connected */
+    /* An accepted Unix socket belongs to the network namespace of the connecting socket. */
     return namespace_of(fd) != namespace_of(listener);
 }

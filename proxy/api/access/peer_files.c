@@ -28,7 +28,7 @@ static void format_end(const struct address *address, bool ipv6, char text[END_M
     snprintf(text + length, (size_t)(END_MAX - length), ":%04X", address_port(address));
 }
 
-/* 0 when there is no such socket, or its process has closed it. */
+/* Returns 0 if there is no such socket, or if its process has closed it. */
 static unsigned long find_inode(const struct address *own, const struct address *peer, bool ipv6,
                                 uid_t *owner)
 {
@@ -47,7 +47,7 @@ static unsigned long find_inode(const struct address *own, const struct address 
     return inode;
 }
 
-/* The name behind the last slash of what a link in /proc leads to; "" for none. */
+/* Returns the base name of a symbolic link's target, or "" if the link cannot be read. */
 static const char *read_name(const char *path, char target[PATH_MAX])
 {
     ssize_t length = readlink(path, target, PATH_MAX - 1);
@@ -71,7 +71,7 @@ static bool has_open(const char *process, const char *name)
     return found;
 }
 
-/* Whether somebody has the socket, and no severd. */
+/* Returns whether some process has the socket open and no severd does. */
 static bool is_direct(unsigned long inode)
 {
     char name[32], path[PATH_MAX], target[PATH_MAX], own[PATH_MAX];

@@ -31,7 +31,7 @@ static bool lab_is_up(const struct api_call *call)
     return status.cut_lab != NULL;
 }
 
-int api_check_place(const struct api_call *call, struct error *error)
+int api_check_namespace(const struct api_call *call, struct error *error)
 {
     if (!call->server->unix_socket ||
         !api_peer_is_elsewhere(socket_of(call), call->server->listener) || has_token(call) ||
@@ -49,7 +49,7 @@ static enum api_peer peer_of(const struct api_call *call, uid_t *user)
                                                              : api_peer_of(socket_of(call), user);
 }
 
-/* peer: not the own user. */
+/* Explains how a caller other than severd's user can get permission, and returns -EPERM. */
 static int refuse(enum api_peer peer, const char *place, const char *what, bool only_adopted,
                   struct error *error)
 {
@@ -84,8 +84,8 @@ int api_check_permissions(const struct api_call *call, const struct api_need *ne
     enum api_peer peer = peer_of(call, &user);
     if (peer == API_PEER_OWN)
         return 0;
-    bool only_adopted = need->about == API_ABOUT_ADOPTED ||
-                        (need->about == API_ABOUT_PACKETS && has_adopted(call) && !lab_is_up(call));
+    bool only_adopted = need->scope == API_SCOPE_ADOPTED ||
+                        (need->scope == API_SCOPE_PACKETS && has_adopted(call) && !lab_is_up(call));
     if (only_adopted && may_adopt(call, peer, user))
         return 0;
     return refuse(peer, "", need->what, only_adopted, error);

@@ -14,14 +14,14 @@
 struct api_call;
 
 struct api_need {
-    const char *what; /* "labs are changed" */
-    enum { API_ABOUT_LAB, API_ABOUT_ADOPTED, API_ABOUT_PACKETS /* of both */ } about;
+    const char *what; /* the operation, such as "changing a lab" */
+    enum { API_SCOPE_LAB, API_SCOPE_ADOPTED, API_SCOPE_PACKETS /* a lab or adopted nodes */ } scope;
 };
 
-/* 0 unless a node of the lab asks, over a unix socket, for over TCP it reaches nothing here: it
- * must not lift its own cut. So nobody in another network namespace is served without a token while
- * there is a lab. -EPERM. */
-int api_check_place(const struct api_call *call, struct error *error);
+/* Keeps a lab node from healing its own partition. While a lab is up, returns -EPERM for a request
+ * without the token that comes over a Unix socket from another network namespace. Nodes cannot
+ * reach the API over TCP. */
+int api_check_namespace(const struct api_call *call, struct error *error);
 /* Returns 0 if the caller has these permissions, and otherwise -EPERM with advice. */
 int api_check_permissions(const struct api_call *call, const struct api_need *need,
                           struct error *error);

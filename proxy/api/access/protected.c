@@ -55,7 +55,7 @@ static bool differ(json_t *old, json_t *next, const char *const *free_keys, char
 
 /* --- routes and clocks --- */
 
-/* Below it, ports are for those who have a right to them. */
+/* Returns the lowest port that can be bound without privileges. */
 static unsigned first_free_port(void)
 {
     char text[16];
@@ -125,7 +125,7 @@ const char *protected_find_privileged(const struct api_call *call, const struct 
 
 /* --- the nodes of a lab, and adopted nodes --- */
 
-/* One of the two groups of nodes, and the change that is being examined. */
+/* Holds one group of protected nodes and the change that is being examined. */
 struct guarded {
     const struct api_call *call;
     const struct ruleset *current, *next;
@@ -168,7 +168,7 @@ static bool found_at(const struct guarded *guarded, const char *array, size_t in
     return true;
 }
 
-/* The backend refuses the removal of such a node, whoever asks. */
+/* Removals are not checked here, because the backend refuses them for every caller. */
 static bool changes_node(const struct guarded *guarded)
 {
     for (size_t i = 0; i < guarded->next->node_count; i++) {
@@ -196,7 +196,7 @@ static bool changes_route(const struct guarded *guarded)
     return false;
 }
 
-/* A request that restarts the duration brings an end of its own. */
+/* A request that restarts the duration sets a new expiry time. */
 static bool is_renewed(const struct ruleset_span *old, const struct ruleset_span *span)
 {
     return span->ends_ns && span->ends_ns != old->ends_ns;

@@ -11,13 +11,13 @@
 
 struct api_call;
 
-/* Changes that rely on the permissions of severd's user: privileged routes, and clocks. */
+/* Finds changes that use the permissions of severd's user: privileged routes and clocks. */
 const char *protected_find_privileged(const struct api_call *call, const struct ruleset *next,
                                       char place[ERROR_PLACE_MAX]);
-/* Changes that affect the nodes of the lab. */
+/* Finds changes that affect the nodes of the lab. */
 const char *protected_find_in_lab(const struct api_call *call, const struct ruleset *next,
                                   char place[ERROR_PLACE_MAX]);
-/* Changes that affect adopted nodes. */
+/* Finds changes that affect adopted nodes. */
 const char *protected_find_in_adopted(const struct api_call *call, const struct ruleset *next,
                                       char place[ERROR_PLACE_MAX]);
 

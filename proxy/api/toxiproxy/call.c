@@ -20,7 +20,7 @@ const struct ruleset_route *toxiproxy_find_proxy(struct toxiproxy_call *call)
     return NULL;
 }
 
-/* "listen tcp 127.0.0.1:80: bind: address already in use", as clients know it. */
+/* Uses Toxiproxy's wording, as in "listen tcp 127.0.0.1:80: bind: address already in use". */
 static void reword_bind_error(struct toxiproxy_call *call, const char *listen)
 {
     char why[64];
@@ -35,7 +35,8 @@ unsigned toxiproxy_refuse_change(struct toxiproxy_call *call, const struct rules
 {
     size_t index;
     int end = 0;
-    if (code == -EPERM) /* of whoever asks: what the kernel refuses to severd is another code */
+    /* The caller lacks permission. api_apply maps the kernel's EPERM to another code. */
+    if (code == -EPERM)
         return MHD_HTTP_FORBIDDEN;
     bool listen = sscanf(call->error.place, "routes[%zu].listen%n", &index, &end) == 1 && end > 0 &&
                   index < next->route_count;

@@ -11,13 +11,15 @@
 
 #define TOXIPROXY_BAD_BODY "bad request body: "
 
-/* The value of a key, in any case; the exact one goes before others, of which the last counts. NULL
- * when it is absent or null. Borrowed. */
+/* Returns the borrowed value of a key, or NULL if it is absent or null. An exact match is
+ * preferred, and otherwise the last case-insensitive match counts. */
 json_t *toxiproxy_field(const json_t *object, const char *key);
-/* A text that fits, into `text`, which stays as it is when the field is absent. */
+/* Copies a string into `text`, which is unchanged if the field is absent. Fails if it is too
+ * long. */
 int toxiproxy_read_text(const json_t *object, const char *key, char *text, size_t size,
                         struct error *error);
-/* -EINVAL: "bad request body: KEY: expected WANTED, not ..."; key: "" for the body itself. */
+/* Returns -EINVAL with "bad request body: KEY: expected WANTED, not ...". An empty key means the
+ * whole body. */
 int toxiproxy_wrong_type(const json_t *json, const char *key, const char *wanted,
                          struct error *error);
 /* Appends one line to `warnings` for each key of the object that is not in `known`, in any case.

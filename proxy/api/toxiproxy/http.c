@@ -18,7 +18,7 @@ enum { SEGMENTS_MAX = 5, REQUEST_ID_SIZE = 21, UNDECIDED = 0 };
 #define TEXT_PLAIN "text/plain; charset=utf-8"
 
 struct toxiproxy_path {
-    const char *method, *pattern; /* in the pattern, {} is a name */
+    const char *method, *pattern; /* In the pattern, {} matches a name. */
     toxiproxy_handler handler;
 };
 
@@ -66,8 +66,7 @@ bool toxiproxy_has(const char *path)
     return first.length != 2 || strncmp(first.start, "v1", 2) != 0;
 }
 
-/* Without empty segments, "." and "..": what path becomes, with its slash at the end if it has one.
- */
+/* Normalizes a path by resolving empty segments, "." and "..". A trailing slash is kept. */
 static void clean_path(const char *path, struct text *clean)
 {
     const char *at = path[0] == '/' ? path : "/";
@@ -89,7 +88,7 @@ static void clean_path(const char *path, struct text *clean)
         text_append(clean, "/");
 }
 
-/* name: "proxy" or "toxic", the first and second {}. */
+/* Stores the first {} of the pattern in request->proxy, and the second in request->toxic. */
 static bool matches(const char *path, const char *pattern, struct toxiproxy_request *request)
 {
     char *names[] = {request->proxy, request->toxic};
@@ -133,7 +132,7 @@ void toxiproxy_check(struct toxiproxy_request *request, struct MHD_Connection *c
         if (strcmp(paths[i].method, method) != 0)
             continue;
         request->path = &paths[i];
-        /* What Prometheus reads, people may too. */
+        /* Browsers may read the metrics. */
         bool refused = is_browser(connection) && paths[i].handler != metrics_get;
         request->status = refused ? MHD_HTTP_FORBIDDEN : UNDECIDED;
         return;
@@ -149,7 +148,7 @@ bool toxiproxy_wants_body(const struct toxiproxy_request *request)
 
 /* --- responses --- */
 
-/* Twenty characters that no other request has, in the form that clients log. */
+/* Generates a unique request ID of twenty characters, in Toxiproxy's format. */
 static void format_request_id(struct api *api, char id[REQUEST_ID_SIZE])
 {
     static const char digits[] = "0123456789abcdefghijklmnopqrstuv";
@@ -195,7 +194,7 @@ struct MHD_Response *toxiproxy_refuse(struct toxiproxy_request *request, unsigne
     return create_error(status, message);
 }
 
-/* What was decided without a handler. */
+/* Creates the response to a request that reaches no handler. */
 static struct MHD_Response *respond_at_once(const struct toxiproxy_request *request)
 {
     static const char not_found[] = "404 page not found\n", refused[] = "User agent not allowed\n";
@@ -227,13 +226,13 @@ static struct MHD_Response *run_handler(const struct toxiproxy_request *request,
     *status = request->path->handler(&own);
     if (own.page_type)
         response = create_response(text_get(&own.page), own.page.length, own.page_type);
-    else if (own.answer)
-        response = create_json_response(own.answer, "", "application/json");
+    else if (own.result)
+        response = create_json_response(own.result, "", "application/json");
     else if (*status >= MHD_HTTP_BAD_REQUEST)
         response = create_error(*status, own.error.message);
     else
         response = create_response("", 0, NULL);
-    json_decref(own.answer);
+    json_decref(own.result);
     text_free(&own.page);
     return response;
 }

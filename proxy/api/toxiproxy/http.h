@@ -5,14 +5,14 @@
 #include "proxy/api/internal.h"
 #include "proxy/base/text.h"
 
-/* What a handler has, and what it leaves. */
+/* Holds a handler's input and output. */
 struct toxiproxy_call {
     struct api_call *call;
-    const char *proxy, *toxic; /* of the path, decoded; "" where it has none */
+    const char *proxy, *toxic; /* the decoded names from the path, or "" */
     const char *body;
     size_t body_length;
-    json_t *answer;   /* a new reference; NULL for none */
-    struct text page; /* instead of answer */
+    json_t *result;   /* the response body as a new reference, or NULL */
+    struct text page; /* If page_type is set, this text is the response body instead. */
     const char *page_type;
     struct error error; /* Its message is the body of an error response. */
 };
@@ -22,7 +22,7 @@ typedef unsigned (*toxiproxy_handler)(struct toxiproxy_call *call);
 
 struct toxiproxy_path;
 
-/* What the headers decide. */
+/* Holds the result of routing a request, before its body is read. */
 struct toxiproxy_request {
     const struct toxiproxy_path *path; /* If this is NULL, `status` is the response. */
     unsigned status;
@@ -30,7 +30,7 @@ struct toxiproxy_request {
     struct text location; /* This target of a 301 is freed with the response. */
 };
 
-/* Whether a path of this server is not the native API's. */
+/* Returns whether the path is outside /v1, and so belongs to the Toxiproxy API. */
 bool toxiproxy_has(const char *path);
 /* Finds the path, and refuses browsers. */
 void toxiproxy_check(struct toxiproxy_request *request, struct MHD_Connection *connection,
@@ -43,14 +43,14 @@ struct MHD_Response *toxiproxy_respond(struct toxiproxy_request *request, struct
 struct MHD_Response *toxiproxy_refuse(struct toxiproxy_request *request, unsigned status,
                                       const char *message);
 
-/* For handlers. */
+/* The handlers share the next three functions. */
 
-/* The JSON of the body, a new reference, or NULL with call->error. */
+/* Parses the body. Returns a new reference, or NULL with call->error. */
 json_t *toxiproxy_body(struct toxiproxy_call *call);
-/* The route of the path when it is a proxy, else NULL with call->error. */
+/* Returns the TCP route that the path names, or NULL with call->error. */
 const struct ruleset_route *toxiproxy_find_proxy(struct toxiproxy_call *call);
-/* The status for a change that failed with this code and call->error, whose message becomes what
- * clients know. next: what was asked for. */
+/* Returns the HTTP status for a failure to apply `next`, and rewords call->error as Toxiproxy's
+ * clients expect. */
 unsigned toxiproxy_refuse_change(struct toxiproxy_call *call, const struct ruleset *next, int code);
 
 unsigned toxiproxy_list_proxies(struct toxiproxy_call *call);

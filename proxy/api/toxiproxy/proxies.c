@@ -17,9 +17,9 @@
 #include "proxy/base/address.h"
 #include "proxy/base/text.h"
 
-/* --- telling --- */
+/* --- reading --- */
 
-/* Where it listens: the address that it is bound to, else what is written. */
+/* Returns the route's bound address, or its configured address if it is not listening. */
 static const char *listen_of(const struct toxiproxy_call *call, const struct ruleset_route *route,
                              char *buffer)
 {
@@ -28,7 +28,7 @@ static const char *listen_of(const struct toxiproxy_call *call, const struct rul
     return bound[0] ? bound : route->listen;
 }
 
-/* toxics: taken over. */
+/* Takes ownership of `toxics`. */
 static json_t *encode(const struct toxiproxy_call *call, const struct ruleset_route *route,
                       json_t *toxics)
 {
@@ -51,7 +51,7 @@ static int compare_names(const void *a, const void *b)
     return strcmp((*one)->name, (*other)->name);
 }
 
-/* All of them by name. Caller frees. */
+/* Returns all TCP routes, sorted by name. The caller frees the array. */
 static const struct ruleset_route **sort_proxies(const struct ruleset *ruleset, size_t *count)
 {
     const struct ruleset_route **sorted =
@@ -69,10 +69,10 @@ unsigned toxiproxy_list_proxies(struct toxiproxy_call *call)
     size_t count;
     const struct ruleset *ruleset = api_current(call->call);
     const struct ruleset_route **sorted = sort_proxies(ruleset, &count);
-    call->answer = json_object();
+    call->result = json_object();
     for (size_t i = 0; i < count; i++)
-        json_object_set_new(call->answer, sorted[i]->name, encode(call, sorted[i], json_array()));
-    toxiproxy_add_toxics(ruleset, call->answer);
+        json_object_set_new(call->result, sorted[i]->name, encode(call, sorted[i], json_array()));
+    toxiproxy_add_toxics(ruleset, call->result);
     free(sorted);
     return MHD_HTTP_OK;
 }
@@ -81,11 +81,10 @@ unsigned toxiproxy_get_proxy(struct toxiproxy_call *call)
 {
     if (!toxiproxy_find_proxy(call))
         return MHD_HTTP_NOT_FOUND;
-    call->answer = encode_named(call, call->proxy);
+    call->result = encode_named(call, call->proxy);
     return MHD_HTTP_OK;
 }
 
-/* Whether it listens there already. */
 static bool listens_at(const struct toxiproxy_call *call, const struct ruleset_route *route,
                        const char *listen)
 {
@@ -95,11 +94,11 @@ static bool listens_at(const struct toxiproxy_call *call, const struct ruleset_r
 
 /* --- changing --- */
 
-/* A change of one route, which is in next, or of several. */
+/* Holds a pending change of one or more routes. */
 struct change {
     struct ruleset next;
-    struct ruleset_route *route; /* the one in hand */
-    bool any;                    /* something has been put into it */
+    struct ruleset_route *route; /* the route of `next` that is being edited */
+    bool any;                    /* whether anything has changed */
 };
 
 static void begin(const struct toxiproxy_call *call, const char *name, struct change *change)
@@ -109,7 +108,7 @@ static void begin(const struct toxiproxy_call *call, const char *name, struct ch
     change->route = ruleset_find_route(&change->next, name);
 }
 
-/* Puts listen (normalized) into the change, as numbers where it will be bound. */
+/* Sets the normalized listening address. For an enabled route, a host name is resolved first. */
 static void set_listen(struct change *change, const char *listen)
 {
     char text[ADDRESS_TEXT_MAX];
@@ -128,16 +127,16 @@ static void remove_faults_on(struct ruleset *ruleset, const char *route)
     ruleset->fault_count = kept;
 }
 
-/* Writes the addresses on which these routes really listen into the ruleset, which cannot fail.
- * `places` holds the routes' indexes in the active ruleset. */
-static void pin_listens(struct toxiproxy_call *call, const size_t *places, size_t count)
+/* Writes the bound addresses of these routes into the ruleset, which cannot fail. `indexes` refers
+ * to the routes of the active ruleset. */
+static void pin_listens(struct toxiproxy_call *call, const size_t *indexes, size_t count)
 {
     struct ruleset pinned;
     struct error error;
     bool any = false;
     ruleset_copy(&pinned, api_current(call->call));
     for (size_t i = 0; i < count; i++) {
-        struct ruleset_route *route = &pinned.routes[places[i]];
+        struct ruleset_route *route = &pinned.routes[indexes[i]];
         char buffer[ADDRESS_TEXT_MAX];
         const char *listen = listen_of(call, route, buffer);
         if (strcmp(listen, route->listen) == 0)
@@ -150,8 +149,8 @@ static void pin_listens(struct toxiproxy_call *call, const size_t *places, size_
     ruleset_free(&pinned);
 }
 
-/* Whether the change may have failed only because the proxy's own socket is in its way: the same
- * port of every address, now or then. */
+/* Returns whether the new address may conflict only with the proxy's old socket. That happens if
+ * the ports are equal and either address is a wildcard. */
 static bool is_own_conflict(const struct toxiproxy_call *call, const struct change *change,
                             int code)
 {
@@ -166,8 +165,7 @@ static bool is_own_conflict(const struct toxiproxy_call *call, const struct chan
            (address_is_any(&now) || address_is_any(&then));
 }
 
-/* Closes the old socket first; when the new address can't be had all the same, it listens on the
- * old one again. */
+/* Closes the old socket first. If the new address still cannot be bound, restores the old one. */
 static int apply_after_closing(struct toxiproxy_call *call, const struct change *change)
 {
     struct change closed, before;
@@ -189,13 +187,13 @@ static int apply(struct toxiproxy_call *call, struct change *change)
     int code = api_apply(call->call, &change->next, &call->error);
     if (is_own_conflict(call, change, code))
         code = apply_after_closing(call, change);
-    size_t place = (size_t)(change->route - change->next.routes);
+    size_t index = (size_t)(change->route - change->next.routes);
     if (code == 0)
-        pin_listens(call, &place, 1);
+        pin_listens(call, &index, 1);
     return code;
 }
 
-/* apply, and the status of what came of it. */
+/* Applies and frees the change, and returns the HTTP status. */
 static unsigned finish(struct toxiproxy_call *call, struct change *change, unsigned success)
 {
     int code = apply(call, change);
@@ -206,7 +204,7 @@ static unsigned finish(struct toxiproxy_call *call, struct change *change, unsig
 
 /* --- one proxy --- */
 
-/* Puts a new one into the change. */
+/* Adds a new proxy to the change. */
 static int put_new(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy,
                    struct change *change)
 {
@@ -220,7 +218,6 @@ static int put_new(struct toxiproxy_call *call, const struct toxiproxy_proxy *pr
     return 0;
 }
 
-/* Stores a new one. */
 static unsigned create(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy)
 {
     struct change change;
@@ -247,7 +244,7 @@ unsigned toxiproxy_add_proxy(struct toxiproxy_call *call)
         return MHD_HTTP_BAD_REQUEST;
     unsigned status = create(call, &proxy);
     if (status == MHD_HTTP_CREATED)
-        call->answer = encode_named(call, proxy.name);
+        call->result = encode_named(call, proxy.name);
     return status;
 }
 
@@ -257,7 +254,7 @@ static bool is_same(const struct ruleset_route *a, const struct ruleset_route *b
            a->enabled == b->enabled;
 }
 
-/* Makes change->route, an existing proxy, what `proxy` says; fresh: without its toxics. */
+/* Updates the existing change->route to match `proxy`. With `fresh`, also removes its toxics. */
 static int put_changed(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy, bool fresh,
                        struct change *change)
 {
@@ -270,7 +267,7 @@ static int put_changed(struct toxiproxy_call *call, const struct toxiproxy_proxy
     change->route->enabled = proxy->enabled;
     snprintf(change->route->upstream, sizeof(change->route->upstream), "%s", proxy->upstream);
     set_listen(change, listens_at(call, &old, listen) ? listens : listen);
-    if (fresh) { /* as a new one */
+    if (fresh) {
         remove_faults_on(&change->next, proxy->name);
         change->route->close_unreached = true;
     }
@@ -307,10 +304,11 @@ unsigned toxiproxy_update_proxy(struct toxiproxy_call *call)
     json_decref(json);
     if (code < 0)
         return MHD_HTTP_BAD_REQUEST;
-    snprintf(proxy.name, sizeof(proxy.name), "%s", route->name); /* it has that, whatever it says */
+    /* An update cannot rename the proxy. */
+    snprintf(proxy.name, sizeof(proxy.name), "%s", route->name);
     unsigned status = change_to(call, &proxy, false);
     if (status == MHD_HTTP_OK)
-        call->answer = encode_named(call, proxy.name);
+        call->result = encode_named(call, proxy.name);
     return status;
 }
 
@@ -328,11 +326,11 @@ unsigned toxiproxy_remove_proxy(struct toxiproxy_call *call)
     return status;
 }
 
-/* --- many --- */
+/* --- several proxies --- */
 
-/* Whether /populate leaves this one alone. 1, 0, or a negative errno. */
-static int is_there(struct toxiproxy_call *call, const struct ruleset_route *route,
-                    const struct toxiproxy_proxy *proxy)
+/* Returns 1 if /populate leaves this proxy unchanged, 0 if not, or a negative errno. */
+static int is_unchanged(struct toxiproxy_call *call, const struct ruleset_route *route,
+                        const struct toxiproxy_proxy *proxy)
 {
     char listen[RULESET_ADDRESS_MAX];
     int code = toxiproxy_normalize_listen(proxy->listen, listen, &call->error);
@@ -341,21 +339,21 @@ static int is_there(struct toxiproxy_call *call, const struct ruleset_route *rou
     return strcmp(route->upstream, proxy->upstream) == 0 && listens_at(call, route, listen);
 }
 
-/* One item of /populate: created, replaced, or left alone. A status below 300 is success. */
+/* Creates, replaces or keeps one proxy of /populate. Returns the HTTP status. */
 static unsigned populate_one(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxy)
 {
     const struct ruleset_route *old = ruleset_find_route(api_current(call->call), proxy->name);
     if (!old || old->protocol != RULESET_TCP)
         return create(call, proxy);
-    int there = is_there(call, old, proxy);
-    if (there < 0)
+    int unchanged = is_unchanged(call, old, proxy);
+    if (unchanged < 0)
         return MHD_HTTP_INTERNAL_SERVER_ERROR;
-    return there ? MHD_HTTP_OK : change_to(call, proxy, true);
+    return unchanged ? MHD_HTTP_OK : change_to(call, proxy, true);
 }
 
-/* What populate_one does, for many and into one change. places: filled with the routes' in it. */
+/* Works like populate_one for several proxies in one change, and stores their route indexes. */
 static int put_many(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxies,
-                    size_t count, struct change *change, size_t *places)
+                    size_t count, struct change *change, size_t *indexes)
 {
     size_t old_count;
     int code = 0;
@@ -366,11 +364,11 @@ static int put_many(struct toxiproxy_call *call, const struct toxiproxy_proxy *p
         memcpy(key.name, proxies[i].name, sizeof(key.name));
         const struct ruleset_route **old =
             bsearch(&at, sorted, old_count, sizeof(*sorted), compare_names);
-        places[i] = old ? (size_t)(*old - current->routes) : change->next.route_count;
-        change->route = old ? &change->next.routes[places[i]] : NULL;
+        indexes[i] = old ? (size_t)(*old - current->routes) : change->next.route_count;
+        change->route = old ? &change->next.routes[indexes[i]] : NULL;
         if (!old)
             code = put_new(call, &proxies[i], change);
-        else if ((code = is_there(call, *old, &proxies[i])) == 0)
+        else if ((code = is_unchanged(call, *old, &proxies[i])) == 0)
             code = put_changed(call, &proxies[i], true, change);
     }
     free(sorted);
@@ -378,41 +376,41 @@ static int put_many(struct toxiproxy_call *call, const struct toxiproxy_proxy *p
 }
 
 /* Appends the proxies as they are in the active ruleset. */
-static void encode_many(const struct toxiproxy_call *call, const size_t *places, size_t count,
+static void encode_many(const struct toxiproxy_call *call, const size_t *indexes, size_t count,
                         json_t *done)
 {
     const struct ruleset *ruleset = api_current(call->call);
     json_t *by_name = json_object();
     for (size_t i = 0; i < count; i++) {
-        const struct ruleset_route *route = &ruleset->routes[places[i]];
+        const struct ruleset_route *route = &ruleset->routes[indexes[i]];
         json_object_set_new(by_name, route->name, encode(call, route, json_array()));
     }
     toxiproxy_add_toxics(ruleset, by_name);
     for (size_t i = 0; i < count; i++)
-        json_array_append(done, json_object_get(by_name, ruleset->routes[places[i]].name));
+        json_array_append(done, json_object_get(by_name, ruleset->routes[indexes[i]].name));
     json_decref(by_name);
 }
 
-/* All of them, or none. */
+/* Applies all the proxies atomically, and returns whether that succeeded. */
 static bool populate_at_once(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxies,
                              size_t count, json_t *done)
 {
     struct change change = {0};
-    size_t *places = memory_allocate_zeroed(count, sizeof(*places));
+    size_t *indexes = memory_allocate_zeroed(count, sizeof(*indexes));
     ruleset_copy(&change.next, api_current(call->call));
-    int code = put_many(call, proxies, count, &change, places);
+    int code = put_many(call, proxies, count, &change, indexes);
     if (code == 0 && change.any)
         code = api_apply(call->call, &change.next, &call->error);
     if (code == 0) {
-        pin_listens(call, places, count);
-        encode_many(call, places, count, done);
+        pin_listens(call, indexes, count);
+        encode_many(call, indexes, count, done);
     }
     ruleset_free(&change.next);
-    free(places);
+    free(indexes);
     return code == 0;
 }
 
-/* In order, up to the one that fails; that one's status. */
+/* Applies the proxies in order until one fails, and returns the status of the last attempt. */
 static unsigned populate(struct toxiproxy_call *call, const struct toxiproxy_proxy *proxies,
                          size_t count, json_t *done)
 {
@@ -443,20 +441,20 @@ unsigned toxiproxy_populate(struct toxiproxy_call *call)
     else
         status = populate(call, proxies, count, done);
     free(proxies);
-    if (json_array_size(done) == 0) { /* an empty list is null to these clients */
+    if (json_array_size(done) == 0) { /* Toxiproxy encodes an empty list as null. */
         json_decref(done);
         done = json_null();
     }
     if (status < MHD_HTTP_MULTIPLE_CHOICES) {
-        call->answer = json_pack("{s:o}", "proxies", done);
+        call->result = json_pack("{s:o}", "proxies", done);
         return MHD_HTTP_CREATED;
     }
-    call->answer = json_pack("{s:o, s:i, s:o}", "error", api_json_text(call->error.message),
+    call->result = json_pack("{s:o, s:i, s:o}", "error", api_json_text(call->error.message),
                              "status", (int)status, "proxies", done);
     return status;
 }
 
-/* Enables every proxy and removes every fault that is on one. False when nothing was to be done. */
+/* Enables every proxy and removes its faults. Returns whether anything changed. */
 static bool clean(struct ruleset *ruleset)
 {
     size_t count, kept = 0;

@@ -24,10 +24,10 @@ enum { ATTRIBUTES_MAX = 3, STREAM_MAX = 32 };
 #define KILOBYTE UINT64_C(1000)
 
 struct attribute {
-    const char *key; /* NULL: no more */
-    size_t offset;   /* in struct ruleset_fault, of a uint64_t; of a part: of a uint32_t */
+    const char *key; /* A NULL key ends the list. */
+    size_t offset; /* the offset in struct ruleset_fault of a uint64_t, or a fraction's uint32_t */
     uint64_t factor, maximum;
-    bool part;
+    bool fraction;
 };
 
 #define MS(key, field)                                                                             \
@@ -39,7 +39,7 @@ struct attribute {
     {                                                                                              \
         key, offsetof(struct ruleset_fault, field), 1, maximum, false                              \
     }
-#define PART(key, field)                                                                           \
+#define FRACTION(key, field)                                                                       \
     {                                                                                              \
         key, offsetof(struct ruleset_fault, field), 1, RULESET_PROBABILITY_MAX, true               \
     }
@@ -68,7 +68,7 @@ static const struct kind {
     {"limit_data", RULESET_LIMIT_DATA, {BYTES("bytes", limit_data.bytes, RULESET_LIMIT_MAX)}},
     {"packet_loss",
      RULESET_LOSS,
-     {PART("loss_rate", loss.probability_ppb), PART("correlation", loss.correlation_ppb)}},
+     {FRACTION("loss_rate", loss.probability_ppb), FRACTION("correlation", loss.correlation_ppb)}},
     {"noop", RULESET_NOOP, {{NULL, 0, 0, 0, false}}},
 };
 
@@ -98,7 +98,7 @@ static void set_type(struct ruleset_fault *toxic, enum ruleset_fault_type type)
         toxic->timeout.idle = true;
 }
 
-static bool is_there(const struct kind *kind, size_t index)
+static bool has_attribute(const struct kind *kind, size_t index)
 {
     return index < ATTRIBUTES_MAX && kind->attributes[index].key;
 }
@@ -106,33 +106,33 @@ static bool is_there(const struct kind *kind, size_t index)
 static uint64_t get(const struct ruleset_fault *fault, const struct attribute *attribute)
 {
     uint64_t value = 0;
-    uint32_t part = 0;
-    if (attribute->part)
-        memcpy(&part, (const char *)fault + attribute->offset, sizeof(part));
+    uint32_t fraction = 0;
+    if (attribute->fraction)
+        memcpy(&fraction, (const char *)fault + attribute->offset, sizeof(fraction));
     else
         memcpy(&value, (const char *)fault + attribute->offset, sizeof(value));
-    return attribute->part ? part : value / attribute->factor;
+    return attribute->fraction ? fraction : value / attribute->factor;
 }
 
 static void set(struct ruleset_fault *fault, const struct attribute *attribute, uint64_t value)
 {
-    uint32_t part = (uint32_t)value;
+    uint32_t fraction = (uint32_t)value;
     value *= attribute->factor;
-    if (attribute->part)
-        memcpy((char *)fault + attribute->offset, &part, sizeof(part));
+    if (attribute->fraction)
+        memcpy((char *)fault + attribute->offset, &fraction, sizeof(fraction));
     else
         memcpy((char *)fault + attribute->offset, &value, sizeof(value));
 }
 
 /* --- decoding --- */
 
-/* From 0 to 1; what is beyond counts as the nearer of the two, as these clients are used to. */
-static int read_part(const json_t *json, const char *key, uint32_t *ppb, struct error *error)
+/* Reads a number and clamps it to the range 0 to 1, as Toxiproxy's clients expect. */
+static int read_fraction(const json_t *json, const char *key, uint32_t *ppb, struct error *error)
 {
     if (!json_is_number(json))
         return toxiproxy_wrong_type(json, key, "a number", error);
-    double part = fmin(fmax(json_number_value(json), 0), 1);
-    *ppb = (uint32_t)lround(part * RULESET_PROBABILITY_MAX);
+    double fraction = fmin(fmax(json_number_value(json), 0), 1);
+    *ppb = (uint32_t)lround(fraction * RULESET_PROBABILITY_MAX);
     return 0;
 }
 
@@ -142,9 +142,9 @@ static int read_attribute(const json_t *attributes, const struct attribute *attr
     const json_t *json = toxiproxy_field(attributes, attribute->key);
     if (!json)
         return 0;
-    if (attribute->part) {
+    if (attribute->fraction) {
         uint32_t ppb = 0;
-        int code = read_part(json, attribute->key, &ppb, error);
+        int code = read_fraction(json, attribute->key, &ppb, error);
         set(toxic, attribute, ppb);
         return code;
     }
@@ -165,7 +165,7 @@ static int read_attributes(const json_t *json, const struct kind *kind, struct r
     int code = 0;
     if (attributes && !json_is_object(attributes))
         return toxiproxy_wrong_type(attributes, "attributes", "an object", error);
-    for (size_t i = 0; attributes && code == 0 && is_there(kind, i); i++)
+    for (size_t i = 0; attributes && code == 0 && has_attribute(kind, i); i++)
         code = read_attribute(attributes, &kind->attributes[i], toxic, error);
     return code;
 }
@@ -174,7 +174,7 @@ static int read_toxicity(const json_t *json, struct ruleset_fault *toxic, struct
 {
     const json_t *value = toxiproxy_field(json, "toxicity");
     uint32_t toxicity = RULESET_PROBABILITY_MAX - toxic->spared_ppb;
-    int code = value ? read_part(value, "toxicity", &toxicity, error) : 0;
+    int code = value ? read_fraction(value, "toxicity", &toxicity, error) : 0;
     toxic->spared_ppb = RULESET_PROBABILITY_MAX - toxicity;
     return code;
 }
@@ -191,7 +191,7 @@ static int set_stream(const char *stream, struct ruleset_fault *toxic, struct er
     return 0;
 }
 
-/* "PROXY/TOXIC" into the fault's name. */
+/* Names the fault "PROXY/TOXIC". */
 static int set_name(const char *proxy, const char *name, struct ruleset_fault *toxic,
                     struct error *error)
 {
@@ -228,8 +228,8 @@ int toxiproxy_decode_toxic(const json_t *json, const char *proxy, struct ruleset
     return code < 0 ? code : read_attributes(json, kind, toxic, error);
 }
 
-/* Does an attribute stand there that toxics of this kind don't have? Such are unknown, or the
- * native API's, in which a fault is shown that is more than a toxic. */
+/* Returns whether there are attributes that this kind of toxic lacks. They are either unknown, or
+ * native attributes of a fault that no toxic can express. */
 static bool has_others(const json_t *attributes, const struct kind *kind)
 {
     const char *key;
@@ -237,9 +237,9 @@ static bool has_others(const json_t *attributes, const struct kind *kind)
     json_object_foreach((json_t *)(uintptr_t)attributes, key, value)
     {
         size_t i = 0;
-        while (is_there(kind, i) && strcasecmp(kind->attributes[i].key, key) != 0)
+        while (has_attribute(kind, i) && strcasecmp(kind->attributes[i].key, key) != 0)
             i++;
-        if (!is_there(kind, i))
+        if (!has_attribute(kind, i))
             return true;
     }
     return false;
@@ -249,7 +249,7 @@ static void warn_unknown_attributes(const json_t *attributes, const struct kind 
                                     const char *place, struct text *warnings)
 {
     const char *known[ATTRIBUTES_MAX + 1] = {NULL};
-    for (size_t i = 0; is_there(kind, i); i++)
+    for (size_t i = 0; has_attribute(kind, i); i++)
         known[i] = kind->attributes[i].key;
     toxiproxy_warn_unknown(attributes, known, "attribute", place, warnings);
 }
@@ -301,7 +301,7 @@ int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, stru
 
 /* --- encoding --- */
 
-/* The toxic's own name inside the fault's; NULL when that does not begin with the route's. */
+/* Returns the TOXIC part of the name "PROXY/TOXIC", or NULL if the name has another form. */
 static const char *own_name(const struct ruleset_fault *fault)
 {
     size_t length = strlen(fault->route);
@@ -324,7 +324,7 @@ bool toxiproxy_is_toxic(const struct ruleset_fault *fault)
     else if (fault->type == RULESET_TIMEOUT)
         again.timeout.idle = fault->timeout.idle;
     snprintf(again.route, sizeof(again.route), "%s", fault->route);
-    for (size_t i = 0; is_there(kind, i); i++)
+    for (size_t i = 0; has_attribute(kind, i); i++)
         set(&again, &kind->attributes[i], get(fault, &kind->attributes[i]));
     return ruleset_same_fault(&again, fault);
 }
@@ -335,7 +335,7 @@ const char *toxiproxy_name_of(const struct ruleset_fault *fault)
 }
 
 /* Encodes the shortest number that gives the same 32-bit float. Integers stay integers. */
-static json_t *encode_part(uint32_t ppb)
+static json_t *encode_fraction(uint32_t ppb)
 {
     char text[32];
     float value = (float)((double)ppb / RULESET_PROBABILITY_MAX);
@@ -348,7 +348,7 @@ static json_t *encode_part(uint32_t ppb)
     return json_real(strtod(text, NULL));
 }
 
-/* What the native API says of the fault, less what a toxic has a field of its own for. */
+/* Encodes the fault as the native API does, but without its metadata and a toxic's own fields. */
 static json_t *encode_native(const struct ruleset_fault *fault)
 {
     static const char *const shown[] = {"name",     "type",   "route",     "link",   "direction",
@@ -362,12 +362,12 @@ static json_t *encode_native(const struct ruleset_fault *fault)
 static json_t *encode_attributes(const struct ruleset_fault *fault, const struct kind *kind)
 {
     json_t *attributes = json_object();
-    for (size_t i = 0; is_there(kind, i); i++) {
+    for (size_t i = 0; has_attribute(kind, i); i++) {
         const struct attribute *attribute = &kind->attributes[i];
         uint64_t value = get(fault, attribute);
         json_object_set_new(attributes, attribute->key,
-                            attribute->part ? encode_part((uint32_t)value)
-                                            : json_integer((json_int_t)value));
+                            attribute->fraction ? encode_fraction((uint32_t)value)
+                                                : json_integer((json_int_t)value));
     }
     return attributes;
 }
@@ -381,7 +381,7 @@ json_t *toxiproxy_encode_toxic(const struct ruleset_fault *fault)
                              toxiproxy_name_of(fault), "type",
                              toxic ? kind->name : ruleset_fault_type_name(fault->type), "stream",
                              ruleset_direction_name(fault->direction), "toxicity",
-                             encode_part(RULESET_PROBABILITY_MAX - fault->spared_ppb));
+                             encode_fraction(RULESET_PROBABILITY_MAX - fault->spared_ppb));
     assert(json);
     return json;
 }

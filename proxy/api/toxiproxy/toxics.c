@@ -5,7 +5,7 @@
 #include "proxy/api/toxiproxy/http.h"
 #include "proxy/api/toxiproxy/toxiproxy.h"
 
-/* The fault on the proxy that clients call by that name. */
+/* Finds a fault on the proxy by the name that Toxiproxy's clients see. */
 static const struct ruleset_fault *find(const struct ruleset *ruleset, const char *proxy,
                                         const char *name)
 {
@@ -17,7 +17,7 @@ static const struct ruleset_fault *find(const struct ruleset *ruleset, const cha
     return NULL;
 }
 
-/* The one of the path; NULL with call->error. */
+/* Returns the toxic that the path names, or NULL with call->error. */
 static const struct ruleset_fault *find_toxic(struct toxiproxy_call *call)
 {
     if (!toxiproxy_find_proxy(call))
@@ -31,7 +31,7 @@ static const struct ruleset_fault *find_toxic(struct toxiproxy_call *call)
 /* Responds with the active fault that has this full name. */
 static unsigned respond_with(struct toxiproxy_call *call, const char *name)
 {
-    call->answer = toxiproxy_encode_toxic(ruleset_find_fault(api_current(call->call), name));
+    call->result = toxiproxy_encode_toxic(ruleset_find_fault(api_current(call->call), name));
     return MHD_HTTP_OK;
 }
 
@@ -39,7 +39,7 @@ unsigned toxiproxy_list_toxics(struct toxiproxy_call *call)
 {
     if (!toxiproxy_find_proxy(call))
         return MHD_HTTP_NOT_FOUND;
-    call->answer = toxiproxy_encode_toxics(api_current(call->call), call->proxy);
+    call->result = toxiproxy_encode_toxics(api_current(call->call), call->proxy);
     return MHD_HTTP_OK;
 }
 
@@ -81,7 +81,7 @@ unsigned toxiproxy_add_toxic(struct toxiproxy_call *call)
     return code < 0 ? MHD_HTTP_BAD_REQUEST : add(call, &toxic);
 }
 
-/* Puts `changed` in the place of the fault of its name. */
+/* Replaces the fault that has the same name as `changed`. */
 static unsigned replace(struct toxiproxy_call *call, const struct ruleset_fault *changed)
 {
     struct ruleset next;

@@ -19,7 +19,7 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
-#define TOXIPROXY_VERSION "2.12.0" /* of the API that is spoken; clients compare it */
+#define TOXIPROXY_VERSION "2.12.0" /* the emulated API version, which clients check */
 
 /* Responses print a toxicity with nine digits, which represent a 32-bit float exactly. */
 #define TOXIPROXY_DUMP_FLAGS (JSON_COMPACT | JSON_REAL_PRECISION(9))
@@ -31,35 +31,37 @@ struct toxiproxy_proxy {
     bool enabled;
 };
 
-/* The first JSON value of a body; a new reference. NULL with *error (-EINVAL): "bad request body:
- * EOF" for none, "bad request body: unexpected EOF" for one that is cut short, or what is wrong. */
+/* Returns the first JSON value of a body as a new reference, or NULL with -EINVAL in *error. The
+ * message is "bad request body: EOF" for an empty body, and "bad request body: unexpected EOF" for
+ * a truncated one. */
 json_t *toxiproxy_parse(const char *body, size_t length, struct error *error);
 
-/* All decoders: 0, or -EINVAL with the message that goes to the client; outputs are then undefined.
- */
+/* All decoders return 0, or -EINVAL with a message for the client. After a failure, their outputs
+ * are undefined. */
 
-/* *proxy has the values of what is absent. */
+/* Fields that are absent keep their values in *proxy. */
 int toxiproxy_decode_proxy(const json_t *json, struct toxiproxy_proxy *proxy, struct error *error);
-/* -EINVAL: "missing required field: name", or upstream; suffix ("" or " at proxy 2") follows. */
+/* Requires a name and an upstream. `suffix`, such as " at proxy 2", is appended to the message. */
 int toxiproxy_check_proxy(const struct toxiproxy_proxy *proxy, const char *suffix,
                           struct error *error);
-/* The route that a new proxy is. -EINVAL: its address to listen on. */
+/* Builds the route for a new proxy. Returns -EINVAL if its listening address is invalid. */
 int toxiproxy_new_route(const struct toxiproxy_proxy *proxy, struct ruleset_route *route,
                         struct error *error);
-/* An array of new proxies, each checked; null is an empty one. *proxies is the caller's to free. */
+/* Decodes and checks an array of new proxies, where null is empty. The caller frees *proxies. */
 int toxiproxy_decode_proxies(const json_t *json, struct toxiproxy_proxy **proxies, size_t *count,
                              struct error *error);
-/* A new toxic of that proxy: its name defaults to TYPE_STREAM, its stream to downstream, its
- * toxicity to 1, its attributes to 0. */
+/* Decodes a new toxic. Its name defaults to TYPE_STREAM, its stream to downstream, its toxicity to
+ * 1 and its attributes to 0. */
 int toxiproxy_decode_toxic(const json_t *json, const char *proxy, struct ruleset_fault *toxic,
                            struct error *error);
 /* Decodes what toxiproxy_encode_toxic writes: a toxic, or a fault with native attributes. Each key
  * or attribute that is ignored adds a line to `warnings`, which begins with `place`. */
 int toxiproxy_decode_shown(const json_t *json, const char *proxy, struct ruleset_fault *fault,
                            const char *place, struct text *warnings, struct error *error);
-/* -EPERM: the toxic loses segments, and this severd has no way to do so. segments: it has. */
+/* Returns -EPERM for packet_loss, unless `segments` says that severd can drop TCP segments. */
 int toxiproxy_check_loss(const struct ruleset_fault *toxic, bool segments, struct error *error);
-/* Attributes and toxicity that the JSON has replace those of *toxic, which toxiproxy_is_toxic. */
+/* Updates the attributes and toxicity that the JSON contains. *toxic must satisfy
+ * toxiproxy_is_toxic. */
 int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, struct error *error);
 
 /* Appends the proxies of a configuration file, which is an array or a response of GET /proxies, to
@@ -69,9 +71,9 @@ int toxiproxy_update_toxic(const json_t *json, struct ruleset_fault *toxic, stru
 int toxiproxy_decode_config(const char *text, size_t length, struct ruleset *ruleset,
                             struct text *warnings, struct error *error);
 
-/* Whether the fault, which is on a route, is a toxic in the sense above. */
+/* Returns whether a route's fault is a toxic, as defined at the top of this file. */
 bool toxiproxy_is_toxic(const struct ruleset_fault *fault);
-/* What a client calls the fault: TOXIC when it is one, else its full name. */
+/* Returns the name that clients see, which is TOXIC for a toxic and otherwise the full name. */
 const char *toxiproxy_name_of(const struct ruleset_fault *fault);
 json_t *toxiproxy_encode_toxic(const struct ruleset_fault *fault);
 /* Encodes a route's toxics, upstream before downstream, each in the order in which they act. */
@@ -79,11 +81,11 @@ json_t *toxiproxy_encode_toxics(const struct ruleset *ruleset, const char *route
 /* Appends to the "toxics" of each value of `proxies`, whose keys are the names of routes. */
 void toxiproxy_add_toxics(const struct ruleset *ruleset, json_t *proxies);
 
-/* An address to listen on, as the ruleset has it. Without a host it is every address of the machine
- * (address_everywhere); "" is any port of them. normal: RULESET_ADDRESS_MAX bytes. -EINVAL with
- * what is wrong, in the words that clients know. */
+/* Converts a listening address to the ruleset's form in `normal` (RULESET_ADDRESS_MAX bytes). A
+ * missing host means the wildcard address, and "" also means any free port. Returns -EINVAL with a
+ * message in Toxiproxy's wording. */
 int toxiproxy_normalize_listen(const char *text, char *normal, struct error *error);
-/* Whether two such addresses are the same once names are resolved. */
+/* Returns whether two normalized addresses are equal after their host names are resolved. */
 bool toxiproxy_same_listen(const char *a, const char *b);
 
 #endif

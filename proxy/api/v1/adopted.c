@@ -7,7 +7,7 @@
 #include "proxy/wire/codec.h"
 
 struct adopt_wait {
-    struct api_wait wait; /* first */
+    struct api_wait wait; /* This must be the first member. */
     json_t *targets;
     char node[API_SEGMENT_MAX], by[RULESET_NAME_MAX];
     struct error error;
@@ -74,7 +74,7 @@ static int submit(struct api_call *call, json_t *targets)
     return API_LATER;
 }
 
-/* What the kernel refuses severd is not refused to who asks, and no wrong method. */
+/* The kernel's EPERM and EOPNOTSUPP are server errors, and must not become 403 or 405. */
 static int outcome(const struct api_call *call, struct error *error)
 {
     *error = ((const struct adopt_wait *)call->wait)->error;
@@ -84,7 +84,7 @@ static int outcome(const struct api_call *call, struct error *error)
 int api_get_adopted(struct api_call *call, struct error *error)
 {
     (void)error;
-    call->answer = call->api->backend.adoption.describe(call->api->backend.context);
+    call->result = call->api->backend.adoption.describe(call->api->backend.context);
     return API_OK;
 }
 

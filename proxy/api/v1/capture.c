@@ -22,7 +22,7 @@
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_text.h"
 
-#define LOOK_NS NS_PER_S
+#define PEER_CHECK_NS NS_PER_S
 #define CLOSE_NS (500 * NS_PER_MS)
 
 enum { BLOCK_BYTES = 32768, TURN_MS = 10, CLOSE_TURNS = CLOSE_NS / NS_PER_MS / TURN_MS };
@@ -31,9 +31,9 @@ struct api_capture_stream {
     struct api *api;
     struct api_capture_stream *next, **link;
     struct MHD_Connection *connection;
-    struct capture *capture; /* NULL: it was given up */
+    struct capture *capture; /* NULL after the stream has been aborted */
     bool suspended;
-    size_t begin, end; /* of what is left in `bytes` */
+    size_t begin, end; /* the range of `bytes` that has not been sent */
     char bytes[API_CAPTURE_BYTES];
 };
 
@@ -51,7 +51,7 @@ static void resume(struct api_capture_stream *stream)
     MHD_resume_connection(stream->connection);
 }
 
-static void give_up(struct api_capture_stream *stream)
+static void abort_stream(struct api_capture_stream *stream)
 {
     if (!stream->capture)
         return;
@@ -61,7 +61,7 @@ static void give_up(struct api_capture_stream *stream)
     resume(stream);
 }
 
-/* libmicrohttpd's content reader. */
+/* libmicrohttpd calls this for the next part of the response. */
 static ssize_t read_stream(void *context, uint64_t position, char *buffer, size_t size)
 {
     struct api_capture_stream *stream = context;
@@ -99,20 +99,20 @@ static void release_stream(void *context)
     free(stream);
 }
 
-static void give_up_gone(struct api *api)
+static void abort_disconnected(struct api *api)
 {
     for (struct api_capture_stream *s = api->captures.first; s; s = s->next)
         if (s->suspended && api_is_gone(s->connection))
-            give_up(s);
-    api->captures.looked_ns = api->now_ns;
+            abort_stream(s);
+    api->captures.checked_ns = api->now_ns;
 }
 
 void api_captures_run(struct api *api)
 {
     api->captures.resumed = false;
     captures_of(api)->take_wake(api->backend.context);
-    if (api->now_ns >= api->captures.looked_ns + LOOK_NS)
-        give_up_gone(api);
+    if (api->now_ns >= api->captures.checked_ns + PEER_CHECK_NS)
+        abort_disconnected(api);
     for (struct api_capture_stream *s = api->captures.first; s; s = s->next)
         if (s->suspended &&
             captures_of(api)->due_ns(api->backend.context, s->capture) <= api->now_ns)
@@ -126,11 +126,11 @@ uint64_t api_captures_deadline_ns(const struct api *api)
         return 0;
     for (struct api_capture_stream *s = api->captures.first; s; s = s->next) {
         if (!s->suspended)
-            continue; /* Its socket will report that. */
+            continue; /* An active stream is woken by its socket. */
         uint64_t due_ns = captures_of(api)->due_ns(api->backend.context, s->capture);
-        uint64_t look_ns = api->captures.looked_ns + LOOK_NS;
-        if (due_ns > look_ns)
-            due_ns = look_ns;
+        uint64_t check_ns = api->captures.checked_ns + PEER_CHECK_NS;
+        if (due_ns > check_ns)
+            due_ns = check_ns;
         if (due_ns < deadline_ns)
             deadline_ns = due_ns;
     }
@@ -142,7 +142,7 @@ void api_captures_close(struct api *api)
     uint64_t end_ns = monotonic_now_ns() + CLOSE_NS;
     if (api->captures.first)
         captures_of(api)->end_all(api->backend.context);
-    /* as many turns also where all of the time passes in one of them, on a busy machine */
+    /* Run a minimum number of turns, because on a busy machine one turn can use up all the time. */
     for (unsigned turn = 0; api->captures.first; turn++) {
         api->now_ns = monotonic_now_ns();
         if (turn >= CLOSE_TURNS && api->now_ns >= end_ns)
@@ -155,7 +155,7 @@ void api_captures_close(struct api *api)
             poll(&wait, 1, TURN_MS);
     }
     for (struct api_capture_stream *s = api->captures.first; s; s = s->next)
-        give_up(s);
+        abort_stream(s);
 }
 
 /* --- the request --- */
@@ -165,7 +165,7 @@ struct query {
     struct ruleset_link ends;
 };
 
-/* "n1->n2" or "n1<->n2". */
+/* Parses "n1->n2" or "n1<->n2". */
 static int parse_link(const char *text, struct api_capture_spec *spec, struct ruleset_link *link,
                       struct error *error)
 {
@@ -227,7 +227,7 @@ static int read_query(const struct api_call *call, struct query *query,
     return code < 0 ? code : read_snaplen(call, spec, error);
 }
 
-/* The stream is in the list as soon as it is the response's. */
+/* The response owns the stream, and removes it from the list when it is destroyed. */
 static struct MHD_Response *create_response(struct api_call *call, struct capture *capture)
 {
     struct api *api = call->api;
@@ -258,7 +258,7 @@ int api_get_capture(struct api_call *call, struct error *error)
     int code = read_query(call, &query, &spec, error);
     if (code < 0)
         return code;
-    give_up_gone(api);
+    abort_disconnected(api);
     code = captures_of(api)->open(api->backend.context, &spec, &capture, error);
     if (code < 0)
         return code;

@@ -8,20 +8,19 @@
 struct api;
 struct api_capture_stream;
 
-/* Zero-initialised is fine. */
+/* A zeroed struct is ready for use. */
 struct api_capture_streams {
     struct api_capture_stream *first;
-    bool resumed;       /* libmicrohttpd has to run for one, though no descriptor says so */
-    uint64_t looked_ns; /* when it was last looked who is gone */
+    bool resumed;        /* A stream was resumed, so libmicrohttpd must run. */
+    uint64_t checked_ns; /* the time of the last check for disconnected peers */
 };
 
-/* Resumes those that have something to send, and ends those whose peer is gone. In every api_run,
- * before libmicrohttpd. */
+/* Resumes streams that have data, and aborts those whose peer has disconnected. Every api_run calls
+ * this before it runs libmicrohttpd. */
 void api_captures_run(struct api *api);
-/* 0 when libmicrohttpd has to run at once; UINT64_MAX when nothing is due. */
+/* Returns 0 if libmicrohttpd must run at once, and UINT64_MAX if nothing is due. */
 uint64_t api_captures_deadline_ns(const struct api *api);
-/* The end of all: each is sent what is left, with the end of its file, as long as that does not
- * take more than half a second. */
+/* Ends all captures, and spends up to half a second sending the rest of their files. */
 void api_captures_close(struct api *api);
 
 #endif

@@ -6,7 +6,7 @@
 #include "proxy/api/internal.h"
 #include "proxy/wire/codec.h"
 
-/* The clock of a node, true time included. */
+/* Encodes a node's clock, even if it is not skewed. */
 static json_t *encode(const struct api_call *call, const char *node)
 {
     const struct api_backend *backend = &call->api->backend;
@@ -25,7 +25,7 @@ int api_list_clocks(struct api_call *call, struct error *error)
     (void)error;
     for (size_t i = 0; i < ruleset->node_count; i++)
         json_array_append_new(clocks, encode(call, ruleset->nodes[i].name));
-    call->answer = json_pack("{s:o}", "clocks", clocks);
+    call->result = json_pack("{s:o}", "clocks", clocks);
     return API_OK;
 }
 
@@ -68,7 +68,7 @@ int api_put_clock(struct api_call *call, struct error *error)
         return code;
     if (is_for_all(call))
         return api_list_clocks(call, error);
-    call->answer = encode(call, call->name);
+    call->result = encode(call, call->name);
     return API_OK;
 }
 

@@ -49,7 +49,7 @@ static int begin_examination(struct api *api, struct error *error)
         return error_set(error, -code, "cannot start a thread to examine this machine: %s",
                          strerror(code));
     }
-    api->doctor.being_made = examination;
+    api->doctor.running = examination;
     return 0;
 }
 
@@ -65,16 +65,16 @@ static json_t *encode(const struct api_check *checks, size_t count)
     return json_pack("{s:o}", "checks", list);
 }
 
-/* Waits for the thread, and hands its findings to all who have asked. */
+/* Joins the thread, and resumes all requests that are waiting for its results. */
 static void end_examination(struct api *api)
 {
     struct api_doctor *doctor = &api->doctor;
-    struct api_examination *examination = doctor->being_made;
+    struct api_examination *examination = doctor->running;
     pthread_join(examination->thread, NULL);
-    json_decref(doctor->answer);
-    doctor->answer = encode(examination->checks, examination->count);
+    json_decref(doctor->result);
+    doctor->result = encode(examination->checks, examination->count);
     free(examination);
-    doctor->being_made = NULL;
+    doctor->running = NULL;
     while (doctor->first) {
         struct api_wait *first = doctor->first;
         doctor->first = first->next;
@@ -85,28 +85,28 @@ static void end_examination(struct api *api)
 void api_doctor_run(struct api *api)
 {
     eventfd_t ignored;
-    if (eventfd_read(api->doctor.over_fd, &ignored) == 0 && api->doctor.being_made)
+    if (eventfd_read(api->doctor.over_fd, &ignored) == 0 && api->doctor.running)
         end_examination(api);
 }
 
 void api_doctor_close(struct api *api)
 {
-    if (api->doctor.being_made)
+    if (api->doctor.running)
         end_examination(api);
     if (api->doctor.over_fd >= 0)
         close(api->doctor.over_fd);
-    json_decref(api->doctor.answer);
-    api->doctor.answer = NULL;
+    json_decref(api->doctor.result);
+    api->doctor.result = NULL;
 }
 
 int api_get_doctor(struct api_call *call, struct error *error)
 {
     struct api_doctor *doctor = &call->api->doctor;
     if (call->wait) {
-        call->answer = json_incref(doctor->answer);
+        call->result = json_incref(doctor->result);
         return API_OK;
     }
-    int code = doctor->being_made ? 0 : begin_examination(call->api, error);
+    int code = doctor->running ? 0 : begin_examination(call->api, error);
     if (code < 0)
         return code;
     call->wait = memory_allocate_zeroed(1, sizeof(*call->wait));

@@ -10,18 +10,19 @@ struct api;
 struct api_examination;
 
 struct api_doctor {
-    int over_fd;                        /* eventfd: the examination is over */
-    struct api_examination *being_made; /* by a thread; NULL: none is */
-    struct api_wait *first;             /* who waits for it */
-    json_t *answer;                     /* after the last one; NULL before */
+    int over_fd;                     /* an eventfd that signals the end of the examination */
+    struct api_examination *running; /* the examination in progress, or NULL */
+    struct api_wait *first;          /* the list of waiting requests */
+    json_t *result;                  /* the result of the last examination, or NULL */
 };
 
-/* -errno. */
+/* Returns 0 or a negative errno. */
 int api_doctor_open(struct api_doctor *doctor);
-/* When an examination is over, ends the waits for it. In every api_run, before libmicrohttpd. */
+/* Resumes the waiting requests if the examination has finished. Every api_run calls this before it
+ * runs libmicrohttpd. */
 void api_doctor_run(struct api *api);
-/* Waits for the examination that is being made. Before libmicrohttpd is stopped. Fine when open has
- * failed. */
+/* Waits for a running examination. Call this before stopping libmicrohttpd. It is safe even if
+ * api_doctor_open has failed. */
 void api_doctor_close(struct api *api);
 
 #endif

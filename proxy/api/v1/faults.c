@@ -23,7 +23,7 @@ static json_t *encode(const struct api_call *call, const struct ruleset_fault *f
 /* Responds with the active fault that has this name. */
 static int respond_with(struct api_call *call, const char *name, int status)
 {
-    call->answer = encode(call, ruleset_find_fault(api_current(call), name));
+    call->result = encode(call, ruleset_find_fault(api_current(call), name));
     return status;
 }
 
@@ -34,7 +34,7 @@ int api_list_faults(struct api_call *call, struct error *error)
     (void)error;
     for (size_t i = 0; i < ruleset->fault_count; i++)
         json_array_append_new(faults, encode(call, &ruleset->faults[i]));
-    call->answer = json_pack("{s:o}", "faults", faults);
+    call->result = json_pack("{s:o}", "faults", faults);
     return API_OK;
 }
 
@@ -45,12 +45,12 @@ int api_get_fault(struct api_call *call, struct error *error)
     return respond_with(call, call->name, API_OK);
 }
 
-/* Which N "TYPE-N" has been taken with, for each type: so every name is looked at once, however
- * many are chosen. */
+/* Records which names of the form "TYPE-N" are taken, so that each existing name is examined only
+ * once, however many new names are generated. */
 struct numbers {
-    size_t limit;                       /* N is below it: more than there will be names */
+    size_t limit;                       /* an upper bound on N, which exceeds the number of names */
     bool *taken;                        /* [type * limit + N] */
-    size_t lowest[RULESET_FAULT_TYPES]; /* below it all are taken */
+    size_t lowest[RULESET_FAULT_TYPES]; /* All smaller numbers are taken. */
 };
 
 static void take_number(struct numbers *numbers, const char *name)
@@ -64,12 +64,13 @@ static void take_number(struct numbers *numbers, const char *name)
     unsigned long long number = strtoull(dash + 1, NULL, 10);
     if (number >= numbers->limit || ruleset_parse_fault_type(type_name, &type, NULL) < 0)
         return;
-    snprintf(again, sizeof(again), "%s-%llu", type_name, number); /* "noop-07" is another name */
+    /* "noop-07" differs from "noop-7". */
+    snprintf(again, sizeof(again), "%s-%llu", type_name, number);
     if (strcmp(again, name) == 0)
         numbers->taken[type * numbers->limit + number] = true;
 }
 
-/* more: how many faults will be added. */
+/* `more` is the number of faults that will be added. */
 static void open_numbers(struct numbers *numbers, const struct ruleset *ruleset, size_t more)
 {
     *numbers = (struct numbers){.limit = ruleset->fault_count + more + 2};
@@ -91,7 +92,7 @@ static void choose_name(struct numbers *numbers, struct ruleset_fault *fault)
              *lowest);
 }
 
-/* Decodes one and appends it, with a name that is free when it has none. */
+/* Decodes and appends a fault, and generates a name if it has none. */
 static int append_fault(struct ruleset *next, struct numbers *numbers, json_t *json,
                         struct error *error)
 {
@@ -118,7 +119,8 @@ static int add_one(struct api_call *call, struct ruleset *next, struct error *er
                     : respond_with(call, next->faults[next->fault_count - 1].name, API_CREATED);
 }
 
-/* "faults[7].link" of the ruleset is "faults[2].link" of a body whose first came fifth. */
+/* Makes the error's index relative to the request body. If `first` is 5, "faults[7].link" becomes
+ * "faults[2].link". */
 static void renumber_place(struct error *error, size_t first)
 {
     size_t index;
@@ -132,7 +134,7 @@ static void renumber_place(struct error *error, size_t first)
              ERROR_PLACE_MAX - 32, rest);
 }
 
-/* Each of the array, until one fails. */
+/* Appends the faults of the array, and stops at the first invalid one. */
 static int append_each(struct ruleset *next, json_t *faults, struct error *error)
 {
     struct numbers numbers;
@@ -162,7 +164,7 @@ static int append_faults(struct ruleset *next, json_t *body, struct error *error
     return append_each(next, faults, error);
 }
 
-/* All of them come into force in one step, or none. */
+/* Adds all the faults atomically. */
 static int add_several(struct api_call *call, struct ruleset *next, struct error *error)
 {
     size_t first = next->fault_count;
@@ -177,7 +179,7 @@ static int add_several(struct api_call *call, struct ruleset *next, struct error
     json_t *faults = json_array();
     for (size_t i = first; i < next->fault_count; i++)
         json_array_append_new(faults, encode(call, &api_current(call)->faults[i]));
-    call->answer = json_pack("{s:o}", "faults", faults);
+    call->result = json_pack("{s:o}", "faults", faults);
     return API_CREATED;
 }
 
@@ -202,7 +204,7 @@ int api_patch_fault(struct api_call *call, struct error *error)
     int code = wire_decode_fault(call->body, current, fault, error);
     fault->set_by[0] = '\0';
     fault->set_at_ns = 0;
-    /* From now on, even if it is as long as before. */
+    /* Setting for_ns restarts the countdown, even if the duration is unchanged. */
     if (json_is_integer(json_object_get(call->body, "for_ns")))
         fault->span.ends_ns = monotonic_now_ns() + fault->span.for_ns;
     if (code == 0)
@@ -223,9 +225,9 @@ int api_remove_fault(struct api_call *call, struct error *error)
     return code < 0 ? code : API_NO_CONTENT;
 }
 
-/* Which directed links a removal is about. */
+/* Selects the directed links whose faults are removed. */
 struct selection {
-    bool all; /* faults on routes too */
+    bool all; /* Selects every fault, including those on routes. */
     bool both_ways;
     struct ruleset_link link;
 };
@@ -242,7 +244,7 @@ static bool covers(const struct selection *selection, const char *from, const ch
            (selection->both_ways && end_covers(link->to, from) && end_covers(link->from, to));
 }
 
-/* A fault goes when everything that it is on is selected. */
+/* A fault is removed only if all of its links are selected. */
 static bool is_selected(const struct selection *selection, const struct ruleset_fault *fault)
 {
     if (selection->all)

@@ -25,8 +25,7 @@ static void *context_of(const struct api_call *call)
     return call->api->backend.context;
 }
 
-/* Which failures are the request's fault; all others are severd's or the machine's, whatever errno
- * they have. missing: what -ENOENT is. */
+/* Keeps the codes of client errors, maps -ENOENT to `missing`, and maps all others to -EIO. */
 static int code_of(int code, int missing)
 {
     switch (-code) {
@@ -38,7 +37,7 @@ static int code_of(int code, int missing)
     case EADDRNOTAVAIL:
     case EACCES:
         return code;
-    case ENOSPC: /* no address left */
+    case ENOSPC: /* The subnet has no free address. */
         return -EINVAL;
     case ENOENT:
         return missing;
@@ -49,12 +48,12 @@ static int code_of(int code, int missing)
 
 static struct api_lab_wait *wait_of(const struct api_call *call)
 {
-    return (struct api_lab_wait *)call->wait; /* its first member */
+    return (struct api_lab_wait *)call->wait;
 }
 
-/* The change that this call asks for, to be filled in; NULL when it has ended already, and the call
- * is there to be answered. */
-static struct api_lab_change *ask_for(struct api_call *call, enum api_lab_verb verb)
+/* Returns a new change for the handler to fill in. Returns NULL on the handler's second call, when
+ * the change has finished. */
+static struct api_lab_change *prepare_change(struct api_call *call, enum api_lab_verb verb)
 {
     if (call->wait)
         return NULL;
@@ -66,7 +65,8 @@ static struct api_lab_change *ask_for(struct api_call *call, enum api_lab_verb v
     return &wait->change;
 }
 
-/* What has come of it: API_OK, API_LATER or a negative errno. code: of filling it in. */
+/* Submits the change unless `code`, the result of filling it in, is negative. Returns API_OK,
+ * API_LATER or a negative errno. */
 static int change_lab(struct api_call *call, int code, int missing, struct error *error)
 {
     struct api_lab_wait *wait = wait_of(call);
@@ -94,42 +94,42 @@ static json_t *encode_lab(const struct api_call *call)
 int api_get_lab(struct api_call *call, struct error *error)
 {
     (void)error;
-    call->answer = encode_lab(call);
+    call->result = encode_lab(call);
     return API_OK;
 }
 
 int api_put_lab(struct api_call *call, struct error *error)
 {
-    struct api_lab_change *wanted = ask_for(call, API_LAB_UP);
+    struct api_lab_change *wanted = prepare_change(call, API_LAB_UP);
     int code = wanted ? wire_decode_lab_wanted(call->body, &wanted->wanted, error) : 0;
     code = change_lab(call, code, -EIO, error);
     if (code != API_OK)
         return code;
-    call->answer = encode_lab(call);
+    call->result = encode_lab(call);
     return API_CREATED;
 }
 
 int api_remove_lab(struct api_call *call, struct error *error)
 {
-    ask_for(call, API_LAB_DOWN);
+    prepare_change(call, API_LAB_DOWN);
     int code = change_lab(call, 0, -ENOENT, error);
     return code == API_OK ? API_NO_CONTENT : code;
 }
 
 int api_add_lab_node(struct api_call *call, struct error *error)
 {
-    struct api_lab_change *wanted = ask_for(call, API_LAB_ADD_NODE);
+    struct api_lab_change *wanted = prepare_change(call, API_LAB_ADD_NODE);
     int code = wanted ? wire_decode_lab_member(call->body, &wanted->member, error) : 0;
     code = change_lab(call, code, -EINVAL, error);
     if (code != API_OK)
         return code;
-    call->answer = wire_encode_lab_node(&wait_of(call)->change.node);
+    call->result = wire_encode_lab_node(&wait_of(call)->change.node);
     return API_CREATED;
 }
 
 int api_remove_lab_node(struct api_call *call, struct error *error)
 {
-    struct api_lab_change *wanted = ask_for(call, API_LAB_REMOVE_NODE);
+    struct api_lab_change *wanted = prepare_change(call, API_LAB_REMOVE_NODE);
     int code = 0;
     if (wanted && strlen(call->name) >= sizeof(wanted->name))
         code = error_set(error, -ENOENT, "there is no node '%.128s' in the lab", call->name);
@@ -141,21 +141,21 @@ int api_remove_lab_node(struct api_call *call, struct error *error)
 
 int api_add_lab_port(struct api_call *call, struct error *error)
 {
-    struct api_lab_change *wanted = ask_for(call, API_LAB_ADD_PORT);
+    struct api_lab_change *wanted = prepare_change(call, API_LAB_ADD_PORT);
     int code = wanted ? wire_decode_lab_port(call->body, &wanted->port, error) : 0;
     code = change_lab(call, code, -EINVAL, error);
     if (code != API_OK)
         return code;
     const struct api_lab_change *made = &wait_of(call)->change;
-    call->answer = wire_encode_lab_port(&made->port);
-    if (made->node.warning[0]) /* of the gateway that came with it */
-        json_object_set_new(call->answer, "warning", json_string(made->node.warning));
+    call->result = wire_encode_lab_port(&made->port);
+    if (made->node.warning[0]) /* This concerns the gateway node that was added with the port. */
+        json_object_set_new(call->result, "warning", json_string(made->node.warning));
     return API_CREATED;
 }
 
 int api_remove_lab_port(struct api_call *call, struct error *error)
 {
-    struct api_lab_change *wanted = ask_for(call, API_LAB_REMOVE_PORT);
+    struct api_lab_change *wanted = prepare_change(call, API_LAB_REMOVE_PORT);
     int code = 0;
     if (wanted && strlen(call->name) >= sizeof(wanted->port.listen))
         code = error_set(error, -ENOENT, "the lab has no forwarded port '%.128s'", call->name);
@@ -179,6 +179,6 @@ int api_list_lab_connections(struct api_call *call, struct error *error)
         json_decref(connections);
         return code_of(code, -ENOENT);
     }
-    call->answer = json_pack("{s:o, s:I}", "connections", connections, "more", (json_int_t)more);
+    call->result = json_pack("{s:o, s:I}", "connections", connections, "more", (json_int_t)more);
     return API_OK;
 }

@@ -16,7 +16,7 @@ static const struct ruleset *current(const struct api *api)
 
 static struct api_lab_wait *next_of(const struct api_lab_wait *wait)
 {
-    return (struct api_lab_wait *)wait->wait.next; /* its first member */
+    return (struct api_lab_wait *)wait->wait.next;
 }
 
 /* Reports events of the lab itself. Changes of nodes are reported as changes of the ruleset. */
@@ -42,7 +42,7 @@ static void report_ended(struct api *api, const struct api_lab_change *change)
         api_listeners_report_news(&api->listeners, current(api)->version, "lab", change->by, text);
 }
 
-/* The first one has ended. */
+/* Dequeues the first change, which has ended, and resumes its request. */
 static void finish(struct api *api)
 {
     struct api_lab_wait *first = api->lab_changes.first;
@@ -71,7 +71,7 @@ static void note_after(struct change *change, struct api *api)
     ruleset_free(&change->before);
 }
 
-/* Begins the first one, and those behind it when it ends at once. */
+/* Starts the first queued change, and moves on to the next one if it fails immediately. */
 static void begin(struct api *api)
 {
     int result = -EINVAL;

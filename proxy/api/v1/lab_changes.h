@@ -10,20 +10,21 @@
 
 struct api;
 
-/* One of them: of a request, until that is answered. */
+/* Holds a request's change until the response has been sent. */
 struct api_lab_wait {
-    struct api_wait wait;         /* first; in the order in which they came */
-    struct api_lab_change change; /* with what came of it when it is over */
+    struct api_wait wait; /* This must be the first member. It links the queue. */
+    struct api_lab_change change;
 };
 
-/* Zero-initialised is fine. The first one is under way. */
+/* The first change in this queue is in progress. A zeroed struct is an empty queue. */
 struct api_lab_changes {
     struct api_lab_wait *first, *last;
 };
 
-/* Begins the change, or queues it. True: it is over already. False: the request waits for it. */
+/* Starts or queues the change. Returns true if it has finished, and false if the request must
+ * wait. */
 bool api_lab_changes_submit(struct api *api, struct api_lab_wait *wait);
-/* Does what the lab wants done on the control thread. */
+/* Runs the lab's pending steps on the control thread. */
 void api_lab_changes_run(struct api *api);
 /* Ends all waits, because severd is exiting. */
 void api_lab_changes_close(struct api *api);

@@ -75,7 +75,7 @@ static void publish(struct api_call *call, const struct api_lab_process *slot, b
     api_listeners_report_news(&call->api->listeners, api_current(call)->version, "lab", call->by,
                               text_get(&news));
     text_free(&news);
-    call->answer = wire_encode_process(&slot->process);
+    call->result = wire_encode_process(&slot->process);
 }
 
 int api_put_lab_process(struct api_call *call, struct error *error)

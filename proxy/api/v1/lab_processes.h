@@ -8,7 +8,7 @@
 struct api;
 
 struct api_lab_process {
-    char node[RULESET_NAME_MAX]; /* "": the slot is free */
+    char node[RULESET_NAME_MAX]; /* the node's name, or "" if the slot is free */
     pid_t node_pid;              /* distinguishes the node from a later one of the same name */
     struct wire_process process;
 };

@@ -25,7 +25,7 @@ struct node_index {
 
 static int compare_names(const void *a, const void *b)
 {
-    const char *const *one = a, *const *other = b; /* the name is first */
+    const char *const *one = a, *const *other = b; /* The name is the first member. */
     return strcmp(*one, *other);
 }
 
@@ -40,7 +40,7 @@ static void index_nodes(struct node_index *index, const struct ruleset *ruleset)
     qsort(index->sorted, index->count, sizeof(index->sorted[0]), compare_names);
 }
 
-/* SIZE_MAX when there is no such node. */
+/* Returns SIZE_MAX if there is no such node. */
 static size_t find_node(const struct node_index *index, const char *name)
 {
     const void *found =
@@ -51,7 +51,7 @@ static size_t find_node(const struct node_index *index, const char *name)
     return index->sorted[offset / sizeof(index->sorted[0])].index;
 }
 
-/* The nodes that one end of a link stands for: [*first, *end). */
+/* Finds the range [*first, *end) of the nodes that a name or wildcard matches. */
 static void range_of(const struct node_index *index, const char *name, size_t *first, size_t *end)
 {
     size_t found = find_node(index, name);
@@ -65,7 +65,7 @@ static void range_of(const struct node_index *index, const char *name, size_t *f
 
 /* --- names on links --- */
 
-/* For each ordered pair of nodes the names of what is on it; NULL for nothing. */
+/* Lists the names of the rules on each directed link. A link without rules has NULL. */
 struct link_names {
     const struct node_index *index;
     json_t **names; /* [from * count + to] */
@@ -130,7 +130,7 @@ static void free_names(struct link_names *on)
     free(on->names);
 }
 
-/* A new reference. */
+/* Returns a new reference. */
 static json_t *names_at(const struct link_names *on, size_t from, size_t to)
 {
     json_t *names = on->names[from * on->index->count + to];
@@ -156,7 +156,6 @@ static json_t *count(uint64_t value)
     return json_integer((json_int_t)value);
 }
 
-/* partitions, faults: new references, taken over. */
 static json_t *encode_dropped(const struct api_link_state *state)
 {
     return json_pack("{s:o, s:o, s:o, s:o, s:o}", "cut", count(state->dropped_cut), "loss",
@@ -164,6 +163,7 @@ static json_t *encode_dropped(const struct api_link_state *state)
                      count(state->dropped_reject), "discard", count(state->dropped_discard));
 }
 
+/* Takes ownership of `partitions` and `faults`. */
 static json_t *encode_link(const struct api_call *call, const char *from, const char *to,
                            json_t *partitions, json_t *faults)
 {
@@ -222,7 +222,7 @@ int api_list_links(struct api_call *call, struct error *error)
         }
     free_names(&partitions);
     free_names(&faults);
-    call->answer = json_pack("{s:o}", "links", links);
+    call->result = json_pack("{s:o}", "links", links);
     return API_OK;
 }
 
@@ -253,7 +253,7 @@ static void append_ending(json_t *ending, const char *kind, const char *name,
                                                 "left_ns", count(wire_span_left_ns(span))));
 }
 
-/* What is set for a time. */
+/* Lists the partitions and faults that have a duration. */
 static json_t *encode_ending(const struct ruleset *ruleset)
 {
     json_t *ending = json_array();
@@ -275,28 +275,28 @@ int api_get_status(struct api_call *call, struct error *error)
     backend->status(backend->context, &status);
     for (size_t i = 0; i < ruleset->partition_count; i++)
         json_array_append_new(partitions, json_string(ruleset->partitions[i].name));
-    call->answer =
+    call->result =
         json_pack("{s:s, s:s, s:i, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "program", "severd",
                   "program_version", SEVER_VERSION, "pid", (int)getpid(), "uptime_ns",
                   count(status.uptime_ns), "ruleset_version", count(ruleset->version), "workers",
                   count(status.workers), "nodes", count(ruleset->node_count), "routes",
                   count(ruleset->route_count), "partitions", partitions, "faults",
                   count(ruleset->fault_count), "cut_links", count(count_cut_links(ruleset)));
-    json_object_set_new(call->answer, "ending", encode_ending(ruleset));
-    json_object_set_new(call->answer, "connections",
+    json_object_set_new(call->result, "ending", encode_ending(ruleset));
+    json_object_set_new(call->result, "connections",
                         json_pack("{s:o, s:o}", "open", count(status.connections_open), "total",
                                   count(status.connections_total)));
-    json_object_set_new(call->answer, "sessions",
+    json_object_set_new(call->result, "sessions",
                         json_pack("{s:o, s:o}", "open", count(status.sessions_open), "total",
                                   count(status.sessions_total)));
     if (status.cut_lab)
-        json_object_set_new(call->answer, "lab",
+        json_object_set_new(call->result, "lab",
                             json_pack("{s:o}", "nodes", count(status.lab_nodes)));
     if (status.kubernetes)
-        json_object_set(call->answer, "kubernetes", status.kubernetes);
-    json_object_set_new(call->answer, "buffer_bytes", count(status.buffer_bytes));
-    json_object_set_new(call->answer, "mechanisms", encode_mechanisms(&status));
-    json_object_set_new(call->answer, "timer_lateness_ns",
+        json_object_set(call->result, "kubernetes", status.kubernetes);
+    json_object_set_new(call->result, "buffer_bytes", count(status.buffer_bytes));
+    json_object_set_new(call->result, "mechanisms", encode_mechanisms(&status));
+    json_object_set_new(call->result, "timer_lateness_ns",
                         json_pack("{s:o, s:o, s:o, s:o}", "count", count(status.lateness_count),
                                   "p50", count(status.lateness_p50_ns), "p99",
                                   count(status.lateness_p99_ns), "p999",

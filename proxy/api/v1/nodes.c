@@ -13,7 +13,7 @@ int api_list_nodes(struct api_call *call, struct error *error)
     (void)error;
     for (size_t i = 0; i < ruleset->node_count; i++)
         json_array_append_new(nodes, wire_encode_node(&ruleset->nodes[i]));
-    call->answer = json_pack("{s:o}", "nodes", nodes);
+    call->result = json_pack("{s:o}", "nodes", nodes);
     return API_OK;
 }
 
@@ -22,7 +22,7 @@ int api_get_node(struct api_call *call, struct error *error)
     const struct ruleset_node *node = ruleset_find_node(api_current(call), call->name);
     if (!node)
         return api_no_such(call, "node", error);
-    call->answer = wire_encode_node(node);
+    call->result = wire_encode_node(node);
     return API_OK;
 }
 
@@ -39,13 +39,13 @@ int api_add_node(struct api_call *call, struct error *error)
     ruleset_free(&next);
     if (code < 0)
         return code;
-    call->answer = wire_encode_node(&node);
+    call->result = wire_encode_node(&node);
     return API_CREATED;
 }
 
-/* -EINVAL when something of this kind names the node. */
-static int refuse_named(const char *node, const char *array, size_t index, const char *field,
-                        const char *kind, const char *name, struct error *error)
+/* Returns -EINVAL with a message that names the object that still refers to the node. */
+static int refuse_referenced(const char *node, const char *array, size_t index, const char *field,
+                             const char *kind, const char *name, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "%s[%zu].%s", array, index, field);
@@ -58,15 +58,15 @@ static bool link_has(const struct ruleset_link *link, const char *node)
     return strcmp(link->from, node) == 0 || strcmp(link->to, node) == 0;
 }
 
-/* -EINVAL with the first thing that names the node, by its own name. */
-static int check_unnamed(const struct ruleset *ruleset, const char *node, struct error *error)
+/* Returns -EINVAL if any object refers to the node by name. Wildcards do not count. */
+static int check_unreferenced(const struct ruleset *ruleset, const char *node, struct error *error)
 {
     for (size_t i = 0; i < ruleset->route_count; i++) {
         const struct ruleset_route *route = &ruleset->routes[i];
         bool from = strcmp(route->from, node) == 0;
         if (from || strcmp(route->to, node) == 0)
-            return refuse_named(node, "routes", i, from ? "from" : "to", "route", route->name,
-                                error);
+            return refuse_referenced(node, "routes", i, from ? "from" : "to", "route", route->name,
+                                     error);
     }
     for (size_t i = 0; i < ruleset->partition_count; i++) {
         const struct ruleset_partition *partition = &ruleset->partitions[i];
@@ -75,17 +75,18 @@ static int check_unnamed(const struct ruleset *ruleset, const char *node, struct
             if (link_has(&link, node)) {
                 char field[32];
                 snprintf(field, sizeof(field), "links[%zu]", l);
-                return refuse_named(node, "partitions", i, field, "partition", partition->name,
-                                    error);
+                return refuse_referenced(node, "partitions", i, field, "partition", partition->name,
+                                         error);
             }
         }
     }
     for (size_t i = 0; i < ruleset->fault_count; i++)
         if (link_has(&ruleset->faults[i].link, node))
-            return refuse_named(node, "faults", i, "link", "fault", ruleset->faults[i].name, error);
+            return refuse_referenced(node, "faults", i, "link", "fault", ruleset->faults[i].name,
+                                     error);
     for (size_t i = 0; i < ruleset->clock_count; i++)
         if (strcmp(ruleset->clocks[i].node, node) == 0)
-            return refuse_named(node, "clocks", i, "node", "clock", node, error);
+            return refuse_referenced(node, "clocks", i, "node", "clock", node, error);
     return 0;
 }
 
@@ -99,7 +100,7 @@ int api_remove_node(struct api_call *call, struct error *error)
                          "node '%s' is in the lab: remove it with severctl lab remove %s, or stop "
                          "the lab with severctl lab down",
                          call->name, call->name);
-    int code = check_unnamed(api_current(call), call->name, error);
+    int code = check_unreferenced(api_current(call), call->name, error);
     if (code < 0)
         return code;
     ruleset_copy(&next, api_current(call));

@@ -123,6 +123,6 @@ int api_get_openapi(struct api_call *call, struct error *error)
     (void)error;
     json_object_set_new(json_object_get(document, "info"), "version", json_string(SEVER_VERSION));
     add_faults(json_object_get(json_object_get(document, "components"), "schemas"));
-    call->answer = document;
+    call->result = document;
     return API_OK;
 }

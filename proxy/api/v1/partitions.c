@@ -16,7 +16,7 @@ int api_list_partitions(struct api_call *call, struct error *error)
     (void)error;
     for (size_t i = 0; i < ruleset->partition_count; i++)
         json_array_append_new(partitions, wire_encode_partition(&ruleset->partitions[i]));
-    call->answer = json_pack("{s:o}", "partitions", partitions);
+    call->result = json_pack("{s:o}", "partitions", partitions);
     return API_OK;
 }
 
@@ -26,11 +26,11 @@ int api_get_partition(struct api_call *call, struct error *error)
         ruleset_find_partition(api_current(call), call->name);
     if (!partition)
         return api_no_such(call, "partition", error);
-    call->answer = wire_encode_partition(partition);
+    call->result = wire_encode_partition(partition);
     return API_OK;
 }
 
-/* By what was asked for. */
+/* Derives the prefix of a generated name from the form of the request. */
 static const char *default_prefix(json_t *body)
 {
     if (json_object_get(body, "groups"))

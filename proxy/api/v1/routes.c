@@ -23,7 +23,7 @@ static json_t *encode(const struct api_call *call, const struct ruleset_route *r
 /* Responds with the active route that has this name. */
 static int respond_with(struct api_call *call, const char *name, int status)
 {
-    call->answer = encode(call, ruleset_find_route(api_current(call), name));
+    call->result = encode(call, ruleset_find_route(api_current(call), name));
     return status;
 }
 
@@ -34,7 +34,7 @@ int api_list_routes(struct api_call *call, struct error *error)
     (void)error;
     for (size_t i = 0; i < ruleset->route_count; i++)
         json_array_append_new(routes, encode(call, &ruleset->routes[i]));
-    call->answer = json_pack("{s:o}", "routes", routes);
+    call->result = json_pack("{s:o}", "routes", routes);
     return API_OK;
 }
 
@@ -73,7 +73,7 @@ int api_patch_route(struct api_call *call, struct error *error)
     return code < 0 ? code : respond_with(call, call->name, API_OK);
 }
 
-/* -EINVAL with the first fault that is on the route. */
+/* Returns -EINVAL and names the first fault on the route, if there is one. */
 static int check_no_fault_on(const struct ruleset *ruleset, const char *route, struct error *error)
 {
     for (size_t i = 0; i < ruleset->fault_count; i++) {

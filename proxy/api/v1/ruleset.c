@@ -8,7 +8,7 @@
 int api_get_ruleset(struct api_call *call, struct error *error)
 {
     (void)error;
-    call->answer = wire_encode_ruleset(api_current(call));
+    call->result = wire_encode_ruleset(api_current(call));
     return API_OK;
 }
 
@@ -35,8 +35,8 @@ int api_put_ruleset(struct api_call *call, struct error *error)
     return api_get_ruleset(call, error);
 }
 
-/* The id of the last event that an event source had when its stream was cut. It asks for the same
- * address again, so this is newer than what the query says. */
+/* Reads the ID of the last event that a reconnecting EventSource received. It reconnects with the
+ * same URL, so this header is newer than the query. */
 static bool get_last_event(const struct api_call *call, int64_t *version)
 {
     const char *text =

@@ -18,12 +18,12 @@ static void set_used_by(const struct api_call *call, json_t *json, const char *t
 
 static int respond_with(struct api_call *call, const char *name, int status)
 {
-    call->answer = wire_encode_table(ruleset_find_table(api_current(call), name));
-    set_used_by(call, call->answer, name);
+    call->result = wire_encode_table(ruleset_find_table(api_current(call), name));
+    set_used_by(call, call->result, name);
     return status;
 }
 
-/* Without the values: 64 tables of 65536 are no list to look at. */
+/* The list omits the values, because there can be 64 tables with 65536 values each. */
 int api_list_tables(struct api_call *call, struct error *error)
 {
     const struct ruleset *ruleset = api_current(call);
@@ -36,7 +36,7 @@ int api_list_tables(struct api_call *call, struct error *error)
         set_used_by(call, json, table->name);
         json_array_append_new(tables, json);
     }
-    call->answer = json_pack("{s:o}", "tables", tables);
+    call->result = json_pack("{s:o}", "tables", tables);
     return API_OK;
 }
 
@@ -66,7 +66,7 @@ int api_add_table(struct api_call *call, struct error *error)
     return code < 0 ? code : respond_with(call, table.name, API_CREATED);
 }
 
-/* -EINVAL with the first fault that names it. */
+/* Returns -EINVAL and names the first fault that uses the table, if there is one. */
 static int check_unused(const struct ruleset *ruleset, const char *table, struct error *error)
 {
     for (size_t i = 0; i < ruleset->fault_count; i++) {

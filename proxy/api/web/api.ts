@@ -30,7 +30,7 @@ export async function request(
 ): Promise<Response> {
   const response = await fetch(`v1/${path}`, {
     method, signal, body: JSON.stringify(body), cache: 'no-store',
-    credentials: 'omit', // or the browser would ask for a password itself
+    credentials: 'omit', // Otherwise the browser would show its own password prompt.
     headers: {'X-Sever-By': 'page', ...token ? {Authorization: `Bearer ${token}`} : {}},
   });
   if (response.ok) return response;
@@ -43,7 +43,7 @@ export async function get<T>(path: string): Promise<T> {
 }
 
 export async function remove(collection: string, name: string): Promise<void> {
-  if (name === '.' || name === '..') // a browser would make the path of something else of it
+  if (name === '.' || name === '..') // The browser would normalize these into another path.
     throw new Error(`A browser cannot put the name "${name}" in a URL. Remove it with severctl.`);
   await request('DELETE', `${collection}/${encodeURIComponent(name)}`);
 }

@@ -10,7 +10,7 @@ const CAPTURES_MAX = 2;
 const BLOCK_MIN = 12;
 const BYTE_ORDER_MAGIC = 0x1a2b3c4d;
 
-/** Without the half block that a stop leaves, which readers take for damage. */
+/** Removes the partial last block of a stopped capture, which readers report as corruption. */
 async function wholeBlocks(file: Blob): Promise<Blob> {
   const data = new DataView(await file.arrayBuffer());
   let end = 0;

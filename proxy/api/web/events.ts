@@ -20,7 +20,7 @@ function show({by, changes}: Change): void {
   one('#changes').children.item(CHANGES_SHOWN)?.remove();
 }
 
-/** Does nothing while it listens already. Goes on where the last stream ended. */
+/** Resumes the event stream where the last one ended, unless a stream is already open. */
 export function listen(changed: () => void): void {
   if (listening) return;
   listening = new AbortController();
@@ -36,7 +36,7 @@ export function listen(changed: () => void): void {
       show(change);
       changed();
     }
-  }).catch(stopListening) // the next snapshot tells what is wrong
+  }).catch(stopListening) // The next snapshot reports the error.
     .finally(() => listening = undefined);
 }
 

@@ -25,7 +25,7 @@ export class Rates {
     return this.rates.get(link) ?? 0;
   }
 
-  /** They stand for a rate, not for packets: one more dot for each hundredfold. */
+  /** The dots show a rate and not single packets. Each factor of 100 adds one dot. */
   dots(nowMs: number): Dot[] {
     return [...this.rates].flatMap(([link, rate]) => {
       const length = Math.ceil(Math.log10(rate + 1) / 2);

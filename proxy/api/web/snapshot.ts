@@ -70,9 +70,9 @@ interface Lists {
 export interface Snapshot extends Lists {
   status: {program_version: string; uptime_ns: number; ruleset_version: number; nodes: number};
   lab: {up: boolean; nodes?: LabNode[]};
-  /** Whether clients may be shown or not. */
+  /** Whether the user can choose to hide the clients. */
   hasChoice: boolean;
-  /** How many nodes found no room. */
+  /** The number of nodes that do not fit in the diagram. */
   leftOut: number;
 }
 
@@ -85,7 +85,7 @@ export async function getList<K extends keyof Lists>(name: K, query = ''): Promi
   return (await get<Lists>(name + query))[name];
 }
 
-/** Of many nodes only the links that are drawn are asked for: all grow with the square. */
+/** The number of links grows quadratically, so a large cluster fetches only the drawn ones. */
 async function getLinks(names: string[], areFew: boolean): Promise<LinkState[]> {
   const from = async (name: string) => (await getList('links', `?node=${name}`))
     .filter(({link}) => parseLink(link)[0] === name);
@@ -93,7 +93,7 @@ async function getLinks(names: string[], areFew: boolean): Promise<LinkState[]> 
   return links.filter(({link}) => parseLink(link).every((end) => names.includes(end)));
 }
 
-/** Where no two members have a cable, clients are all there is to cut. */
+/** With fewer than two members, clients are always shown, since only their links can be cut. */
 export async function takeSnapshot(withClients: boolean): Promise<Snapshot> {
   const all = await getList('nodes');
   const [members, clients] =

@@ -6,26 +6,26 @@ import {remove, request} from './api';
 import {capture} from './capture';
 import {getList, parseLink} from './snapshot';
 
-/** Shows a refusal. A success shows itself, by the event that severd sends. */
+/** Shows the error if a change fails. A successful change appears through severd's event. */
 export function attempt(change: Promise<unknown>): void {
   notify();
   change.catch(notify);
 }
 
-/** The rest of a partition is cut anew before it goes, so that it is never open in between. */
+/** Cuts a partition's remaining links again before removing it, so that they never open. */
 async function mend(links: Link[]): Promise<void> {
   for (const partition of await getList('partitions')) {
     const rest = partition.links.filter((link) => !has(links, parseLink(link)));
     if (rest.length === partition.links.length) continue;
     if (rest.length > 0) {
-      const for_ns = partition.left_ns === 0 ? 1 : partition.left_ns; // 0 would mean for ever
+      const for_ns = partition.left_ns === 0 ? 1 : partition.left_ns; // 0 would never expire.
       await request('POST', 'partitions', {links: rest, for_ns});
     }
     await remove('partitions', partition.name);
   }
 }
 
-/** A second choice from the menu changes the first; others' faults stay as they are. */
+/** Updates the fault that this page set earlier, or adds one. Other clients' faults are kept. */
 async function setFault(cable: Cable, type: string, parameters: object): Promise<void> {
   const link = cable.join('<->');
   const own = (await getList('faults'))

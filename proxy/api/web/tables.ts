@@ -36,7 +36,7 @@ function showRules({partitions, faults, clocks}: Snapshot): void {
     ...clocks.filter(describeClock).map((clock) => ({collection: 'clocks', name: clock.node,
       text: `clock of ${clock.node} ${describeClock(clock)}`, note: ''})),
   ];
-  // Notes count down, and must not take a button away from under a finger.
+  // The countdowns are updated in place, so that no button is replaced during a click.
   update(one('#rules'), rules.map((rule) => ({...rule, note: ''})), () => rules.length === 0
     ? [html('li', {}, 'No partition, fault or clock skew is active.')]
     : rules.map(({collection, name, text}) => html('li', {},

@@ -16,7 +16,7 @@ export function describeFault({type, probability, delay_ns, bytes_per_s}: Fault)
   return delay_ns ? `${type} ${span(delay_ns / 1e6)}` : type;
 }
 
-/** Empty for a clock that is right. */
+/** Returns an empty string if the clock is not skewed. */
 export function describeClock(clock: Clock): string {
   const {date, offset_ns, drift_ppb, strobe_ns, step_ns, slew_ppb} = clock;
   return [

@@ -1,5 +1,4 @@
-/* A server of the API on a loopback port, in a thread of its own, over a backend that keeps its
- * ruleset in memory. */
+/* Runs the API on a loopback port in a separate thread, with an in-memory backend. */
 #ifndef SEVER_TESTS_API_FIXTURE_H
 #define SEVER_TESTS_API_FIXTURE_H
 
@@ -27,13 +26,13 @@ enum { FIXTURE_SET_AT_NS = 1760000000 };
 
 enum { FIXTURE_CAPTURES_MAX = 3 };
 
-/* A capture of the backend in memory: bytes that come `blocks` times. */
+/* This fake capture produces the same block repeatedly. */
 struct capture {
     bool open, over;
-    char asked[512]; /* what for */
+    char requested[512]; /* a description of the requested capture */
     const char *block;
-    unsigned blocks; /* left to be read; UINT_MAX: without end */
-    uint64_t read;   /* times that it was read, with bytes */
+    unsigned blocks; /* the number of unread blocks, or UINT_MAX for an endless stream */
+    uint64_t read;   /* the number of reads that returned data */
 };
 
 struct fixture {
@@ -46,18 +45,18 @@ struct fixture {
     pthread_t thread;
     _Atomic bool stop;
     _Atomic uint64_t skew_ns;    /* added to the server's clock */
-    _Atomic uint64_t stopped_ns; /* not 0: the server's clock stands there */
-    _Atomic int fail_code;       /* the next change fails with this */
-    const char *fail_place;      /* and there; NULL: nowhere */
+    _Atomic uint64_t stopped_ns; /* Unless this is 0, the server's clock is frozen at this time. */
+    _Atomic int fail_code;       /* The next change fails with this code. */
+    const char *fail_place;      /* the location of that error, or NULL */
     struct wire_lab lab;
     int news_fd, adoption_fd;
     struct capture captures[FIXTURE_CAPTURES_MAX];
     int wake_fd;
-    _Atomic bool has_news;     /* one node has ended */
-    _Atomic bool doctor_waits; /* an examination lasts until something is written to doctor_fd */
+    _Atomic bool has_news;     /* The lab will report that a node has exited. */
+    _Atomic bool doctor_waits; /* An examination blocks until doctor_fd is written. */
     _Atomic unsigned examinations;
     int doctor_fd;
-    _Atomic bool lab_slow; /* changes of the lab take until this is false */
+    _Atomic bool lab_slow; /* Changes of the lab stay pending while this is set. */
     _Atomic bool lab_changing;
     struct api_lab_change lab_change;
 };
@@ -180,7 +179,7 @@ static inline void fixture_route_state(void *context, const char *route,
         .received_bytes = {strlen(route), 2}, .sent_bytes = {3, 4}, .connections = 6, .ended = 5};
 }
 
-/* --- a lab in memory: its nodes are in the ruleset, as the daemon has it --- */
+/* --- an in-memory lab, which adds its nodes to the ruleset as the daemon does --- */
 
 static inline void fixture_lab_get(void *context, struct wire_lab *lab)
 {
@@ -323,13 +322,13 @@ static inline int fixture_lab_do(struct fixture *fixture, struct api_lab_change 
     }
 }
 
-/* Ends at once, or when the test says so (lab_slow). */
+/* The change finishes as soon as lab_slow is false. */
 static inline int fixture_lab_begin(void *context, const struct api_lab_change *change,
                                     struct error *error)
 {
     struct fixture *fixture = context;
     (void)error;
-    assert_false(fixture->lab_changing); /* one at a time */
+    assert_false(fixture->lab_changing); /* The API must start only one change at a time. */
     fixture->lab_change = *change;
     fixture->lab_changing = true;
     return 0;
@@ -448,7 +447,7 @@ static inline int fixture_capture_open(void *context, const struct api_capture_s
     if (strcmp(spec->filter, "bad") == 0)
         return error_set_at(error, -EINVAL, "filter", "syntax error");
     *capture = (struct capture){.open = true, .block = "begin;", .blocks = 1};
-    snprintf(capture->asked, sizeof(capture->asked), "%s %s%s%s %s %u",
+    snprintf(capture->requested, sizeof(capture->requested), "%s %s%s%s %s %u",
              spec->node ? spec->node : "-", spec->link ? spec->link->from : "-",
              spec->both_ways ? "<>" : ">", spec->link ? spec->link->to : "-", spec->filter,
              spec->snaplen);
@@ -552,7 +551,7 @@ static inline uint64_t fixture_now_ns(struct fixture *fixture)
     return (stopped_ns ? stopped_ns : monotonic_now_ns()) + atomic_load(&fixture->skew_ns);
 }
 
-/* Serves until stop; a skew of the clock is seen within 20 ms. */
+/* Serves until `stop` is set. It notices a change of skew_ns within 20 ms. */
 static inline void *fixture_serve(void *context)
 {
     struct fixture *fixture = context;
@@ -584,7 +583,7 @@ static inline void fixture_add_nodes(struct ruleset *ruleset)
     ruleset_add_node(ruleset, &client);
 }
 
-/* Without a thread: the test runs api_run itself. */
+/* Starts no thread, so the test must call api_run itself. */
 static inline struct fixture *fixture_create(const char *listen)
 {
     struct fixture *fixture = memory_allocate_zeroed(1, sizeof(*fixture));
@@ -641,10 +640,10 @@ static inline void fixture_stop(struct fixture *fixture)
 
 /* --- requests through the client --- */
 
-/* body: JSON text or NULL. The answer as compact JSON in `text`, or the error's "CODE place:
- * message". Returns 0 or the client's code. */
-static inline int fixture_ask(struct fixture *fixture, const char *method, const char *path,
-                              const char *body, struct text *text)
+/* Sends a request, whose `body` is JSON text or NULL. Writes the response as compact JSON, or the
+ * error as "place: message", to `text`. Returns the client's result. */
+static inline int fixture_request(struct fixture *fixture, const char *method, const char *path,
+                                  const char *body, struct text *text)
 {
     struct error error = {0};
     char line[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
@@ -698,7 +697,7 @@ static inline void fixture_receive(int fd, struct text *text)
         text_append_bytes(text, buffer, (size_t)got);
 }
 
-/* Sends one request (it should ask to close) and reads the whole answer. Returns its status. */
+/* Sends a request that includes "Connection: close", reads the response and returns its status. */
 static inline int fixture_raw(struct fixture *fixture, const char *request, struct text *answer)
 {
     int fd = fixture_connect(fixture), status = 0;
@@ -710,7 +709,7 @@ static inline int fixture_raw(struct fixture *fixture, const char *request, stru
     return status;
 }
 
-/* --- the test's own fixture, and its last answer --- */
+/* --- the current fixture and its last response --- */
 
 static struct fixture *fixture;
 static struct text text;
@@ -730,10 +729,10 @@ static inline int fixture_tear_down(void **state)
     return 0;
 }
 
-/* The code of the client; the answer is in text. */
-static inline int ask(const char *method, const char *path, const char *body)
+/* Returns the client's result, and leaves the response in `text`. */
+static inline int call_api(const char *method, const char *path, const char *body)
 {
-    return fixture_ask(fixture, method, path, body, &text);
+    return fixture_request(fixture, method, path, body, &text);
 }
 
 #define assert_has(part)                                                                           \
@@ -742,7 +741,8 @@ static inline int ask(const char *method, const char *path, const char *body)
             fail_msg("no %s in %s", part, text_get(&text));                                        \
     } while (0)
 
-/* One request with these header lines. Returns its status; the answer is in text. */
+/* Sends a request with these header lines. Returns the status, and leaves the response in
+ * `text`. */
 static inline int raw(const char *first_line, const char *headers, const char *body)
 {
     struct text request = {0};
@@ -755,8 +755,8 @@ static inline int raw(const char *first_line, const char *headers, const char *b
     return status;
 }
 
-/* Opens a connection, and hands in all of a body but its last byte. */
-static inline int hand_in(const char *line, const char *headers, size_t length)
+/* Opens a connection, and sends a request without the last byte of its body. */
+static inline int send_partial(const char *line, const char *headers, size_t length)
 {
     int fd = fixture_connect(fixture);
     struct text request = {0};

@@ -4,7 +4,7 @@
 
 #include "proxy/api/internal.h"
 
-static void what_carries_the_token(void **state)
+static void only_valid_bearer_and_basic_headers_are_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -39,7 +39,7 @@ static void what_carries_the_token(void **state)
             fail_msg("%s", cases[i].header);
 }
 
-static void a_token_with_colons_and_a_long_one(void **state)
+static void tokens_may_be_long_or_contain_colons(void **state)
 {
     (void)state;
     char header[1024] = "Bearer ", token[API_TOKEN_MAX];
@@ -48,7 +48,7 @@ static void a_token_with_colons_and_a_long_one(void **state)
     token[sizeof(token) - 1] = '\0';
     strncat(header, token, sizeof(header) - 8);
     assert_true(api_is_authorized(header, token));
-    memset(header + 6, 'e', 900); /* more than any credentials */
+    memset(header + 6, 'e', 900); /* This exceeds the buffer for credentials. */
     memcpy(header, "Basic ", 6);
     header[906] = '\0';
     assert_false(api_is_authorized(header, token));
@@ -57,8 +57,8 @@ static void a_token_with_colons_and_a_long_one(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_carries_the_token),
-        cmocka_unit_test(a_token_with_colons_and_a_long_one),
+        cmocka_unit_test(only_valid_bearer_and_basic_headers_are_accepted),
+        cmocka_unit_test(tokens_may_be_long_or_contain_colons),
     };
     return cmocka_run_group_tests_name("proxy/api authorization", tests, NULL, NULL);
 }

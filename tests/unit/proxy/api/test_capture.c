@@ -1,4 +1,4 @@
-/* GET /v1/capture, over captures in memory. The server runs turn by turn in the test's thread. */
+/* Tests GET /v1/capture with fake captures. The test's own thread runs the server's loop. */
 #include "tests/unit/proxy/api/fixture.h"
 
 static int set_up(void **state)
@@ -25,7 +25,7 @@ static void turn(void)
     api_run(fixture->api, fixture_now_ns(fixture));
 }
 
-/* Adds what has come. False when the connection has ended. */
+/* Appends any received data to `text`. Returns false if the connection is closed. */
 static bool receive(int fd)
 {
     char buffer[65536];
@@ -56,7 +56,7 @@ static int get(const char *path)
     return fd;
 }
 
-/* Until nothing is to do: all streams that have nothing are suspended. */
+/* Runs the server until it is idle, when all streams without data are suspended. */
 static void settle(void)
 {
     while (api_deadline_ns(fixture->api, fixture_now_ns(fixture)) <= fixture_now_ns(fixture))
@@ -71,7 +71,7 @@ static void give(struct capture *capture, const char *block, unsigned blocks)
     assert_int_equal(write(fixture->wake_fd, &one, sizeof(one)), sizeof(one));
 }
 
-static void blocks_come_as_they_are_there(void **state)
+static void blocks_are_streamed_as_they_arrive(void **state)
 {
     (void)state;
     int fd = get("/v1/capture?node=n1&filter=udp%20port%2053&snaplen=96");
@@ -79,7 +79,7 @@ static void blocks_come_as_they_are_there(void **state)
     assert_has("HTTP/1.1 200 OK\r\n");
     assert_has("Content-Type: application/x-pcapng\r\n");
     struct capture *capture = &fixture->captures[0];
-    assert_string_equal(capture->asked, "n1 ->- udp port 53 96");
+    assert_string_equal(capture->requested, "n1 ->- udp port 53 96");
     for (int i = 0; i < 3; i++) {
         settle();
         text_clear(&text);
@@ -87,24 +87,24 @@ static void blocks_come_as_they_are_there(void **state)
         wait_for(fd, "packet;");
     }
     assert_int_equal(capture->read, 4);
-    capture->over = true; /* the lab has ended */
+    capture->over = true; /* This simulates the end of the lab. */
     give(capture, "end;", 1);
     wait_for(fd, "end;");
     wait_for(fd, "\r\n0\r\n\r\n");
     settle();
     assert_false(capture->open);
-    /* The connection that asked goes on. */
+    /* The connection can be reused afterwards. */
     const char *request = "GET /v1/nodes/n1 HTTP/1.1\r\nHost: localhost\r\n\r\n";
     fixture_send(fd, request, strlen(request));
     wait_for(fd, "\"name\":\"n1\"");
     close(fd);
 }
 
-static void what_is_asked_for(void **state)
+static void the_query_selects_the_node_link_and_filter(void **state)
 {
     (void)state;
     static const struct {
-        const char *query, *asked;
+        const char *query, *requested;
     } good[] = {
         {"", "- ->-  0"},
         {"?link=n1-%3En2", "- n1>n2  0"},
@@ -116,7 +116,7 @@ static void what_is_asked_for(void **state)
         snprintf(path, sizeof(path), "/v1/capture%s", good[i].query);
         int fd = get(path);
         wait_for(fd, "begin;");
-        assert_string_equal(fixture->captures[0].asked, good[i].asked);
+        assert_string_equal(fixture->captures[0].requested, good[i].requested);
         close(fd);
         atomic_fetch_add(&fixture->skew_ns, 2 * NS_PER_S);
         while (fixture->captures[0].open)
@@ -124,7 +124,7 @@ static void what_is_asked_for(void **state)
     }
 }
 
-static void what_is_refused(void **state)
+static void invalid_capture_requests_are_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -161,8 +161,8 @@ static void what_is_refused(void **state)
     close(fd);
 }
 
-/* Who is gone makes room at once for another, and within a second for the workers. */
-static void there_are_only_so_many(void **state)
+/* A disconnected client's capture is closed when a new one is requested, or within a second. */
+static void the_number_of_captures_is_limited(void **state)
 {
     (void)state;
     int fds[FIXTURE_CAPTURES_MAX];
@@ -188,8 +188,7 @@ static void there_are_only_so_many(void **state)
             turn();
 }
 
-/* One that does not read costs nothing but its buffers, and delays nobody. */
-static void a_reader_that_does_not_read(void **state)
+static void a_stalled_reader_does_not_delay_other_captures(void **state)
 {
     (void)state;
     int slow = get("/v1/capture?node=n1");
@@ -199,18 +198,18 @@ static void a_reader_that_does_not_read(void **state)
     settle();
     give(&fixture->captures[0], "flood;", UINT_MAX);
     uint64_t before = 0;
-    for (int still = 0; still < 20; still++) { /* until its buffers are full */
+    for (int still = 0; still < 20; still++) { /* Run until its buffers are full. */
         if (fixture->captures[0].read != before)
             still = 0;
         before = fixture->captures[0].read;
         turn();
     }
     assert_compare(before, >, 1);
-    settle(); /* nothing to do for it */
+    settle(); /* The stalled stream does not keep the server busy. */
     give(&fixture->captures[1], "packet;", 1);
     wait_for(good, "packet;");
     assert_int_equal(fixture->captures[0].read, before);
-    uint64_t wanted = before + 5; /* it reads again: more comes */
+    uint64_t wanted = before + 5; /* The stream continues when the client reads again. */
     while (fixture->captures[0].read < wanted) {
         receive(slow);
         turn();
@@ -221,8 +220,7 @@ static void a_reader_that_does_not_read(void **state)
     close(good);
 }
 
-/* The end of severd ends the answers as they should. */
-static void the_end_is_clean(void **state)
+static void shutdown_completes_open_streams(void **state)
 {
     (void)state;
     int fd = get("/v1/capture"), slow = get("/v1/capture");
@@ -246,54 +244,55 @@ static void the_end_is_clean(void **state)
 
 /* --- through the client --- */
 
-struct heard {
+struct received {
     struct text text;
     size_t wanted;
     int turns;
 };
 
-static bool hear(void *context, const char *bytes, size_t length)
+static bool on_bytes(void *context, const char *bytes, size_t length)
 {
-    struct heard *heard = context;
+    struct received *received = context;
     if (bytes)
-        text_append_bytes(&heard->text, bytes, length);
-    heard->turns += !bytes;
-    return heard->text.length < heard->wanted || (heard->wanted == 6 && heard->turns < 2);
+        text_append_bytes(&received->text, bytes, length);
+    received->turns += !bytes;
+    return received->text.length < received->wanted ||
+           (received->wanted == 6 && received->turns < 2);
 }
 
 static void the_client_reads_a_stream(void **state)
 {
     (void)state;
-    struct heard heard = {.wanted = 6};
+    struct received received = {.wanted = 6};
     struct error error = {0};
     assert_int_equal(pthread_create(&fixture->thread, NULL, fixture_serve, fixture), 0);
-    assert_int_equal(wire_client_stream(fixture->client, "/v1/capture", 0, hear, &heard, &error),
-                     0);
-    assert_string_equal(text_get(&heard.text), "begin;");
-    assert_compare(heard.turns, >=, 2);
-    heard.wanted = 1000;
     assert_int_equal(
-        wire_client_stream(fixture->client, "/v1/capture?node=n9", 0, hear, &heard, &error),
+        wire_client_stream(fixture->client, "/v1/capture", 0, on_bytes, &received, &error), 0);
+    assert_string_equal(text_get(&received.text), "begin;");
+    assert_compare(received.turns, >=, 2);
+    received.wanted = 1000;
+    assert_int_equal(
+        wire_client_stream(fixture->client, "/v1/capture?node=n9", 0, on_bytes, &received, &error),
         -ENOENT);
     assert_string_equal(error.place, "node");
-    assert_int_equal(
-        wire_client_stream(fixture->client, "/v1/capture", 100 * NS_PER_MS, hear, &heard, &error),
-        -ETIMEDOUT);
+    assert_int_equal(wire_client_stream(fixture->client, "/v1/capture", 100 * NS_PER_MS, on_bytes,
+                                        &received, &error),
+                     -ETIMEDOUT);
     atomic_store(&fixture->stop, true);
     pthread_join(fixture->thread, NULL);
-    text_free(&heard.text);
+    text_free(&received.text);
 }
 
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(blocks_come_as_they_are_there),
-        TEST(what_is_asked_for),
-        TEST(what_is_refused),
-        TEST(there_are_only_so_many),
-        TEST(a_reader_that_does_not_read),
-        TEST(the_end_is_clean),
+        TEST(blocks_are_streamed_as_they_arrive),
+        TEST(the_query_selects_the_node_link_and_filter),
+        TEST(invalid_capture_requests_are_refused),
+        TEST(the_number_of_captures_is_limited),
+        TEST(a_stalled_reader_does_not_delay_other_captures),
+        TEST(shutdown_completes_open_streams),
         TEST(the_client_reads_a_stream),
     };
     return cmocka_run_group_tests_name("proxy/api/v1/capture", tests, NULL, NULL);

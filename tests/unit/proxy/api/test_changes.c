@@ -71,7 +71,7 @@ static struct ruleset full(void)
     return ruleset;
 }
 
-/* The description as "a; b; ". */
+/* `wanted` lists the expected changes in the form "a; b; ". */
 static void assert_changes(const struct ruleset *before, const struct ruleset *after,
                            const char *wanted)
 {
@@ -84,7 +84,7 @@ static void assert_changes(const struct ruleset *before, const struct ruleset *a
     text_free(&text);
 }
 
-static void from_nothing_and_back(void **state)
+static void additions_and_removals_are_described(void **state)
 {
     (void)state;
     struct ruleset nothing = {.seed = 1}, all = full();
@@ -102,7 +102,7 @@ static void from_nothing_and_back(void **state)
     ruleset_free(&all);
 }
 
-static void what_changed_in_place(void **state)
+static void modifications_are_described(void **state)
 {
     (void)state;
     struct ruleset before = full(), after = full();
@@ -127,8 +127,7 @@ static void what_changed_in_place(void **state)
     ruleset_free(&after);
 }
 
-/* Who set a thing, and when, is no change of it; order of nodes is none either. */
-static void what_is_no_change(void **state)
+static void metadata_and_node_order_are_ignored(void **state)
 {
     (void)state;
     struct ruleset before = full(), after = full();
@@ -143,7 +142,7 @@ static void what_is_no_change(void **state)
     ruleset_free(&after);
 }
 
-static void long_descriptions_are_cut(void **state)
+static void long_descriptions_are_truncated(void **state)
 {
     (void)state;
     struct ruleset before = {0}, after = {0};
@@ -162,10 +161,10 @@ static void long_descriptions_are_cut(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(from_nothing_and_back),
-        cmocka_unit_test(what_changed_in_place),
-        cmocka_unit_test(what_is_no_change),
-        cmocka_unit_test(long_descriptions_are_cut),
+        cmocka_unit_test(additions_and_removals_are_described),
+        cmocka_unit_test(modifications_are_described),
+        cmocka_unit_test(metadata_and_node_order_are_ignored),
+        cmocka_unit_test(long_descriptions_are_truncated),
     };
     return cmocka_run_group_tests_name("proxy/api/changes", tests, NULL, NULL);
 }

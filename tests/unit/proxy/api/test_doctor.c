@@ -1,4 +1,4 @@
-/* An examination takes its time, and nobody else's. */
+/* Checks that a slow GET /v1/doctor does not block other requests. */
 #include "tests/unit/proxy/api/fixture.h"
 
 static int set_up(void **state)
@@ -24,7 +24,7 @@ static void await_examinations(unsigned count)
         assert_compare(monotonic_now_ns(), <, deadline_ns);
 }
 
-static void let_go(void)
+static void finish_examination(void)
 {
     atomic_store(&fixture->doctor_waits, false);
     assert_int_equal(eventfd_write(fixture->doctor_fd, 1), 0);
@@ -40,53 +40,56 @@ static void take_response(int fd)
     assert_has("\"advice\":\"load veth\"}]}");
 }
 
-/* Who asks meanwhile shares it. */
-static void others_are_answered_meanwhile(void **state)
+/* Concurrent requests share one examination. */
+static void other_requests_are_served_during_an_examination(void **state)
 {
     (void)state;
     int first = send_request();
     await_examinations(1);
     int second = send_request();
-    assert_int_equal(ask("GET", "/v1/status", NULL), 0);
-    assert_int_equal(ask("POST", "/v1/partitions", "{\"name\":\"p\",\"links\":[\"n1->n2\"]}"), 0);
+    assert_int_equal(call_api("GET", "/v1/status", NULL), 0);
+    assert_int_equal(call_api("POST", "/v1/partitions", "{\"name\":\"p\",\"links\":[\"n1->n2\"]}"),
+                     0);
     assert_int_equal(atomic_load(&fixture->examinations), 1);
-    let_go();
+    finish_examination();
     take_response(first);
     take_response(second);
-    assert_in_range(atomic_load(&fixture->examinations), 1, 2); /* the second may have come late */
-    assert_int_equal(ask("GET", "/v1/doctor", NULL), 0); /* another one, which sees what is now */
+    /* The second request may have arrived after the first examination. */
+    assert_in_range(atomic_load(&fixture->examinations), 1, 2);
+    /* A later request starts a new examination. */
+    assert_int_equal(call_api("GET", "/v1/doctor", NULL), 0);
     assert_in_range(atomic_load(&fixture->examinations), 2, 3);
 }
 
-static void who_leaves_is_no_trouble(void **state)
+static void a_client_may_disconnect_during_an_examination(void **state)
 {
     (void)state;
     int gone = send_request();
     await_examinations(1);
     close(gone);
     int stays = send_request();
-    assert_int_equal(ask("GET", "/v1/status", NULL), 0);
-    let_go();
+    assert_int_equal(call_api("GET", "/v1/status", NULL), 0);
+    finish_examination();
     take_response(stays);
-    assert_int_equal(ask("GET", "/v1/status", NULL), 0);
+    assert_int_equal(call_api("GET", "/v1/status", NULL), 0);
 }
 
-static void the_end_waits_for_an_examination(void **state)
+static void shutdown_waits_for_an_examination(void **state)
 {
     (void)state;
-    int asked = send_request();
+    int client = send_request();
     await_examinations(1);
-    let_go();
-    close(asked); /* the rest is the teardown's */
+    finish_examination();
+    close(client); /* The teardown shuts the API down. */
 }
 
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(others_are_answered_meanwhile),
-        TEST(who_leaves_is_no_trouble),
-        TEST(the_end_waits_for_an_examination),
+        TEST(other_requests_are_served_during_an_examination),
+        TEST(a_client_may_disconnect_during_an_examination),
+        TEST(shutdown_waits_for_an_examination),
     };
     return cmocka_run_group_tests_name("proxy/api/v1/doctor", tests, NULL, NULL);
 }

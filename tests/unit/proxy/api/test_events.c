@@ -1,4 +1,4 @@
-/* GET /v1/events. Most tests run the server turn by turn in their own thread. */
+/* Tests GET /v1/events. In most tests, the test's own thread runs the server's loop. */
 #include "tests/unit/proxy/api/fixture.h"
 
 static int set_up(void **state)
@@ -25,7 +25,7 @@ static void turn(int timeout_ms)
     api_run(fixture->api, fixture_now_ns(fixture));
 }
 
-/* Adds what has come to text. False when the connection has ended. */
+/* Appends any received data. Returns false if the connection is closed. */
 static bool receive_some(int fd, struct text *received)
 {
     char buffer[65536];
@@ -62,7 +62,7 @@ static int listen_to(const char *path)
     return listen_with(path, "");
 }
 
-/* A change by another way than the API. */
+/* Changes the ruleset without going through the API. */
 static void change_clock(int64_t offset_ns)
 {
     struct ruleset before;
@@ -74,16 +74,16 @@ static void change_clock(int64_t offset_ns)
     ruleset_free(&before);
 }
 
-static void a_listener_hears_of_changes(void **state)
+static void a_listener_receives_changes(void **state)
 {
     (void)state;
     int fd = listen_to("/v1/events");
     wait_for(fd, "id: 1\nevent: ruleset\ndata: {\"version\":1,\"by\":\"api\",\"changes\":[]}\n\n");
     assert_non_null(strstr(text_get(&text), "Content-Type: text/event-stream\r\n"));
-    while (api_deadline_ns(fixture->api, 0) == 0) /* until it is suspended */
+    while (api_deadline_ns(fixture->api, 0) == 0) /* Run until the listener is suspended. */
         turn(0);
     change_clock(2000000);
-    /* No descriptor tells that there is an event to send: the deadline does. */
+    /* A pending event makes no descriptor readable, so the deadline must be immediate. */
     assert_int_equal(api_deadline_ns(fixture->api, 5), 5);
     wait_for(fd,
              "id: 2\nevent: ruleset\ndata: {\"version\":2,\"by\":\"SIGHUP\",\"changes\":[\"clock "
@@ -97,7 +97,7 @@ static void a_listener_hears_of_changes(void **state)
     close(fd);
 }
 
-static void a_failed_change_is_not_told(void **state)
+static void a_failed_change_sends_no_event(void **state)
 {
     (void)state;
     int fd = listen_to("/v1/events");
@@ -119,7 +119,7 @@ static void a_failed_change_is_not_told(void **state)
     close(fd);
 }
 
-static void heartbeats(void **state)
+static void an_idle_listener_receives_heartbeats(void **state)
 {
     (void)state;
     assert_int_equal(api_deadline_ns(fixture->api, fixture_now_ns(fixture)), UINT64_MAX);
@@ -133,7 +133,7 @@ static void heartbeats(void **state)
     assert_compare(deadline_ns, <=, now_ns + 10 * NS_PER_S);
     atomic_store(&fixture->skew_ns, 10 * NS_PER_S);
     wait_for(fd, "id: 1\nevent: heartbeat\ndata: {\"version\":1}\n\n");
-    /* Half an hour of silence but for heartbeats: a listener has no deadline. */
+    /* A listener does not time out, even after half an hour with only heartbeats. */
     for (int i = 0; i < 180; i++) {
         atomic_fetch_add(&fixture->skew_ns, 10 * NS_PER_S);
         turn(0);
@@ -144,7 +144,7 @@ static void heartbeats(void **state)
     close(fd);
 }
 
-static void since(void **state)
+static void the_since_query_replays_recent_changes(void **state)
 {
     (void)state;
     for (int i = 1; i <= 300; i++)
@@ -157,7 +157,7 @@ static void since(void **state)
                            "n1 +299ns\"]"));
     assert_null(strstr(text_get(&text), "\"changes\":[]"));
     close(fd);
-    /* The oldest that is kept; one older; the newest; one from the future. */
+    /* Try the oldest version in the history, then an older, the current and a future version. */
     fd = listen_to("/v1/events?since=45");
     wait_for(fd, "\"version\":301");
     assert_non_null(strstr(text_get(&text), "id: 46\n"));
@@ -174,8 +174,8 @@ static void since(void **state)
     close(fd);
 }
 
-/* As event sources do: the same address again, and what they have seen last. */
-static void a_cut_stream_goes_on(void **state)
+/* An EventSource reconnects to the same URL, and sends the ID of its last event. */
+static void last_event_id_resumes_a_stream(void **state)
 {
     (void)state;
     for (int i = 1; i <= 9; i++)
@@ -193,7 +193,7 @@ static void a_cut_stream_goes_on(void **state)
     close(fd);
 }
 
-/* A change that takes some kilobytes to tell. */
+/* Builds a ruleset whose change event has several kilobytes. */
 static void make_large(struct ruleset *large)
 {
     for (int i = 0; i < RULESET_NODES_MAX; i++) {
@@ -221,7 +221,7 @@ static void a_listener_that_does_not_read_is_dropped(void **state)
     while (!is_ended(slow) && large.version < 20000) {
         large.version++;
         api_note_change(fixture->api, &empty, &large, "test");
-        /* The good one gets every event, however slow the other. */
+        /* The listener that reads gets every event, despite the stalled one. */
         text_clear(&text);
         snprintf(wanted, sizeof(wanted), "\"version\":%d,", (int)large.version);
         wait_for(good, wanted);
@@ -236,7 +236,7 @@ static void a_listener_that_does_not_read_is_dropped(void **state)
     close(good);
 }
 
-static void too_many_listeners(void **state)
+static void the_number_of_listeners_is_limited(void **state)
 {
     (void)state;
     int fds[API_LISTENERS_MAX + 1];
@@ -246,7 +246,8 @@ static void too_many_listeners(void **state)
     }
     fds[API_LISTENERS_MAX] = listen_to("/v1/events");
     wait_for(fds[API_LISTENERS_MAX], "HTTP/1.1 503");
-    /* Some go, and make room at once: no event and no heartbeat is needed for that. */
+    /* The slots of disconnected listeners are reused without waiting for an event or a
+     * heartbeat. */
     for (size_t i = 0; i < 3; i++)
         close(fds[i]);
     for (size_t i = 0; i < 3; i++) {
@@ -265,7 +266,7 @@ static void too_many_listeners(void **state)
         close(fds[i]);
 }
 
-/* An answer without end has no HEAD, and the connection that asked for it goes on. */
+/* An endless stream does not support HEAD, but the connection remains usable. */
 static void head_is_refused(void **state)
 {
     (void)state;
@@ -282,25 +283,25 @@ static void head_is_refused(void **state)
 
 /* --- through the client --- */
 
-struct heard {
+struct progress {
     int events, turns;
     char last[256];
 };
 
-static bool hear(void *context, const char *event, json_t *data)
+static bool on_event(void *context, const char *event, json_t *data)
 {
-    struct heard *heard = context;
+    struct progress *progress = context;
     if (!event) {
-        heard->turns++;
-        return heard->events < 2;
+        progress->turns++;
+        return progress->events < 2;
     }
     json_t *changes = json_object_get(data, "changes");
     if (strcmp(event, "ruleset") == 0) {
-        heard->events++;
+        progress->events++;
         const char *last = json_string_value(json_array_get(changes, 0));
-        snprintf(heard->last, sizeof(heard->last), "%s", last ? last : "");
+        snprintf(progress->last, sizeof(progress->last), "%s", last ? last : "");
     }
-    if (heard->events == 1) { /* now the second comes: from another client */
+    if (progress->events == 1) { /* Another client causes the second event. */
         struct wire_client *other = NULL;
         json_t *body = json_pack("{s:s, s:s}", "name", "p", "isolate", "n2");
         assert_int_equal(wire_client_create(fixture->url, "other", &other, NULL), 0);
@@ -311,34 +312,30 @@ static bool hear(void *context, const char *event, json_t *data)
     return true;
 }
 
-static void the_client_hears_events(void **state)
+static void the_client_library_receives_events(void **state)
 {
     (void)state;
-    struct heard heard = {0};
+    struct progress progress = {0};
     struct error error = {0};
     assert_int_equal(pthread_create(&fixture->thread, NULL, fixture_serve, fixture), 0);
-    int code = wire_client_events(fixture->client, hear, &heard, &error);
+    int code = wire_client_events(fixture->client, on_event, &progress, &error);
     atomic_store(&fixture->stop, true);
     pthread_join(fixture->thread, NULL);
     assert_int_equal(code, 0);
-    assert_int_equal(heard.events, 2);
-    assert_compare(heard.turns, >=, 1);
-    assert_string_equal(heard.last, "partition p set");
+    assert_int_equal(progress.events, 2);
+    assert_compare(progress.turns, >=, 1);
+    assert_string_equal(progress.last, "partition p set");
 }
 
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(a_listener_hears_of_changes),
-        TEST(a_failed_change_is_not_told),
-        TEST(heartbeats),
-        TEST(since),
-        TEST(a_cut_stream_goes_on),
-        TEST(a_listener_that_does_not_read_is_dropped),
-        TEST(too_many_listeners),
-        TEST(head_is_refused),
-        TEST(the_client_hears_events),
+        TEST(a_listener_receives_changes),          TEST(a_failed_change_sends_no_event),
+        TEST(an_idle_listener_receives_heartbeats), TEST(the_since_query_replays_recent_changes),
+        TEST(last_event_id_resumes_a_stream),       TEST(a_listener_that_does_not_read_is_dropped),
+        TEST(the_number_of_listeners_is_limited),   TEST(head_is_refused),
+        TEST(the_client_library_receives_events),
     };
     return cmocka_run_group_tests_name("proxy/api/events", tests, NULL, NULL);
 }

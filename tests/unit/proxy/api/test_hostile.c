@@ -1,10 +1,10 @@
-/* What a client must not be able to do: be a web page, send too much, or keep others waiting. */
+/* Tests the API's defences against foreign web pages, oversized requests and slow clients. */
 #include "tests/unit/proxy/api/fixture.h"
 
 #include "proxy/base/random.h"
 #include "proxy/wire/codec.h"
 
-static void hosts(void **state)
+static void only_loopback_host_headers_are_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -34,11 +34,11 @@ static void hosts(void **state)
         if (status != cases[i].status)
             fail_msg("Host '%s': %d", cases[i].host, status);
     }
-    assert_int_equal(raw("GET /v1/status", "", NULL), 400); /* HTTP/1.1 needs one */
+    assert_int_equal(raw("GET /v1/status", "", NULL), 400); /* HTTP/1.1 requires a Host header. */
     assert_int_equal(fixture_raw(fixture, "GET /v1/status HTTP/1.0\r\n\r\n", &text), 403);
 }
 
-static void origins(void **state)
+static void foreign_origins_are_refused(void **state)
 {
     (void)state;
     char line[256];
@@ -64,8 +64,8 @@ static void origins(void **state)
     assert_int_equal(fixture->ruleset.partition_count, 1);
 }
 
-/* A page's image, script or no-cors fetch has no Origin; browsers say from where it is. */
-static void requests_of_other_sites(void **state)
+/* An image, script or no-cors fetch has no Origin header, but the browser sends Sec-Fetch-Site. */
+static void cross_site_requests_are_refused(void **state)
 {
     (void)state;
     static const struct {
@@ -80,8 +80,8 @@ static void requests_of_other_sites(void **state)
     }
 }
 
-/* --no-token on a network: any Host is served, but a page must not have led its name here. */
-static void names_that_lead_here(void **state)
+/* With --no-token on a network, any Host is accepted, except for a host name from a browser. */
+static void dns_rebinding_is_refused_without_a_token(void **state)
 {
     (void)state;
     static const struct {
@@ -106,7 +106,7 @@ static void names_that_lead_here(void **state)
             fail_msg("%s: %s", cases[i].lines, text_get(&text));
 }
 
-static void statuses_and_headers(void **state)
+static void responses_have_the_right_status_and_headers(void **state)
 {
     (void)state;
     assert_int_equal(raw("GET /v1/ruleset", "Host: localhost\r\n", NULL), 200);
@@ -140,7 +140,7 @@ static void statuses_and_headers(void **state)
     assert_non_null(strstr(text_get(&text), "\r\nETag: \"3\"\r\n"));
 }
 
-static void who_asks(void **state)
+static void the_caller_is_identified_from_headers(void **state)
 {
     (void)state;
     static const struct {
@@ -170,7 +170,7 @@ static void who_asks(void **state)
     assert_non_null(strstr(text_get(&text), "\"place\":\"X-Sever-By\""));
 }
 
-/* A key without a value is no filter, and must not be taken for none. */
+/* An empty filter must not be treated as an absent one, which would select everything. */
 static void queries_without_a_value_are_refused(void **state)
 {
     (void)state;
@@ -183,9 +183,9 @@ static void queries_without_a_value_are_refused(void **state)
         {"GET /v1/events?since", "write since=12"},
         {"GET /v1/links?node=n1&node", "twice"},
     };
-    assert_int_equal(fixture_ask(fixture, "POST", "/v1/faults",
-                                 "{\"type\":\"latency\",\"link\":\"n1->n2\",\"delay_ns\":1}",
-                                 &text),
+    assert_int_equal(fixture_request(fixture, "POST", "/v1/faults",
+                                     "{\"type\":\"latency\",\"link\":\"n1->n2\",\"delay_ns\":1}",
+                                     &text),
                      0);
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         assert_int_equal(raw(cases[i].line, "Host: localhost\r\n", NULL), 400);
@@ -195,7 +195,7 @@ static void queries_without_a_value_are_refused(void **state)
     assert_int_equal(fixture->ruleset.fault_count, 1);
 }
 
-static void long_names_in_a_path(void **state)
+static void overlong_names_in_a_path_are_refused(void **state)
 {
     (void)state;
     char line[512];
@@ -208,7 +208,7 @@ static void long_names_in_a_path(void **state)
     }
 }
 
-static void a_huge_body_is_refused_and_answered(void **state)
+static void an_oversized_body_gets_413(void **state)
 {
     (void)state;
     int fd = fixture_connect(fixture);
@@ -230,22 +230,24 @@ static void a_huge_body_is_refused_and_answered(void **state)
     assert_int_equal(fixture->ruleset.version, 1);
 }
 
-/* The status of an innocent request with a body: 400 when it is read, 503 when there is no room. */
+/* Sends a small invalid body. Returns 400 if it was read, and 503 if the memory limit is
+ * reached. */
 static int small_body(void)
 {
     return raw("PUT /v1/ruleset", "Host: localhost\r\n", "{\"nonsense\": 1}");
 }
 
-static void all_bodies_together_are_bounded(void **state)
+static void total_memory_for_bodies_is_limited(void **state)
 {
     (void)state;
     enum { FULL = API_BODIES_MAX / (8 << 20), COUNT = FULL + 1 };
     int fds[COUNT];
     uint64_t end_ns = monotonic_now_ns() + 120 * NS_PER_S;
-    atomic_store(&fixture->stopped_ns, monotonic_now_ns()); /* no request is too slow */
+    /* Freeze the clock, so that no request times out. */
+    atomic_store(&fixture->stopped_ns, monotonic_now_ns());
     for (size_t i = 0; i < COUNT; i++)
-        fds[i] = hand_in("PUT /v1/ruleset", "Host: localhost\r\n", 8 << 20);
-    while (small_body() != 503) /* until the last has arrived */
+        fds[i] = send_partial("PUT /v1/ruleset", "Host: localhost\r\n", 8 << 20);
+    while (small_body() != 503) /* Wait until the server has received the large bodies. */
         assert_compare(monotonic_now_ns(), <, end_ns);
     assert_non_null(strstr(text_get(&text), "64 MiB"));
     assert_int_equal(raw("GET /v1/status", "Host: localhost\r\n", NULL), 200);
@@ -257,10 +259,10 @@ static void all_bodies_together_are_bounded(void **state)
         close(fds[i]);
     }
     assert_int_equal(refused, 1);
-    assert_int_equal(small_body(), 400); /* and there is room again */
+    assert_int_equal(small_body(), 400); /* The memory has been released. */
 }
 
-/* Nothing is kept of what will not be read: more than all room there is, and room is left. */
+/* Together, these bodies would exceed the memory limit if they were stored. */
 static void bodies_of_refused_requests_are_not_kept(void **state)
 {
     (void)state;
@@ -276,10 +278,11 @@ static void bodies_of_refused_requests_are_not_kept(void **state)
         {"GET /v1/status", "Host: localhost\r\n", "HTTP/1.1 200"},
     };
     int fds[COUNT];
-    atomic_store(&fixture->stopped_ns, monotonic_now_ns()); /* no request is too slow */
+    /* Freeze the clock, so that no request times out. */
+    atomic_store(&fixture->stopped_ns, monotonic_now_ns());
     for (size_t i = 0; i < COUNT; i++) {
         size_t which = i % (sizeof(cases) / sizeof(cases[0]));
-        fds[i] = hand_in(cases[which].line, cases[which].headers, 9 << 20);
+        fds[i] = send_partial(cases[which].line, cases[which].headers, 9 << 20);
         assert_int_equal(small_body(), 400);
     }
     for (size_t i = 0; i < COUNT; i++) {
@@ -300,17 +303,18 @@ static void a_truncated_body_changes_nothing(void **state)
     int fd = fixture_connect(fixture);
     fixture_send(fd, request, strlen(request));
     shutdown(fd, SHUT_WR);
-    assert_int_equal(fixture_ask(fixture, "GET", "/v1/status", NULL, &text), 0);
-    /* libmicrohttpd may miss a FIN that comes together with data: the deadline does not. */
+    assert_int_equal(fixture_request(fixture, "GET", "/v1/status", NULL, &text), 0);
+    /* libmicrohttpd may miss a FIN that arrives with data, and the timeout then closes the
+     * connection. */
     atomic_store(&fixture->skew_ns, 31 * NS_PER_S);
     fixture_receive(fd, &text);
     assert_string_equal(text_get(&text), "");
     close(fd);
-    assert_int_equal(fixture_ask(fixture, "GET", "/v1/partitions", NULL, &text), 0);
+    assert_int_equal(fixture_request(fixture, "GET", "/v1/partitions", NULL, &text), 0);
     assert_string_equal(text_get(&text), "{\"partitions\":[]}");
 }
 
-static void deep_and_odd_bodies(void **state)
+static void deeply_nested_and_malformed_bodies_are_refused(void **state)
 {
     (void)state;
     char deep[4096];
@@ -326,8 +330,8 @@ static void deep_and_odd_bodies(void **state)
         raw("PUT /v1/ruleset", "Host: localhost\r\n", "{\"seed\":99999999999999999999}"), 400);
 }
 
-/* A client that sends a byte now and then disturbs nobody, and is ended after 30 s. */
-static void slow_clients_wait_alone(void **state)
+/* A client that sends single bytes is disconnected after 30 s. */
+static void slow_clients_do_not_block_others(void **state)
 {
     (void)state;
     int slow[8];
@@ -338,17 +342,17 @@ static void slow_clients_wait_alone(void **state)
     }
     for (size_t i = 0; i < 50; i++) {
         fixture_send(slow[i % 8], "x", 1);
-        assert_int_equal(fixture_ask(fixture, "GET", "/v1/status", NULL, &text), 0);
+        assert_int_equal(fixture_request(fixture, "GET", "/v1/status", NULL, &text), 0);
     }
     atomic_store(&fixture->skew_ns, 31 * NS_PER_S);
     for (size_t i = 0; i < 8; i++) {
-        fixture_receive(slow[i], &text); /* returns when the server has closed */
+        fixture_receive(slow[i], &text); /* This returns when the server closes the connection. */
         close(slow[i]);
     }
-    assert_int_equal(fixture_ask(fixture, "GET", "/v1/status", NULL, &text), 0);
+    assert_int_equal(fixture_request(fixture, "GET", "/v1/status", NULL, &text), 0);
 }
 
-static void silent_connections_lock_nobody_out(void **state)
+static void idle_connections_do_not_lock_out_clients(void **state)
 {
     (void)state;
     enum { COUNT = API_CONNECTIONS_MAX + 100 };
@@ -356,16 +360,15 @@ static void silent_connections_lock_nobody_out(void **state)
     for (size_t i = 0; i < COUNT; i++) {
         silent[i] = fixture_connect(fixture);
         if (i % 50 == 0)
-            assert_int_equal(fixture_ask(fixture, "GET", "/v1/nodes", NULL, &text), 0);
+            assert_int_equal(fixture_request(fixture, "GET", "/v1/nodes", NULL, &text), 0);
     }
     assert_int_equal(raw("GET /v1/status", "Host: localhost\r\n", NULL), 200);
-    assert_int_equal(fixture_ask(fixture, "GET", "/v1/nodes", NULL, &text), 0);
+    assert_int_equal(fixture_request(fixture, "GET", "/v1/nodes", NULL, &text), 0);
     for (size_t i = 0; i < COUNT; i++)
         close(silent[i]);
 }
 
-/* Bytes that are no HTTP at all. */
-static void noise_is_survived(void **state)
+static void random_bytes_do_not_crash_the_server(void **state)
 {
     (void)state;
     static const char start[8] = {'G', 'E', 'T', ' ', '/', 'v', '1', '/'};
@@ -382,7 +385,7 @@ static void noise_is_survived(void **state)
             shutdown(fd, SHUT_WR);
         close(fd);
     }
-    assert_int_equal(fixture_ask(fixture, "GET", "/v1/status", NULL, &text), 0);
+    assert_int_equal(fixture_request(fixture, "GET", "/v1/status", NULL, &text), 0);
     assert_int_equal(fixture->ruleset.version, 1);
 }
 
@@ -390,22 +393,22 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(hosts),
-        TEST(origins),
-        TEST(requests_of_other_sites),
-        TEST(names_that_lead_here),
-        TEST(statuses_and_headers),
-        TEST(who_asks),
+        TEST(only_loopback_host_headers_are_accepted),
+        TEST(foreign_origins_are_refused),
+        TEST(cross_site_requests_are_refused),
+        TEST(dns_rebinding_is_refused_without_a_token),
+        TEST(responses_have_the_right_status_and_headers),
+        TEST(the_caller_is_identified_from_headers),
         TEST(queries_without_a_value_are_refused),
-        TEST(long_names_in_a_path),
-        TEST(a_huge_body_is_refused_and_answered),
-        TEST(all_bodies_together_are_bounded),
+        TEST(overlong_names_in_a_path_are_refused),
+        TEST(an_oversized_body_gets_413),
+        TEST(total_memory_for_bodies_is_limited),
         TEST(bodies_of_refused_requests_are_not_kept),
         TEST(a_truncated_body_changes_nothing),
-        TEST(deep_and_odd_bodies),
-        TEST(slow_clients_wait_alone),
-        TEST(silent_connections_lock_nobody_out),
-        TEST(noise_is_survived),
+        TEST(deeply_nested_and_malformed_bodies_are_refused),
+        TEST(slow_clients_do_not_block_others),
+        TEST(idle_connections_do_not_lock_out_clients),
+        TEST(random_bytes_do_not_crash_the_server),
     };
     return cmocka_run_group_tests_name("proxy/api/hostile", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Clients of an API that wants a token, and do not have it; and what a client must not be able to
- * do on the paths of Toxiproxy, which are read leniently: send too much, or keep others waiting. */
+/* Tests clients that lack the required token, and oversized or slow requests to the more lenient
+ * Toxiproxy endpoints. */
 #include "proxy/wire/codec.h"
 #include "tests/unit/proxy/api/fixture.h"
 
@@ -35,7 +35,7 @@ static const char *const lines[] = {
     "OPTIONS /proxies",
 };
 
-static void every_path_wants_the_token(void **state)
+static void every_endpoint_requires_the_token(void **state)
 {
     (void)state;
     static const char *const credentials[] = {
@@ -61,8 +61,7 @@ static void every_path_wants_the_token(void **state)
     assert_int_equal(raw("POST /reset", WITH_TOKEN, ""), 204);
 }
 
-/* A token does not make up for being another site's page. */
-static void a_page_with_the_token_is_refused(void **state)
+static void cross_origin_requests_are_refused_despite_the_token(void **state)
 {
     (void)state;
     static const char *const pages[] = {"Origin: http://evil.example\r\n", "Origin: null\r\n",
@@ -78,15 +77,15 @@ static void a_page_with_the_token_is_refused(void **state)
     assert_int_equal(fixture->ruleset.version, 1);
 }
 
-/* More than all the room that there is for bodies, and there is room. */
+/* Together, these bodies would exceed the memory limit if they were stored. */
 static void bodies_without_a_token_are_not_kept(void **state)
 {
     (void)state;
     enum { COUNT = API_BODIES_MAX / (8 << 20) + 1 };
     int fds[COUNT];
     for (size_t i = 0; i < COUNT; i++) {
-        fds[i] =
-            hand_in(i % 2 ? "POST /populate" : "PUT /v1/ruleset", "Host: localhost\r\n", 8 << 20);
+        fds[i] = send_partial(i % 2 ? "POST /populate" : "PUT /v1/ruleset", "Host: localhost\r\n",
+                              8 << 20);
         assert_int_equal(raw("PUT /v1/ruleset", WITH_TOKEN, "{\"nonsense\": 1}"), 400);
     }
     for (size_t i = 0; i < COUNT; i++) {
@@ -97,12 +96,12 @@ static void bodies_without_a_token_are_not_kept(void **state)
     }
 }
 
-static void a_huge_body_is_refused_and_answered(void **state)
+static void an_oversized_body_gets_413(void **state)
 {
     (void)state;
     static const char *const to[] = {"POST /proxies", "POST /populate", "POST /proxies/p/toxics"};
     for (size_t i = 0; i < sizeof(to) / sizeof(to[0]); i++) {
-        int fd = hand_in(to[i], WITH_TOKEN, WIRE_BODY_MAX + (1 << 20));
+        int fd = send_partial(to[i], WITH_TOKEN, WIRE_BODY_MAX + (1 << 20));
         fixture_send(fd, " ", 1);
         fixture_receive(fd, &text);
         if (!strstr(text_get(&text), "HTTP/1.1 413"))
@@ -112,7 +111,7 @@ static void a_huge_body_is_refused_and_answered(void **state)
     assert_int_equal(fixture->ruleset.version, 1);
 }
 
-static void odd_bodies(void **state)
+static void malformed_bodies_are_refused(void **state)
 {
     (void)state;
     static char deep[100000];
@@ -125,8 +124,8 @@ static void odd_bodies(void **state)
     assert_int_equal(fixture->ruleset.version, 1);
 }
 
-/* A header as large as all the memory that a connection has, and one that never ends. */
-static void large_headers(void **state)
+/* The header grows until it exceeds the memory of a connection. */
+static void oversized_headers_are_refused(void **state)
 {
     (void)state;
     static char filler[1 << 20], request[sizeof(filler) + 256];
@@ -150,9 +149,8 @@ static void large_headers(void **state)
     }
 }
 
-/* Clients that send a byte now and then, in the line, the headers, the body; each is ended in time,
- * and disturbs nobody. */
-static void slow_clients_wait_alone(void **state)
+/* The clients stall in the request line, the headers or the body, and each one times out. */
+static void slow_clients_do_not_block_others(void **state)
 {
     (void)state;
     static const char *const starts[] = {
@@ -175,7 +173,7 @@ static void slow_clients_wait_alone(void **state)
     }
     atomic_store(&fixture->skew_ns, 31 * NS_PER_S);
     for (size_t i = 0; i < COUNT; i++) {
-        fixture_receive(slow[i], &text); /* returns when the server has closed */
+        fixture_receive(slow[i], &text); /* This returns when the server closes the connection. */
         close(slow[i]);
     }
     assert_int_equal(raw("GET /proxies", WITH_TOKEN, NULL), 200);
@@ -186,13 +184,13 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(every_path_wants_the_token),
-        TEST(a_page_with_the_token_is_refused),
+        TEST(every_endpoint_requires_the_token),
+        TEST(cross_origin_requests_are_refused_despite_the_token),
         TEST(bodies_without_a_token_are_not_kept),
-        TEST(a_huge_body_is_refused_and_answered),
-        TEST(odd_bodies),
-        TEST(large_headers),
-        TEST(slow_clients_wait_alone),
+        TEST(an_oversized_body_gets_413),
+        TEST(malformed_bodies_are_refused),
+        TEST(oversized_headers_are_refused),
+        TEST(slow_clients_do_not_block_others),
     };
     return cmocka_run_group_tests_name("proxy/api/hostile token", tests, NULL, NULL);
 }

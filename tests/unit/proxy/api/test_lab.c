@@ -1,4 +1,4 @@
-/* /v1/lab: paths, codes, places and events, over a lab that is only in memory. */
+/* Tests the endpoints, errors and events of /v1/lab with an in-memory lab. */
 #include "tests/unit/proxy/api/fixture.h"
 
 static struct fixture *fixture;
@@ -21,7 +21,7 @@ static int tear_down(void **state)
 
 static const char *expect(int code, const char *method, const char *path, const char *body)
 {
-    int got = fixture_ask(fixture, method, path, body, &text);
+    int got = fixture_request(fixture, method, path, body, &text);
     if (got != code)
         fail_msg("%s %s: %d and not %d: %s", method, path, got, code, text_get(&text));
     return text_get(&text);
@@ -32,16 +32,17 @@ static void up(void)
     expect(0, "PUT", "/v1/lab", "{\"nodes\":[\"m1\",{\"name\":\"k1\",\"kind\":\"client\"}]}");
 }
 
-static void there_is_none_at_first(void **state)
+static void there_is_no_lab_initially(void **state)
 {
     (void)state;
     assert_string_equal(expect(0, "GET", "/v1/lab", NULL), "{\"up\":false}");
     expect(-ENOENT, "DELETE", "/v1/lab", NULL);
-    expect(-EINVAL, "POST", "/v1/lab/nodes", "{\"name\":\"m9\"}"); /* the path is there */
+    /* The endpoint exists, so this is not a 404. */
+    expect(-EINVAL, "POST", "/v1/lab/nodes", "{\"name\":\"m9\"}");
     expect(-ENOENT, "GET", "/v1/lab/connections", NULL);
 }
 
-static void put_brings_it_up_and_answers_as_get(void **state)
+static void put_creates_and_returns_the_lab(void **state)
 {
     (void)state;
     struct text made = {0};
@@ -56,7 +57,7 @@ static void put_brings_it_up_and_answers_as_get(void **state)
     assert_string_equal(expect(0, "GET", "/v1/lab", NULL), "{\"up\":false}");
 }
 
-static void what_is_asked_for_is_checked(void **state)
+static void invalid_lab_requests_are_refused(void **state)
 {
     (void)state;
     assert_string_equal(expect(-EINVAL, "PUT", "/v1/lab", "{}"),
@@ -67,8 +68,7 @@ static void what_is_asked_for_is_checked(void **state)
                         "there is no endpoint /v1/labs; the closest is /v1/lab");
 }
 
-/* What the machine refuses is neither the request's fault nor who asks'. */
-static void a_machine_without_namespaces_is_no_forbidden_request(void **state)
+static void kernel_refusals_are_server_errors(void **state)
 {
     (void)state;
     atomic_store(&fixture->fail_code, -EPERM);
@@ -76,11 +76,11 @@ static void a_machine_without_namespaces_is_no_forbidden_request(void **state)
                         "the lab was told to fail");
     atomic_store(&fixture->fail_code, -ENOENT);
     expect(-EIO, "PUT", "/v1/lab", "{\"nodes\":[\"a\"]}");
-    atomic_store(&fixture->fail_code, -ENOSPC); /* no address left */
+    atomic_store(&fixture->fail_code, -ENOSPC); /* The subnet has no free address. */
     expect(-EINVAL, "PUT", "/v1/lab", "{\"nodes\":[\"a\"]}");
 }
 
-static void nodes_come_and_go(void **state)
+static void lab_nodes_are_added_and_removed(void **state)
 {
     (void)state;
     up();
@@ -115,7 +115,7 @@ static void only_a_process_that_has_exited_is_restarted(void **state)
     assert_null(strstr(expect(0, "GET", "/v1/lab", NULL), "process"));
 }
 
-static void a_report_of_a_process_is_checked(void **state)
+static void invalid_process_reports_are_refused(void **state)
 {
     (void)state;
     static const char *const bodies[] = {
@@ -135,7 +135,7 @@ static void a_report_of_a_process_is_checked(void **state)
     assert_null(strstr(expect(0, "GET", "/v1/lab", NULL), "process"));
 }
 
-static void ports_lead_to_nodes(void **state)
+static void forwarded_ports_are_added_and_removed(void **state)
 {
     (void)state;
     up();
@@ -148,7 +148,7 @@ static void ports_lead_to_nodes(void **state)
     expect(-ENOENT, "DELETE", "/v1/lab/ports/127.0.0.1%3A4242", NULL);
 }
 
-static void connections_are_told_with_what_was_left_out(void **state)
+static void the_connection_list_counts_omitted_entries(void **state)
 {
     (void)state;
     up();
@@ -170,7 +170,7 @@ static bool until(int fd, const char *part)
     return got > 0;
 }
 
-static void a_node_that_ends_is_an_event(void **state)
+static void a_node_exit_sends_an_event(void **state)
 {
     (void)state;
     static const char request[] = "GET /v1/events HTTP/1.1\r\nHost: localhost\r\n\r\n";
@@ -179,7 +179,7 @@ static void a_node_that_ends_is_an_event(void **state)
     text_clear(&text);
     assert_true(until(fd, "\"changes\":[]"));
     struct text other = {0};
-    assert_int_equal(fixture_ask(fixture, "PUT", "/v1/lab", "{\"nodes\":[\"m1\"]}", &other), 0);
+    assert_int_equal(fixture_request(fixture, "PUT", "/v1/lab", "{\"nodes\":[\"m1\"]}", &other), 0);
     text_free(&other);
     assert_true(until(fd, "\"changes\":[\"node m1 added\"]"));
     assert_true(until(fd,
@@ -212,8 +212,8 @@ static const char add_m2[] =
 static const char remove_m2[] =
     "DELETE /v1/lab/nodes/m2 HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
-/* Others are served meanwhile; a second change has its turn when the first one has ended. */
-static void nobody_waits_for_a_change_but_who_asked(void **state)
+/* A second change of the lab starts when the first has finished. */
+static void a_slow_lab_change_does_not_block_other_requests(void **state)
 {
     (void)state;
     up();
@@ -235,14 +235,14 @@ static void nobody_waits_for_a_change_but_who_asked(void **state)
     close(second);
 }
 
-/* Who has gone is no obstacle, and what was asked for is done. */
-static void a_change_is_seen_through_when_its_client_has_gone(void **state)
+static void a_change_completes_after_its_client_disconnects(void **state)
 {
     (void)state;
     up();
     atomic_store(&fixture->lab_slow, true);
     int fd = send_request(add_m2);
-    while (!atomic_load(&fixture->lab_changing)) /* who goes before is told from nobody */
+    /* A request is dropped if its client disconnects before the change has started. */
+    while (!atomic_load(&fixture->lab_changing))
         expect(0, "GET", "/v1/lab", NULL);
     close(fd);
     expect(0, "GET", "/v1/lab", NULL);
@@ -250,8 +250,8 @@ static void a_change_is_seen_through_when_its_client_has_gone(void **state)
     expect(0, "DELETE", "/v1/lab/nodes/m2", NULL);
 }
 
-/* fixture_stop ends the API with both. */
-static void severd_may_end_while_changes_wait(void **state)
+/* fixture_stop destroys the API while both requests are pending. */
+static void shutdown_works_with_pending_changes(void **state)
 {
     (void)state;
     up();
@@ -273,19 +273,19 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(there_is_none_at_first),
-        TEST(put_brings_it_up_and_answers_as_get),
-        TEST(what_is_asked_for_is_checked),
-        TEST(a_machine_without_namespaces_is_no_forbidden_request),
-        TEST(nodes_come_and_go),
+        TEST(there_is_no_lab_initially),
+        TEST(put_creates_and_returns_the_lab),
+        TEST(invalid_lab_requests_are_refused),
+        TEST(kernel_refusals_are_server_errors),
+        TEST(lab_nodes_are_added_and_removed),
         TEST(only_a_process_that_has_exited_is_restarted),
-        TEST(a_report_of_a_process_is_checked),
-        TEST(ports_lead_to_nodes),
-        TEST(connections_are_told_with_what_was_left_out),
-        TEST(a_node_that_ends_is_an_event),
-        TEST(nobody_waits_for_a_change_but_who_asked),
-        TEST(a_change_is_seen_through_when_its_client_has_gone),
-        TEST(severd_may_end_while_changes_wait),
+        TEST(invalid_process_reports_are_refused),
+        TEST(forwarded_ports_are_added_and_removed),
+        TEST(the_connection_list_counts_omitted_entries),
+        TEST(a_node_exit_sends_an_event),
+        TEST(a_slow_lab_change_does_not_block_other_requests),
+        TEST(a_change_completes_after_its_client_disconnects),
+        TEST(shutdown_works_with_pending_changes),
     };
     return cmocka_run_group_tests_name("proxy/api/v1/lab", tests, NULL, NULL);
 }

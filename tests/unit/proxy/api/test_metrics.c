@@ -1,7 +1,7 @@
-/* What GET /metrics tells of links: each value under its name, with its labels. */
+/* Tests the link metrics of GET /metrics. */
 #include "tests/unit/proxy/api/fixture.h"
 
-static void links_are_told_by_name_and_label(void **state)
+static void link_counters_have_their_names_and_labels(void **state)
 {
     static const char request[] =
         "GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
@@ -21,7 +21,7 @@ static void links_are_told_by_name_and_label(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(links_are_told_by_name_and_label, fixture_set_up,
+        cmocka_unit_test_setup_teardown(link_counters_have_their_names_and_labels, fixture_set_up,
                                         fixture_tear_down),
     };
     return cmocka_run_group_tests_name("proxy/api/metrics", tests, NULL, NULL);

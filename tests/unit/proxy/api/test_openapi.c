@@ -40,7 +40,7 @@ static void the_description_has_every_endpoint_and_no_other(void **state)
     (void)state;
     struct api_call call = {0};
     assert_int_equal(api_get_openapi(&call, NULL), API_OK);
-    json_t *paths = json_object_get(call.answer, "paths"), *item;
+    json_t *paths = json_object_get(call.result, "paths"), *item;
     for (size_t i = 0; i < api_path_count; i++) {
         json_t *operation = find_operation(paths, &api_paths[i]);
         if (!operation)
@@ -56,7 +56,7 @@ static void the_description_has_every_endpoint_and_no_other(void **state)
         described += json_object_size(item) - has_name;
     }
     assert_int_equal(described, api_path_count);
-    json_decref(call.answer);
+    json_decref(call.result);
 }
 
 int main(void)

@@ -1,9 +1,9 @@
-/* /populate: many proxies are one change; one that fails stops it where it stands. */
+/* Checks that /populate applies many proxies in one change, and stops at the first failure. */
 #include "tests/unit/proxy/api/fixture.h"
 
 #define HOST "Host: localhost\r\n"
 
-/* Proxies that listen nowhere. The one at `bad` has a name that is taken; SIZE_MAX: none has. */
+/* Populates disabled proxies. The one at index `bad`, which may be SIZE_MAX, gets a taken name. */
 static int populate(size_t count, size_t bad)
 {
     struct text body = {0};
@@ -21,8 +21,7 @@ static int populate(size_t count, size_t bad)
     return status;
 }
 
-/* How many changes it takes does not depend on how many there are: each costs as much as the
- * ruleset is large. */
+/* The cost of each change grows with the ruleset, so one change per proxy would be quadratic. */
 static void many_proxies_are_one_change(void **state)
 {
     (void)state;
@@ -34,19 +33,19 @@ static void many_proxies_are_one_change(void **state)
         assert_int_equal(fixture->ruleset.route_count, counts[i]);
         assert_has("{\"proxies\":[{\"name\":\"p0\",\"listen\":\"127.0.0.1:1000\",\"upstream\":"
                    "\"127.0.0.1:1\",\"enabled\":false,\"toxics\":[]},{\"name\":\"p1\",");
-        assert_int_equal(populate(counts[i], SIZE_MAX), 201); /* they are there already */
+        assert_int_equal(populate(counts[i], SIZE_MAX), 201); /* The proxies exist already. */
         assert_int_equal(fixture->ruleset.version, version + 1);
     }
 }
 
-/* Those before it are there, in their order, and none behind it. */
-static void one_that_fails_stops_the_rest(void **state)
+/* The proxies before the failure are created in order, and the later ones are not. */
+static void populate_stops_at_the_first_failure(void **state)
 {
     (void)state;
     enum { COUNT = 64, HALVINGS = 6 };
-    assert_int_equal(ask("POST", "/v1/routes",
-                         "{\"name\":\"taken\",\"protocol\":\"udp\",\"listen\":\"127.0.0.1:9\","
-                         "\"upstream\":\"127.0.0.1:1\",\"enabled\":false}"),
+    assert_int_equal(call_api("POST", "/v1/routes",
+                              "{\"name\":\"taken\",\"protocol\":\"udp\",\"listen\":\"127.0.0.1:9\","
+                              "\"upstream\":\"127.0.0.1:1\",\"enabled\":false}"),
                      0);
     for (size_t bad = 0; bad < COUNT; bad++) {
         uint64_t version = fixture->ruleset.version;
@@ -59,12 +58,12 @@ static void one_that_fails_stops_the_rest(void **state)
             snprintf(name, sizeof(name), "p%zu", i);
             assert_string_equal(fixture->ruleset.routes[1 + i].name, name);
         }
-        fixture->ruleset.route_count = 1; /* nobody asks now */
+        fixture->ruleset.route_count = 1; /* This is safe because no request is in progress. */
     }
 }
 
-/* One is new, one has other values and loses its toxics, one stays as it is. */
-static void each_is_created_replaced_or_left_alone(void **state)
+/* One proxy is new, one is replaced and loses its toxics, and one is unchanged. */
+static void each_proxy_is_created_replaced_or_kept(void **state)
 {
     (void)state;
     assert_int_equal(populate(2, SIZE_MAX), 201);
@@ -92,8 +91,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
         TEST(many_proxies_are_one_change),
-        TEST(one_that_fails_stops_the_rest),
-        TEST(each_is_created_replaced_or_left_alone),
+        TEST(populate_stops_at_the_first_failure),
+        TEST(each_proxy_is_created_replaced_or_kept),
     };
     return cmocka_run_group_tests_name("proxy/api/populate", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Which fields of a ruleset another user may change, for a lab and for adopted nodes. */
+/* Tests which fields of a ruleset another user may change, for a lab and for adopted nodes. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -26,7 +26,7 @@ static const struct edit {
     const char *array; /* NULL for a key of the ruleset itself */
     size_t index;
     const char *key, *value;
-    const char *place; /* of the refusal; NULL if anyone may do this */
+    const char *place; /* the location of the error, or NULL if the edit is allowed */
 } edits[] = {
     {NULL, 0, "version", "4", NULL},
     {NULL, 0, "seed", "2", "seed"},

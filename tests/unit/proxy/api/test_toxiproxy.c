@@ -1,4 +1,4 @@
-/* Bodies of the Toxiproxy API as values; what is answered to them is in tests/conformance. */
+/* Tests the decoding of Toxiproxy request bodies. tests/conformance covers the responses. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -20,7 +20,7 @@ static int decode(const char *text, struct ruleset_fault *toxic, struct error *e
     return code;
 }
 
-static void what_attributes_become(void **state)
+static void attributes_are_converted_to_fault_parameters(void **state)
 {
     (void)state;
     struct ruleset_fault toxic;
@@ -53,14 +53,14 @@ static void what_attributes_become(void **state)
     assert_compare(toxic.slicer.delay_ns, ==, 6000);
 }
 
-static void names_that_are_too_long_together(void **state)
+static void proxy_and_toxic_names_share_a_length_limit(void **state)
 {
     (void)state;
     struct ruleset_fault toxic;
     struct error error;
     char body[256], name[RULESET_FAULT_NAME_MAX];
     memset(name, 'n', sizeof(name) - 5);
-    name[sizeof(name) - 5] = '\0'; /* 123 and "web/": one byte is left for the NUL */
+    name[sizeof(name) - 5] = '\0'; /* With "web/", these 123 bytes leave one for the NUL. */
     snprintf(body, sizeof(body), "{\"name\":\"%s\",\"type\":\"noop\"}", name);
     assert_int_equal(decode(body, &toxic, &error), 0);
     assert_int_equal(strlen(toxic.name), RULESET_FAULT_NAME_MAX - 1);
@@ -69,8 +69,7 @@ static void names_that_are_too_long_together(void **state)
     assert_non_null(strstr(error.message, "126 bytes together"));
 }
 
-/* A fault is a toxic only while its attributes say all of it. */
-static void what_is_a_toxic(void **state)
+static void a_fault_with_native_settings_is_not_a_toxic(void **state)
 {
     (void)state;
     struct ruleset_fault toxic;
@@ -115,8 +114,8 @@ static void saved_toxics_without_flags_keep_their_names(void **state)
     }
 }
 
-/* `curl --data-binary @FILE` of a file with a byte-order mark. */
-static void the_mark_of_a_file_is_no_json(void **state)
+/* `curl --data-binary @FILE` sends the file's byte order mark too. */
+static void a_byte_order_mark_is_ignored(void **state)
 {
     (void)state;
     struct ruleset_fault toxic;
@@ -124,11 +123,11 @@ static void the_mark_of_a_file_is_no_json(void **state)
     assert_int_equal(decode("\xef\xbb\xbf{\"type\":\"latency\"}", &toxic, &error), 0);
 }
 
-static void addresses_to_listen_on(void **state)
+static void listen_addresses_are_normalized(void **state)
 {
     (void)state;
     static const struct {
-        const char *text, *normal; /* NULL: refused */
+        const char *text, *normal; /* `normal` is NULL if the address is invalid. */
     } cases[] = {
         {"", "[::]:0"},
         {":80", "[::]:80"},
@@ -160,11 +159,11 @@ static void addresses_to_listen_on(void **state)
     assert_false(toxiproxy_same_listen("[::]:80", "0.0.0.0:80"));
 }
 
-static void the_first_value_counts(void **state)
+static void only_the_first_json_value_is_parsed(void **state)
 {
     (void)state;
     static const struct {
-        const char *body, *message; /* NULL: it is read */
+        const char *body, *message; /* `message` is NULL if the body is valid. */
     } cases[] = {
         {"{} {", NULL},
         {"5 rest", NULL},
@@ -188,7 +187,7 @@ static void the_first_value_counts(void **state)
     assert_null(toxiproxy_parse("{}\0", 0, &error));
 }
 
-/* As many proxies as there can be routes, and no body that takes gigabytes to read. */
+/* The limits keep a body from needing gigabytes of memory to parse. */
 static void arrays_are_bounded(void **state)
 {
     (void)state;
@@ -224,13 +223,13 @@ static void arrays_are_bounded(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_attributes_become),
-        cmocka_unit_test(names_that_are_too_long_together),
-        cmocka_unit_test(what_is_a_toxic),
+        cmocka_unit_test(attributes_are_converted_to_fault_parameters),
+        cmocka_unit_test(proxy_and_toxic_names_share_a_length_limit),
+        cmocka_unit_test(a_fault_with_native_settings_is_not_a_toxic),
         cmocka_unit_test(saved_toxics_without_flags_keep_their_names),
-        cmocka_unit_test(the_mark_of_a_file_is_no_json),
-        cmocka_unit_test(addresses_to_listen_on),
-        cmocka_unit_test(the_first_value_counts),
+        cmocka_unit_test(a_byte_order_mark_is_ignored),
+        cmocka_unit_test(listen_addresses_are_normalized),
+        cmocka_unit_test(only_the_first_json_value_is_parsed),
         cmocka_unit_test(arrays_are_bounded),
     };
     return cmocka_run_group_tests_name("proxy/api toxiproxy", tests, NULL, NULL);

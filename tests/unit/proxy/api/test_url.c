@@ -8,7 +8,7 @@ static void segments_are_decoded(void **state)
 {
     (void)state;
     static const struct {
-        const char *text, *decoded; /* NULL: refused */
+        const char *text, *decoded; /* `decoded` is NULL if the text is refused. */
     } cases[] = {
         {"", ""},
         {"n1", "n1"},
@@ -37,14 +37,14 @@ static void segments_are_decoded(void **state)
         if (fine && cases[i].decoded)
             assert_string_equal(buffer, cases[i].decoded);
     }
-    /* An escape that goes on behind the length. */
+    /* An escape must not extend past the given length. */
     char buffer[8];
     assert_false(api_decode_segment("a%41", 3, buffer, sizeof(buffer)));
     assert_false(api_decode_segment("a%41", 2, buffer, sizeof(buffer)));
     assert_false(api_decode_segment("", 0, buffer, 0));
 }
 
-static void loopback_hosts(void **state)
+static void loopback_hosts_are_recognized(void **state)
 {
     (void)state;
     static const char *const good[] = {
@@ -75,7 +75,7 @@ static void loopback_hosts(void **state)
             fail_msg("%s", bad[i]);
 }
 
-static void hosts_that_are_addresses(void **state)
+static void ip_addresses_are_distinguished_from_host_names(void **state)
 {
     (void)state;
     static const char *const good[] = {"10.0.0.1",  "10.0.0.1:8474", "127.0.0.1",   "localhost:1",
@@ -98,7 +98,7 @@ static unsigned distance(const char *a, const char *b)
     return one;
 }
 
-static void distances(void **state)
+static void edit_distances_are_computed(void **state)
 {
     (void)state;
     assert_int_equal(distance("", ""), 0);
@@ -116,9 +116,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(segments_are_decoded),
-        cmocka_unit_test(loopback_hosts),
-        cmocka_unit_test(hosts_that_are_addresses),
-        cmocka_unit_test(distances),
+        cmocka_unit_test(loopback_hosts_are_recognized),
+        cmocka_unit_test(ip_addresses_are_distinguished_from_host_names),
+        cmocka_unit_test(edit_distances_are_computed),
     };
     return cmocka_run_group_tests_name("proxy/api/url", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Who gets the files of the live page. */
+/* Tests which clients may fetch the files of the web UI. */
 #include "tests/unit/proxy/api/fixture.h"
 
 #define AGENT "User-Agent: Mozilla/5.0\r\n"
@@ -16,7 +16,7 @@ static void expect_all(const char *headers, int status)
         assert_int_equal(raw(files[i].line, headers, NULL), status);
 }
 
-static void a_browser_gets_them_under_a_strict_policy(void **state)
+static void browsers_get_the_ui_with_a_strict_security_policy(void **state)
 {
     (void)state;
     for (size_t i = 0; i < FILES; i++) {
@@ -30,7 +30,7 @@ static void a_browser_gets_them_under_a_strict_policy(void **state)
     assert_non_null(strstr(text_get(&text), "</html>"));
 }
 
-static void other_clients_find_nothing_there(void **state)
+static void non_browser_clients_get_404(void **state)
 {
     (void)state;
     expect_all("Host: localhost\r\nUser-Agent: toxiproxy-cli\r\n", 404);
@@ -53,7 +53,7 @@ static int set_up_with_token(void **state)
     return pthread_create(&fixture->thread, NULL, fixture_serve, fixture);
 }
 
-static void all_else_wants_the_token(void **state)
+static void only_the_ui_files_are_served_without_the_token(void **state)
 {
     (void)state;
     static const char *const lines[] = {"GET /v1/ruleset", "GET /proxies", "POST /",
@@ -67,14 +67,14 @@ static void all_else_wants_the_token(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_browser_gets_them_under_a_strict_policy, fixture_set_up,
-                                        fixture_tear_down),
-        cmocka_unit_test_setup_teardown(other_clients_find_nothing_there, fixture_set_up,
+        cmocka_unit_test_setup_teardown(browsers_get_the_ui_with_a_strict_security_policy,
+                                        fixture_set_up, fixture_tear_down),
+        cmocka_unit_test_setup_teardown(non_browser_clients_get_404, fixture_set_up,
                                         fixture_tear_down),
         cmocka_unit_test_setup_teardown(other_origins_and_hosts_are_refused, fixture_set_up,
                                         fixture_tear_down),
-        cmocka_unit_test_setup_teardown(all_else_wants_the_token, set_up_with_token,
-                                        fixture_tear_down),
+        cmocka_unit_test_setup_teardown(only_the_ui_files_are_served_without_the_token,
+                                        set_up_with_token, fixture_tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-#include "proxy/api/ends.h"
+#include "proxy/api/expiry.h"
 
 #include "proxy/api/internal.h"
 #include "proxy/base/log.h"
@@ -19,13 +19,13 @@ static uint64_t find_next(const struct ruleset *ruleset)
     return next_ns;
 }
 
-static bool is_over(const struct ruleset_span *span, uint64_t now_ns)
+static bool has_expired(const struct ruleset_span *span, uint64_t now_ns)
 {
     return span->for_ns && span->ends_ns <= now_ns;
 }
 
-/* False: it could not be. */
-static bool take_back(struct api *api)
+/* Returns false if the backend refuses the change. */
+static bool remove_expired(struct api *api)
 {
     struct ruleset before, next;
     struct error error = {0};
@@ -33,10 +33,10 @@ static bool take_back(struct api *api)
     ruleset_copy(&before, api->backend.current(api->backend.context));
     ruleset_copy(&next, &before);
     for (size_t i = next.partition_count; i-- > 0;)
-        if (is_over(&next.partitions[i].span, api->now_ns))
+        if (has_expired(&next.partitions[i].span, api->now_ns))
             ruleset_remove_partition(&next, next.partitions[i].name);
     for (size_t i = next.fault_count; i-- > 0;)
-        if (is_over(&next.faults[i].span, api->now_ns))
+        if (has_expired(&next.faults[i].span, api->now_ns))
             ruleset_remove_fault(&next, next.faults[i].name);
     bool done = api->backend.change(api->backend.context, &next, "severd", &error) == 0;
     if (done)
@@ -49,21 +49,21 @@ static bool take_back(struct api *api)
     return done;
 }
 
-void api_ends_open(struct api *api)
+void api_expiry_open(struct api *api)
 {
     const struct ruleset *ruleset = api->backend.current(api->backend.context);
-    api->ends = (struct api_ends){.version = ruleset->version, .next_ns = find_next(ruleset)};
+    api->expiry = (struct api_expiry){.version = ruleset->version, .next_ns = find_next(ruleset)};
 }
 
-void api_ends_run(struct api *api)
+void api_expiry_run(struct api *api)
 {
-    if (api->ends.version != api->backend.current(api->backend.context)->version)
-        api_ends_open(api);
-    if (api->ends.next_ns > api->now_ns)
+    if (api->expiry.version != api->backend.current(api->backend.context)->version)
+        api_expiry_open(api);
+    if (api->expiry.next_ns > api->now_ns)
         return;
     /* A gateway drops expired rules without a new version. */
-    if (find_next(api->backend.current(api->backend.context)) > api->now_ns || take_back(api))
-        api_ends_open(api);
+    if (find_next(api->backend.current(api->backend.context)) > api->now_ns || remove_expired(api))
+        api_expiry_open(api);
     else
-        api->ends.next_ns = api->now_ns + NS_PER_S;
+        api->expiry.next_ns = api->now_ns + NS_PER_S;
 }
