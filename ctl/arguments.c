@@ -45,7 +45,8 @@ static const char *join(struct arguments *arguments, const char *first, const ch
     return joined;
 }
 
-/* "--for 30 s". A "B" after a size is left alone, because it may be a node and changes nothing. */
+/* Recognizes the unit in "--for 30 s". A "B" after a size is left alone, because it may be a node's
+ * name and would not change the value. */
 static bool is_unit_of_option(const struct option_row *row, const char *value, const char *next)
 {
     char both[2 * UNITS_TEXT_MAX];
@@ -110,7 +111,7 @@ int arguments_parse(char **argv, size_t count, struct arguments *arguments, stru
 
 static bool is_plus_minus(const char *text)
 {
-    return strncmp(text, "±", 2) == 0 || strncmp(text, "+-", 2) == 0; /* two bytes each */
+    return strncmp(text, "±", 2) == 0 || strncmp(text, "+-", 2) == 0; /* Both have two bytes. */
 }
 
 static bool continues(const char *word, const char *next)
@@ -118,7 +119,8 @@ static bool continues(const char *word, const char *next)
     size_t length = strlen(word);
     if (units_belong_together(word, next) || (length >= 2 && is_plus_minus(word + length - 2)))
         return true;
-    return is_plus_minus(next) && strpbrk(word, "0123456789"); /* but not "strobe ±200ms" */
+    /* The previous word must be a quantity, so that "strobe ±200ms" stays two words. */
+    return is_plus_minus(next) && strpbrk(word, "0123456789");
 }
 
 void arguments_join_units(struct arguments *arguments, size_t first)

@@ -99,13 +99,13 @@ enum option_bit {
 enum { ARGUMENTS_WORDS_MAX = 1024, ARGUMENTS_ADDRESSES_MAX = 16, ARGUMENTS_JOINED_MAX = 1024 };
 
 struct arguments {
-    uint64_t given;                     /* enum option_bit */
+    uint64_t given;                     /* a mask of enum option_bit */
     ARGUMENTS_OPTIONS(ARGUMENTS_MEMBER) /* NULL for a flag, or if the option was not given */
     const char *addresses[ARGUMENTS_ADDRESSES_MAX];
     size_t address_count;
-    const char *words[ARGUMENTS_WORDS_MAX]; /* the command comes first */
+    const char *words[ARGUMENTS_WORDS_MAX]; /* The command comes first. */
     size_t word_count;
-    char **rest; /* what follows "--", NULL when there is none; NULL-terminated as argv is */
+    char **rest;                       /* the NULL-terminated words after "--", or NULL */
     char joined[ARGUMENTS_JOINED_MAX]; /* holds the values that were given as several words */
     size_t joined_length;
 };
@@ -113,9 +113,9 @@ struct arguments {
 /* The row with index i has the bit ARGUMENTS_BIT(i). */
 extern const struct option_row arguments_options[];
 
-/* argv: without the program's name, count words. -EINVAL for an unknown option, a value that is
- * missing or one too many, an option given twice, a word (before "--") that is no printable text.
- * "-1s" is a word: an option starts with "--", but for -h, -n and -w. */
+/* Parses `count` words, which exclude the program's name. Options start with "--", except for -h,
+ * -n and -w, so "-1s" is an ordinary word. Returns -EINVAL for an unknown or repeated option, a
+ * missing or unexpected value, or an unprintable word before "--". */
 int arguments_parse(char **argv, size_t count, struct arguments *arguments, struct error *error);
 
 /* Joins each number with the unit that follows it as a word of its own ("100" "ms"), and the parts
@@ -123,10 +123,10 @@ int arguments_parse(char **argv, size_t count, struct arguments *arguments, stru
  * named "1" or "s". */
 void arguments_join_units(struct arguments *arguments, size_t first);
 
-/* The value of one option that takes one, but --address; NULL when it wasn't given. */
+/* Returns an option's value, or NULL if it was not given. For --address, use `addresses`. */
 const char *arguments_value(const struct arguments *arguments, enum option_bit bit);
 
-/* Checks that only these options (enum option_bit) were given: -EINVAL naming the first other. */
+/* Returns -EINVAL and names the first given option that is not in the mask `allowed`, if any. */
 int arguments_check_options(const struct arguments *arguments, uint64_t allowed,
                             const char *command, struct error *error);
 

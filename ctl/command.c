@@ -34,9 +34,9 @@ static size_t least(size_t a, size_t b, size_t c)
     return smaller < c ? smaller : c;
 }
 
-/* Damerau's distance: two letters that have changed places are one edit, as the commonest slip
- * should be. Both at most NAME_MAX_LENGTH long. */
-static size_t edits(const char *a, const char *b)
+/* Returns the Damerau-Levenshtein distance, in which swapping two adjacent letters is one edit.
+ * Neither string may be longer than NAME_MAX_LENGTH. */
+static size_t edit_distance(const char *a, const char *b)
 {
     size_t table[NAME_MAX_LENGTH + 1][NAME_MAX_LENGTH + 1];
     size_t rows = strlen(a), columns = strlen(b);
@@ -61,11 +61,11 @@ const char *command_nearest(const char *name)
     size_t length = strlen(name);
     if (length == 0 || length > NAME_MAX_LENGTH)
         return NULL;
-    size_t best_edits = 1 + (length + 1) / 3; /* further away is another word */
+    size_t best_edits = 1 + (length + 1) / 3; /* A larger distance is unlikely to be a typo. */
     const char *best = NULL;
     const struct command *command;
     for (size_t i = 0; (command = command_at(i)); i++) {
-        size_t distance = edits(name, command->name);
+        size_t distance = edit_distance(name, command->name);
         if (distance < best_edits) {
             best_edits = distance;
             best = command->name;
@@ -132,7 +132,7 @@ void command_format_help(struct text *text, const struct command *command)
     text_append(text, "\nExample:\n  %s\n", command->example);
 }
 
-/* Names travel as JSON. exec's command line is not looked at. */
+/* The words are sent as JSON, so they must be valid UTF-8. The command after "--" is exempt. */
 static bool all_text(const struct arguments *arguments)
 {
     for (size_t i = 0; i < arguments->word_count; i++) {
@@ -178,7 +178,7 @@ static int run_command(struct session *session, const struct command *command,
     return code;
 }
 
-/* What is answered without severd. */
+/* Handles --version, --help and a missing command. */
 static int run_without_server(struct session *session, const struct arguments *arguments,
                               const struct command *command, bool help)
 {

@@ -1,5 +1,6 @@
-/* The commands of severctl: one list (commands.c), one file for each family that runs them. Help,
- * usage messages and the tests of man page and completion all read the same list. */
+/* Declares the commands of severctl. command_table.c lists them, and the files in commands/
+ * implement them. The help, the usage messages and the tests of the manual page and of completion
+ * all read that list. */
 #ifndef SEVER_CTL_COMMAND_H
 #define SEVER_CTL_COMMAND_H
 
@@ -16,26 +17,26 @@ struct command {
     const char *summary;     /* one line */
     const char *details;     /* the text of --help; it is wrapped when printed */
     const char *example;     /* one command line */
-    uint64_t options;        /* enum option_bit, beside the common ones */
-    size_t minimum, maximum; /* positional arguments */
-    /* Does it. Returns an exit code of session.h, with session->error filled when it isn't 0. NULL
-     * for help, which needs no severd. */
+    uint64_t options;        /* the accepted options besides OPTION_COMMON */
+    size_t minimum, maximum; /* the allowed number of positional arguments */
+    /* Returns an exit code of session.h, and fills session->error unless that is 0. This is NULL
+     * for `help`, which needs no severd. */
     int (*run)(struct session *session, const struct arguments *arguments);
 };
 
-/* In the order of --help; NULL behind the last. */
+/* Returns the commands in the order of --help, and NULL after the last one. */
 const struct command *command_at(size_t index);
 
-/* NULL when there is none of that name. */
+/* Returns NULL if there is no such command. */
 const struct command *command_find(const char *name);
-/* The name in the table with the fewest edits from `name`, NULL when none is near. */
+/* Returns the command name that is closest to `name`, or NULL if none is close. */
 const char *command_nearest(const char *name);
 
-/* `severctl --help` and `severctl COMMAND --help`. */
+/* These format `severctl --help` and `severctl COMMAND --help`. */
 void command_format_overview(struct text *text);
 void command_format_help(struct text *text, const struct command *command);
 
-/* The whole program: argv as main has it. Returns the exit code. */
+/* Runs severctl with the arguments of main, and returns the exit code. */
 int command_main(int argc, char **argv);
 
 /* status.c */

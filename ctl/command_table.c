@@ -2,9 +2,9 @@
 #include "ctl/command.h"
 #include "ctl/input/fault_words.h"
 
-enum { FAULT_WORDS = 32 }; /* positional, at most */
+enum { FAULT_WORDS = 32 }; /* the most positional arguments that a fault command takes */
 
-/* All but the verbs of faults, which are rows of their types. */
+/* The fault commands are not listed here, because each fault type defines its own. */
 static const struct command others[] = {
     {"status", "", "show the state of severd and the active partitions",
      "The output has the ruleset version, the active partitions, the mechanism that cuts links on "
@@ -213,7 +213,7 @@ static struct command command_of(enum ruleset_fault_type type)
 
 enum { OTHERS = sizeof(others) / sizeof(others[0]) };
 
-/* The verbs of faults stand before `faults`. */
+/* Lists all commands, with the fault commands inserted before `faults`. */
 static size_t list_all(struct command *all)
 {
     size_t count = 0;

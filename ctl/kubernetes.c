@@ -95,7 +95,7 @@ static int start_proxy(struct kubernetes *kubernetes, const struct arguments *ar
     return code;
 }
 
-/* In a pod, the service account serves if kubectl is missing or has no context, as for kubectl. */
+/* In a pod, this falls back to the service account if kubectl is missing or has no context. */
 static int find_cluster(struct kubernetes *kubernetes, const struct arguments *arguments,
                         struct error *error)
 {
@@ -149,14 +149,14 @@ int kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
 }
 
 /* A user who may only read cannot ask for new reports, and `watch` continues without them. */
-static void excuse(struct error *silence, const struct command *command)
+static void downgrade_to_warning(struct error *refresh_error, const struct command *command)
 {
-    if (silence->code != -EACCES && !(silence->code && command->run == run_watch))
+    if (refresh_error->code != -EACCES && !(refresh_error->code && command->run == run_watch))
         return;
-    char *plain = plain_copy(silence->message, PLAIN_LINE);
+    char *plain = plain_copy(refresh_error->message, PLAIN_LINE);
     fprintf(stderr, "severctl: warning: the hosts' reports may be out of date: %s\n", plain);
     free(plain);
-    silence->code = 0;
+    refresh_error->code = 0;
 }
 
 /* A command that finds nothing to change, such as a repeated `heal`, has only seen old reports. It
@@ -164,21 +164,21 @@ static void excuse(struct error *silence, const struct command *command)
 int kubernetes_run(struct kubernetes *kubernetes, struct session *session,
                    const struct command *command, const struct arguments *arguments)
 {
-    struct error silence = {0};
+    struct error refresh_error = {0};
     bool lists =
         (command->run == run_faults || command->run == run_adopt) && arguments->word_count == 1;
     bool shows = lists || command->run == run_status || command->run == run_links ||
                  command->run == run_watch;
     if (shows)
-        gateway_refresh(kubernetes->gateway, &silence);
-    excuse(&silence, command);
+        gateway_refresh(kubernetes->gateway, &refresh_error);
+    downgrade_to_warning(&refresh_error, command);
     int code = command->run(session, arguments);
     if (!code && !shows && command->run != run_save && command->run != run_release)
-        gateway_confirm(kubernetes->gateway, &silence);
-    excuse(&silence, command);
-    if (code || !silence.code || (code = session_write(session)))
+        gateway_confirm(kubernetes->gateway, &refresh_error);
+    downgrade_to_warning(&refresh_error, command);
+    if (code || !refresh_error.code || (code = session_write(session)))
         return code;
-    session->error = silence;
+    session->error = refresh_error;
     return SESSION_REFUSED;
 }
 

@@ -21,7 +21,7 @@
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_program.h"
 
-/* Both as the kernel: BINPRM_BUF_SIZE, and five interpreters behind each other. */
+/* These are the kernel's BINPRM_BUF_SIZE and its limit on nested interpreters. */
 enum { HEAD_MAX = 256, INTERPRETERS_MAX = 5 };
 
 struct program {
@@ -30,7 +30,7 @@ struct program {
     size_t length;
 };
 
-/* Where execvp finds `command`; "" when nowhere. Appended to path. */
+/* Writes the path at which execvp would find `command`, or leaves it empty. */
 static void find_program(const char *command, struct text *path)
 {
     const char *directories = getenv("PATH");
@@ -52,7 +52,7 @@ static void find_program(const char *command, struct text *path)
     text_clear(path);
 }
 
-/* False with errno set. */
+/* Returns false and sets errno on failure. */
 static bool open_program(struct program *program, const char *path)
 {
     program->fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
@@ -64,7 +64,7 @@ static bool open_program(struct program *program, const char *path)
     return got >= 0;
 }
 
-/* Is it the same kind of ELF file as the library: class, byte order and machine? */
+/* Returns whether the program has the same ELF class, byte order and machine as the library. */
 static bool same_machine(const struct program *program, const char *library)
 {
     struct program other;
@@ -77,7 +77,7 @@ static bool same_machine(const struct program *program, const char *library)
            memcmp(other.head + machine, program->head + machine, sizeof(ElfW(Half))) == 0;
 }
 
-/* NULL, or why the dynamic linker or libc is not in it. */
+/* Returns why the program bypasses the dynamic linker or libc, or NULL if it does not. */
 static const char *check_segments(const struct program *program)
 {
     struct clock_program kind = clock_program_inspect(program->fd);
@@ -86,7 +86,7 @@ static const char *check_segments(const struct program *program)
     return kind.is_go ? "is a Go program, so it does not get the time from libc" : NULL;
 }
 
-/* NULL, or why the dynamic linker won't look at LD_PRELOAD. */
+/* Returns why the dynamic linker would ignore LD_PRELOAD, or NULL if it would not. */
 static const char *check_permissions(int fd)
 {
     struct stat status;
@@ -109,7 +109,7 @@ static const char *check_elf(const struct program *program, const char *library,
     return reason ? reason : check_permissions(program->fd);
 }
 
-/* The interpreter after "#!", or /bin/sh. False for ELF. */
+/* Writes the interpreter that follows "#!", or /bin/sh. Returns false for an ELF file. */
 static bool find_interpreter(struct program *program, struct text *path)
 {
     if (program->length >= SELFMAG && memcmp(program->head, ELFMAG, SELFMAG) == 0)
@@ -124,9 +124,9 @@ static bool find_interpreter(struct program *program, struct text *path)
     return true;
 }
 
-/* Looks at the file at *path, which is replaced when an interpreter has to be looked at next.
- * *reason: why not, or NULL. */
-static bool look_further(struct text *path, const char *library, bool vdso, const char **reason)
+/* For a script, replaces *path with its interpreter and returns true. Otherwise, sets *reason to
+ * why the program's clock cannot be shifted, or to NULL. */
+static bool inspect_file(struct text *path, const char *library, bool vdso, const char **reason)
 {
     struct program program;
     *reason = NULL;
@@ -150,7 +150,7 @@ int program_check_clock(const char *command, const char *library, bool vdso, str
     find_program(command, &path);
     text_append(&first, "%s", text_get(&path));
     for (int i = 0; i <= INTERPRETERS_MAX && path.length; i++)
-        if (!look_further(&path, library, vdso, &reason))
+        if (!inspect_file(&path, library, vdso, &reason))
             break;
     int code = 0;
     if (reason) {

@@ -1,5 +1,5 @@
-/* Into which programs the clock library can be loaded. What can't be shifted is refused, with the
- * reason: it would run with true time and nobody would notice. */
+/* Checks whether the clock library can be loaded into a program. Without this check, an unsupported
+ * program would silently run with the real time. */
 #ifndef SEVER_CTL_PROGRAM_H
 #define SEVER_CTL_PROGRAM_H
 
@@ -7,11 +7,11 @@
 
 #include "proxy/base/error.h"
 
-/* Looks at what execvp would run for `command`, through the interpreters of scripts: is it
- * dynamically linked for the machine of `library` (a path), does it look at LD_PRELOAD, and does it
- * ask libc for the time? 0 when it does, and when there is no such program: running it says that
- * better. -ENOEXEC with the reason when it doesn't. What the program starts in turn is not looked
- * at. vdso: it is to have the replaced vDSO, which reaches static programs and Go. */
+/* Inspects the program that execvp would run for `command`, following the interpreters of scripts.
+ * It must be dynamically linked for the architecture of the file `library`, honour LD_PRELOAD, and
+ * read the time through libc. With `vdso`, static and Go programs are accepted too. Returns
+ * -ENOEXEC with the reason otherwise. A missing program gives 0, because exec reports that better.
+ * The program's children are not checked. */
 int program_check_clock(const char *command, const char *library, bool vdso, struct error *error);
 
 #endif

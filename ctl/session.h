@@ -13,11 +13,11 @@
 
 enum session_exit {
     SESSION_DONE = 0,
-    SESSION_REFUSED = 1,     /* severd said no, and why */
-    SESSION_USAGE = 2,       /* the command line is not right */
-    SESSION_UNREACHABLE = 3, /* nobody answers, or it is not severd */
-    SESSION_UNWRITABLE = 4,  /* done, but standard output can't be written */
-    SESSION_LACKING = 5,     /* doctor: severd lacks something that it needs */
+    SESSION_REFUSED = 1,     /* severd refused the request. */
+    SESSION_USAGE = 2,       /* The command line is invalid. */
+    SESSION_UNREACHABLE = 3, /* The server does not respond, or is not severd. */
+    SESSION_UNWRITABLE = 4,  /* The command succeeded, but its output cannot be written. */
+    SESSION_LACKING = 5,     /* `doctor` found that a requirement of severd is missing. */
 };
 
 enum { SESSION_PATH_MAX = 512 };
@@ -27,56 +27,56 @@ struct session {
     bool json;
     bool colour;
     bool kubernetes; /* The client leads to a gateway to a Kubernetes cluster. */
-    bool changed;    /* a request that changes something has succeeded */
-    bool painted;    /* `out` is a picture of watch's, which is plain and has codes of its own */
-    struct text out; /* printed by main when the command has returned 0 */
+    bool changed;    /* A request that changes state has succeeded. */
+    bool painted; /* `out` holds the live view, which is already escaped and has terminal codes. */
+    struct text out;                 /* the output, which is printed if the command returns 0 */
     char expiring[SESSION_PATH_MAX]; /* This is the path of the partition or fault that was set. */
     struct error error;
 };
 
-/* One request; as wire_client_request, but returns an exit code. answer: new reference, may be
- * NULL when not wanted. */
+/* Works like wire_client_request, but returns an exit code. *response gets a new reference unless
+ * `response` is NULL. */
 int session_request(struct session *session, const char *method, const char *path, json_t *body,
                     json_t **response);
 
-/* "/v1/COLLECTION/NAME", the name percent-encoded, in buffer (SESSION_PATH_MAX). Returns buffer. */
+/* Writes "/v1/COLLECTION/NAME" with the name percent-encoded to `buffer` (SESSION_PATH_MAX bytes),
+ * and returns it. */
 const char *session_path(char *buffer, const char *collection, const char *name);
 
-/* These fill the error and return the exit code. A refusal is one that severctl finds by itself. */
+/* These fill the error and return the exit code, for failures that severctl itself detects. */
 #define session_usage(session, ...) session_stop(session, SESSION_USAGE, __VA_ARGS__)
 #define session_refuse(session, ...) session_stop(session, SESSION_REFUSED, __VA_ARGS__)
 int session_stop(struct session *session, int exit_code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* Writes session->out to standard output, as table_plain has it, and empties it. SESSION_DONE, or
- * SESSION_UNWRITABLE with the error filled. */
+/* Escapes session->out with table_plain, writes it to standard output and empties it. Returns
+ * SESSION_DONE or SESSION_UNWRITABLE. */
 int session_write(struct session *session);
 
 /* Appends the JSON and a newline. */
 void session_print_json(struct session *session, json_t *json);
 
-/* The version of the ruleset in force. False when severd doesn't say; session->error stays as it
- * is: what was done before is no failure because of that. */
+/* Fetches the version of the active ruleset, or returns false. It leaves session->error alone,
+ * because this failure must not fail a change that has succeeded. */
 bool session_get_version(struct session *session, int64_t *version);
 
-/* Ends the line of a change that is in force: appends " (ruleset N)", when severd says it, and a
- * newline. */
+/* Ends the line that reports a change with " (ruleset N)", if the version is available. */
 void session_end_line(struct session *session);
 
-/* GET path, printed by `format` (format.h), or as it is with --json. */
+/* Fetches `path`, and prints the response with `format`, or unchanged with --json. */
 int session_list(struct session *session, const char *path,
                  void (*format)(struct text *text, json_t *response, bool colour));
 
-/* A change: method and body (taken) to path, then prints what it made as `describe` tells it, a
- * line without its end, or as it is with --json. */
+/* Sends a change, and takes ownership of `body`. Prints the response unchanged with --json, and
+ * otherwise with `describe`, which appends one line without a newline. */
 int session_change(struct session *session, const char *method, const char *path, json_t *body,
                    void (*describe)(struct text *text, json_t *made));
 
-/* DELETE path, then prints `done`, or {"removed": name, "ruleset_version": N} with --json, without
- * the version when severd doesn't say it. */
+/* Deletes `path` and prints `done`. With --json, it prints {"removed": name, "ruleset_version": N}
+ * instead, where the version is omitted if it is unavailable. */
 int session_remove(struct session *session, const char *path, const char *name, const char *done);
 
-/* session_remove of "/v1/COLLECTION/NAME", which is done with "THING NAME removed". */
+/* Deletes "/v1/COLLECTION/NAME", and prints "THING NAME removed". */
 int session_remove_named(struct session *session, const char *collection, const char *thing,
                          const char *name);
 

@@ -1,5 +1,5 @@
-/* The words that users of Toxiproxy, tc-netem and Jepsen try. A word either selects the equivalent
- * command, or is refused with advice that names it. */
+/* Recognizes the words that users of Toxiproxy, tc-netem and Jepsen try. A word either selects the
+ * equivalent command, or is refused with advice that names it. */
 #ifndef SEVER_CTL_SYNONYMS_H
 #define SEVER_CTL_SYNONYMS_H
 

@@ -11,7 +11,7 @@
 #include "proxy/clock/clock_program.h"
 #include "proxy/clock/clock_tracer.h"
 
-enum { EXEC_NOT_EXECUTABLE = 126 }; /* as shells do */
+enum { EXEC_NOT_EXECUTABLE = 126 }; /* Shells use the same exit code. */
 
 int clock_environment_find(struct session *session, const char *node, json_t **found)
 {
@@ -38,7 +38,7 @@ int clock_environment_find(struct session *session, const char *node, json_t **f
     return code;
 }
 
-/* The library beside severctl: what a server names could be anybody's. */
+/* Finds the library relative to severctl, because a path from the server could not be trusted. */
 static int find_library(struct session *session, char *library, size_t size)
 {
     clock_program_find_library(library, size);
@@ -53,7 +53,7 @@ static int find_library(struct session *session, char *library, size_t size)
     return SESSION_DONE;
 }
 
-/* Before what the variable has already. */
+/* Prepends a value to a colon-separated environment variable. */
 static void put_first(const char *variable, const char *value)
 {
     const char *others = getenv(variable);
@@ -63,8 +63,8 @@ static void put_first(const char *variable, const char *value)
     text_free(&whole);
 }
 
-/* The environment of a program under the clock. The page by its whole name: a link in that could
- * lead elsewhere a moment later. */
+/* Sets the environment for a program that uses the clock. The clock page's path is resolved first,
+ * because a symbolic link could be redirected after the check. */
 static int set_environment(struct session *session, const char *node, json_t *clock,
                            const char *library)
 {

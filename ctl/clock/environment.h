@@ -10,27 +10,28 @@
 
 #include "ctl/session.h"
 
-/* The clock of `node` out of GET /v1/clocks: new reference. */
+/* Fetches the node's clock from GET /v1/clocks as a new reference. */
 int clock_environment_find(struct session *session, const char *node, json_t **clock);
 
-/* What the process that becomes the program hands to clock_tracer_join. */
+/* Holds the arguments that a process passes to clock_tracer_join before it executes the program. */
 struct clock_launch {
     int tracer;
-    bool needed; /* the library alone would not reach the program */
+    bool needed; /* The preloaded library alone cannot shift the program's clock. */
 };
 
-/* As the next one, for a clock that has been found. traced: a tracer is started in any case. */
+/* Works like clock_environment_set for a clock that has been fetched. With `traced`, it starts a
+ * tracer even if the program does not need one. */
 int clock_environment_prepare(struct session *session, json_t *clock, const char *program,
                               bool anyway, bool traced, struct clock_launch *launch);
 
-/* Sets it in this process, and starts a tracer if the program needs one. A program that would keep
- * true time is refused, unless anyway. */
+/* Sets this process's environment, and starts a tracer if the program needs one. A program whose
+ * clock cannot be shifted is refused, unless `anyway` is set. */
 int clock_environment_set(struct session *session, const char *node, const char *program,
                           bool anyway, struct clock_launch *launch);
 
-/* As that, for a program that is not run for the clock's sake: one that can't be shifted keeps true
- * time, and is refused only while the node's clock is shifted. The same where there is no library.
- * It always gets a tracer, for what it may start. */
+/* Works like clock_environment_set, but treats the clock as optional. If the program's clock cannot
+ * be shifted or the library is missing, that is an error only while the node's clock is skewed. A
+ * tracer is always started, because the program's children may need it. */
 int clock_environment_offer(struct session *session, const char *node, const char *program,
                             bool anyway, struct clock_launch *launch);
 

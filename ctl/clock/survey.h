@@ -4,13 +4,13 @@
 
 #include <jansson.h>
 
-/* Adds "processes" to each of an array of clocks: those that were started under it. */
+/* Adds to each clock of the array the "processes" that were started with it. */
 void clock_survey_processes(json_t *clocks);
-/* After that: adds "measured_ns" to each that is shifted or has processes, and is on this
- * machine. */
+/* Adds "measured_ns" to each local clock that is skewed or has processes. Call
+ * clock_survey_processes first. */
 void clock_survey_measure(json_t *clocks);
 
-/* For that severctl starts itself under the clock, with this as its only argument. */
+/* To measure a clock, severctl runs itself with that clock and this single argument. */
 #define CLOCK_SURVEY_ARGUMENT "--measure-clock"
 int clock_survey_main(void);
 

@@ -10,7 +10,7 @@
 #include "proxy/base/monotonic.h"
 
 #define ADOPTED "/v1/adopted"
-#define CHANGE_TIMEOUT_NS (180 * NS_PER_S) /* each engine may take 30 s */
+#define CHANGE_TIMEOUT_NS (180 * NS_PER_S) /* Each container runtime may take 30 s. */
 #define QUIET_NS (2 * NS_PER_S)
 
 static void add_devices(struct table *table, json_t *devices)

@@ -24,13 +24,14 @@ enum { PATH_BYTES = 2048 };
 
 struct run {
     struct session *session;
-    const char *path;  /* of the file; NULL: lines */
-    FILE *file;        /* once there is something to write: an old file is not lost for nothing */
-    uint64_t count;    /* 0: any */
-    uint64_t until_ns; /* 0: any time */
+    const char *path; /* the output file, or NULL to print text */
+    /* This is opened on the first write, so that a refused capture keeps an old file. */
+    FILE *file;
+    uint64_t count;    /* the packet limit, or 0 for none */
+    uint64_t until_ns; /* the deadline, or 0 for none */
     struct pcapng_reader reader;
-    int code;     /* of what could not be written or read */
-    bool reached; /* what was asked for, or the pipe's reader has gone */
+    int code;     /* the exit code of a failed read or write */
+    bool reached; /* A limit was reached, or the pipe's reader has exited. */
 };
 
 static volatile sig_atomic_t interrupted;
@@ -84,7 +85,7 @@ static void append_filter(const char *const words[], size_t count, char *path)
     text_free(&filter);
 }
 
-/* Those of the lab; all where some are adopted. */
+/* Fetches the lab's nodes, or all nodes if any are adopted. */
 static int get_nodes(struct session *session, json_t **nodes)
 {
     json_t *status = NULL;
@@ -100,8 +101,8 @@ static int get_nodes(struct session *session, json_t **nodes)
                 : session_refuse(session, "there is no lab: severctl lab up 3 starts one");
 }
 
-/* Asks severd for the nodes, to know what the words mean. *unknown: a word that
- * is where a node might be, and is taken as the filter's first. */
+/* Builds the request path, using severd's node names to separate the target from the filter. Sets
+ * *unknown to the filter's first word if that might be a misspelled node. */
 static int make_path(struct session *session, const struct arguments *arguments, char *path,
                      const char **unknown)
 {
@@ -133,7 +134,7 @@ static void append_time(struct text *text, uint64_t time_ns)
     text_append(text, "%s.%06u", clock, (unsigned)(time_ns % NS_PER_S / NS_PER_US));
 }
 
-/* The comment is "n1->n2 delivered after 80.012 ms". */
+/* The packet's comment has the form "n1->n2 delivered after 80.012 ms". */
 static void print_line(struct text *out, const struct pcapng_seen *packet)
 {
     size_t link = strcspn(packet->comment, " ");
@@ -179,7 +180,7 @@ static bool on_block(void *context, const void *block, size_t length,
     if (run->path && !open_file(run))
         return false;
     if (run->path)
-        fwrite(block, 1, length, run->file); /* its failure shows when it is flushed */
+        fwrite(block, 1, length, run->file); /* flush detects a failure. */
     else if (packet && session->json)
         print_json(&session->out, packet);
     else if (packet)
@@ -190,7 +191,7 @@ static bool on_block(void *context, const void *block, size_t length,
 
 /* --- the stream --- */
 
-/* False when it can't be written. */
+/* Returns false if the output cannot be written. */
 static bool flush(struct run *run)
 {
     struct session *session = run->session;
@@ -198,7 +199,7 @@ static bool flush(struct run *run)
         return false;
     if (!run->path)
         run->code = session_write(session);
-    if (run->code && session->error.code == -EPIPE) { /* who reads has seen enough */
+    if (run->code && session->error.code == -EPIPE) { /* A closed pipe ends the capture normally. */
         run->code = SESSION_DONE;
         run->reached = true;
         return false;
@@ -231,7 +232,7 @@ static bool on_bytes(void *context, const char *bytes, size_t length)
 
 static void catch_signals(void)
 {
-    /* A block that is being written is written whole; waiting for more ends all the same. */
+    /* SA_RESTART lets a block's write finish. The wait for more data is still interrupted. */
     struct sigaction action = {.sa_handler = note_signal, .sa_flags = SA_RESTART};
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigaction(SIGINT, &action, NULL);
@@ -239,7 +240,7 @@ static void catch_signals(void)
     sigaction(SIGPIPE, &ignore, NULL);
 }
 
-static void say_end(const struct run *run)
+static void print_summary(const struct run *run)
 {
     uint64_t packets = run->reader.packets, lost = pcapng_reader_lost(&run->reader);
     const char *why = interrupted || run->reached || run->code ? "" : "the capture has ended: ";
@@ -247,8 +248,8 @@ static void say_end(const struct run *run)
             packets == 1 ? "" : "s", lost);
 }
 
-/* What a filter that is refused begins with may have been meant as a node. */
-static void blame_word(struct error *error, const char *word)
+/* Points out that the first word of an invalid filter may be a misspelled node. */
+static void explain_unknown_word(struct error *error, const char *word)
 {
     char why[ERROR_MESSAGE_MAX];
     snprintf(why, sizeof(why), "%s", error->message);
@@ -264,13 +265,13 @@ static int stream(struct run *run, const char *path, const char *unknown)
     catch_signals();
     int result = wire_client_stream(session->client, path, 0, on_bytes, run, &session->error);
     if (result == -EINVAL && unknown)
-        blame_word(&session->error, unknown);
+        explain_unknown_word(&session->error, unknown);
     if (result == -EINVAL || result == -ENOENT || result == -EIO)
         return SESSION_REFUSED;
     if (result && result != -ECONNRESET)
         return SESSION_UNREACHABLE;
     if (run->code != SESSION_USAGE)
-        say_end(run);
+        print_summary(run);
     return result ? SESSION_UNREACHABLE : run->code;
 }
 

@@ -13,9 +13,9 @@
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/codec.h"
 
-enum { EXEC_NOT_EXECUTABLE = 126, EXEC_NOT_FOUND = 127 }; /* as shells do */
+enum { EXEC_NOT_EXECUTABLE = 126, EXEC_NOT_FOUND = 127 }; /* Shells use the same exit codes. */
 
-/* node: NULL for all. */
+/* Shows all clocks if `node` is NULL. */
 static int show_clocks(struct session *session, const char *node)
 {
     json_t *found = NULL;

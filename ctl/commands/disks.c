@@ -45,8 +45,8 @@ static int print_response(struct session *session, json_t *response)
     return SESSION_DONE;
 }
 
-/* Takes the request. */
-static int ask_wrap(struct session *session, json_t *request)
+/* Takes ownership of the request. */
+static int send_to_wrap(struct session *session, json_t *request)
 {
     static char bytes[256 * 1024];
     const char *url = wire_client_url(session->client);
@@ -86,7 +86,7 @@ static int inject(struct session *session, const struct arguments *arguments, si
                                 strncmp(fault, "slow", 4) == 0 ? "delay" : "bytes", amount, "path",
                                 arguments->path, "seed", arguments->seed, "torn",
                                 arguments->given & OPTION_TORN ? "true" : NULL);
-    return request ? ask_wrap(session, request)
+    return request ? send_to_wrap(session, request)
                    : session_usage(session, "the command line is not UTF-8 text");
 }
 
@@ -98,7 +98,7 @@ int run_power_off(struct session *session, const struct arguments *arguments)
 int run_disk(struct session *session, const struct arguments *arguments)
 {
     if (arguments->word_count == 1 && !(arguments->given & ~(uint64_t)OPTION_COMMON))
-        return ask_wrap(session, json_object());
+        return send_to_wrap(session, json_object());
     if (arguments->word_count < 3)
         return session_usage(session, "name a node and a fault, as in severctl disk n1 full");
     return inject(session, arguments, 1, arguments->words[2],

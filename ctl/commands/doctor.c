@@ -5,7 +5,7 @@
 #include "ctl/command.h"
 #include "ctl/format/format.h"
 
-/* What severd needs and lacks, as "open files, memory". */
+/* Appends the names of the required checks that failed, such as "open files, memory". */
 static void append_lacking(struct text *text, json_t *response)
 {
     json_t *checks = json_object_get(response, "checks"), *check;
@@ -17,7 +17,7 @@ static void append_lacking(struct text *text, json_t *response)
     }
 }
 
-/* The nodes' clocks with their processes, which only this side can see. */
+/* Adds the nodes' clocks and their processes, which severd does not know about. */
 static void add_clocks(struct session *session, json_t *response)
 {
     json_t *shown = NULL;

@@ -12,7 +12,7 @@
 
 enum { USAGE_MAX = 256 };
 
-/* Says what the fault really does, when that is less or other than its place promises. */
+/* Prints where the fault applies, unless it applies to its whole link or route without a caveat. */
 static void append_applied(struct text *text, const char *applied)
 {
     static const char *const everywhere[] = {"all routes", "the route", "the lab",
@@ -57,7 +57,7 @@ static void append_round_trip(struct text *text, json_t *fault)
                 directions == 2 ? ", half in each direction" : "");
 }
 
-/* "loss on n1<->n2: 5% as loss-1 (ruleset 9)". */
+/* Prints a line such as "loss on n1<->n2: 5% as loss-1 (ruleset 9)". */
 static void print_fault(struct session *session, json_t *fault, const char *place)
 {
     struct text parameters = {0};
@@ -76,7 +76,8 @@ static void print_fault(struct session *session, json_t *fault, const char *plac
     text_free(&parameters);
 }
 
-/* POST, with the file's table first; a table that then isn't needed is taken back. */
+/* Uploads the file's table, if any, and then the fault. If the fault is refused, a newly added
+ * table is removed again. */
 static int post_fault(struct session *session, json_t *body, const char *file, json_t **fault)
 {
     char name[RULESET_NAME_MAX], path[SESSION_PATH_MAX];

@@ -15,17 +15,18 @@
 #include "proxy/base/units.h"
 #include "proxy/wire/lab.h"
 
-#define CHANGE_TIMEOUT_NS (120 * NS_PER_S) /* of 128 nodes on a busy machine, or behind others */
+/* This allows for 128 nodes on a busy machine, or for waiting behind other changes. */
+#define CHANGE_TIMEOUT_NS (120 * NS_PER_S)
 enum {
-    LISTED_MAX = 12,    /* nodes that are told one by one */
-    UNHURRIED_FROM = 16 /* so many take long enough to say so */
+    LISTED_MAX = 12,        /* Larger labs are printed as a range of nodes. */
+    PROGRESS_NODES_MIN = 16 /* A lab of this size takes long enough for a progress message. */
 };
 
 static const struct wire_lab_member host = {
     .name = WIRE_LAB_GATEWAY, .kind = RULESET_NODE_CLIENT, .host = true};
 
-/* What severd warns of in a node or a port. */
-static void pass_warning(json_t *made)
+/* Prints severd's warning about a new node or port, if there is one. */
+static void print_warning(json_t *made)
 {
     char *warning = plain_copy(json_text_at(made, "warning"), PLAIN_LINE);
     if (warning[0])
@@ -49,7 +50,7 @@ static int add_member(struct session *session, struct wire_lab_wanted *wanted, c
     return SESSION_DONE;
 }
 
-/* n1 to nCOUNT. */
+/* Adds the nodes n1 to nCOUNT. */
 static int add_numbered(struct session *session, struct wire_lab_wanted *wanted, const char *count)
 {
     int64_t number = 0;
@@ -65,7 +66,7 @@ static int add_numbered(struct session *session, struct wire_lab_wanted *wanted,
     return code;
 }
 
-/* --clients c1,c2 */
+/* Parses the value of --clients, such as "c1,c2". */
 static int add_clients(struct session *session, struct wire_lab_wanted *wanted, const char *list)
 {
     int code = SESSION_DONE;
@@ -95,14 +96,14 @@ static int set_subnet(struct session *session, const char *text, size_t length,
     return SESSION_DONE;
 }
 
-/* --subnet6 fd01::/64, or none. */
+/* Parses the value of --subnet6, such as "fd01::/64" or "none". */
 static int set_subnet6(struct session *session, struct wire_lab_wanted *wanted, const char *text)
 {
     wanted->subnet6_optional = false;
     return set_subnet(session, text, strcmp(text, "none") == 0 ? 0 : strlen(text), wanted->subnet6);
 }
 
-/* --subnet 10.1.0.0/24,fd01::/64: either, or both. */
+/* Parses the value of --subnet, which is an IPv4 subnet, an IPv6 subnet, or both with a comma. */
 static int set_subnets(struct session *session, struct wire_lab_wanted *wanted, const char *list)
 {
     int code = SESSION_DONE;
@@ -117,7 +118,7 @@ static int set_subnets(struct session *session, struct wire_lab_wanted *wanted, 
     return code;
 }
 
-/* With IPv6 severd refuses what is below its least, too. */
+/* severd checks the higher minimum that applies if the lab has IPv6. */
 static int set_mtu(struct session *session, struct wire_lab_wanted *wanted, const char *text)
 {
     int64_t mtu;
@@ -128,7 +129,7 @@ static int set_mtu(struct session *session, struct wire_lab_wanted *wanted, cons
     return SESSION_DONE;
 }
 
-/* --private /run,/dev/shm */
+/* Parses the value of --private, such as "/run,/dev/shm". */
 static int set_private(struct session *session, struct wire_lab_wanted *wanted, const char *list)
 {
     if (strlen(list) >= sizeof(wanted->private_directories))
@@ -235,7 +236,7 @@ static int lab_up(struct session *session, const struct arguments *arguments)
     int code = read_wanted(session, arguments, wanted);
     if (!code) {
         json_t *body = wire_encode_lab_wanted(wanted);
-        if (wanted->node_count >= UNHURRIED_FROM && isatty(STDERR_FILENO))
+        if (wanted->node_count >= PROGRESS_NODES_MIN && isatty(STDERR_FILENO))
             fprintf(stderr, "creating a lab of %zu nodes, which takes a few seconds\n",
                     wanted->node_count);
         code = session_request(session, "PUT", "/v1/lab", body, &lab);
@@ -259,12 +260,12 @@ static int lab_up(struct session *session, const struct arguments *arguments)
         print_up(session, lab, ipv6_wanted);
     json_t *nodes = json_object_get(lab, "nodes");
     for (size_t i = 0; i < json_array_size(nodes); i++)
-        pass_warning(json_array_get(nodes, i));
+        print_warning(json_array_get(nodes, i));
     json_decref(lab);
     return SESSION_DONE;
 }
 
-/* --- the rest --- */
+/* --- other subcommands --- */
 
 static bool read_member(const struct arguments *arguments, struct wire_lab_member *member)
 {
@@ -279,8 +280,8 @@ static bool read_member(const struct arguments *arguments, struct wire_lab_membe
     return true;
 }
 
-/* Root's first port brings the host in unasked: whoever asks for it later has what was wanted.
- * node: a new reference; left as it is where the host is none. */
+/* Sets *node to a new reference to the host's node, if the lab has one. Under root, the first
+ * forwarded port adds that node implicitly, and a later `lab add --host` must still succeed. */
 static int find_host(struct session *session, json_t **node)
 {
     json_t *lab = NULL, *each;
@@ -319,7 +320,7 @@ static int lab_add(struct session *session, const struct arguments *arguments)
                     json_is_string(address) ? json_string_value(address) : "no address");
         session_end_line(session);
     }
-    pass_warning(node);
+    print_warning(node);
     json_decref(node);
     return SESSION_DONE;
 }
@@ -362,9 +363,9 @@ static int add_port(struct session *session, const struct wire_lab_port *port)
         text_append(&session->out, "%s forwards to %s\n", listen, json_text_at(made, "out"));
     else
         text_append(&session->out, "%s forwards to %s port %u\n", listen, port->node, port->port);
-    code = session_write(session); /* the address stays the first word of all that is printed */
+    code = session_write(session); /* Flush now, so that the address precedes any warning. */
     if (!session->json)
-        pass_warning(made);
+        print_warning(made);
     json_decref(made);
     return code;
 }
@@ -429,7 +430,7 @@ int run_lab(struct session *session, const struct arguments *arguments)
         const char *verb;
         int (*run)(struct session *session, const struct arguments *arguments);
         uint64_t options;
-        bool changes; /* the lab: that may take */
+        bool changes; /* The subcommand changes the lab, and needs a longer timeout. */
     } verbs[] = {
         {"up", lab_up,
          OPTION_CLIENTS | OPTION_DNS | OPTION_SUBNET | OPTION_SUBNET6 | OPTION_MTU |

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* POST /v1/partitions. body: taken. */
+/* Creates the partition. Takes ownership of `body`. */
 static int set_partition(struct session *session, const struct arguments *arguments, json_t *body,
                          json_t **partition)
 {
@@ -31,10 +31,9 @@ static bool has_routes(struct session *session)
     return any;
 }
 
-/* "split n1 / n2 as split-1 for 30s: 2 links cut (ruleset 9)", the links only when `counted`; then
- * warns if nothing carries its links, or if a TCP route's cut is less than a cut cable (in a lab
- * without routes there is none).
- * Takes partition. */
+/* Prints a line such as "split n1 / n2 as split-1 for 30s: 2 links cut (ruleset 9)", with the link
+ * count only if `counted` is set. Warns if nothing carries the links, or if TCP routes only stall
+ * instead of dropping packets. Takes ownership of `partition`. */
 static int report(struct session *session, json_t *partition, const char *verb, const char *target,
                   bool counted)
 {

@@ -38,7 +38,7 @@ static bool has_node(json_t *ruleset, const char *name)
     return false;
 }
 
-/* Each node of the file is one of severd's: the file's line says it better than the fault would. */
+/* Checks that the file's nodes exist. Unlike severd's error, this one can name the file's line. */
 static int check_nodes(struct session *session, const char *path, const struct regions *regions,
                        json_t *ruleset)
 {
@@ -54,19 +54,19 @@ static int check_nodes(struct session *session, const char *path, const struct r
     return SESSION_DONE;
 }
 
-static bool is_of_regions(json_t *fault)
+static bool is_region_fault(json_t *fault)
 {
     return strncmp(json_text_at(fault, "name"), REGIONS_PREFIX, strlen(REGIONS_PREFIX)) == 0;
 }
 
-/* Puts the faults in front of the ruleset's, in place of those of regions. How many those were. */
+/* Replaces the ruleset's region faults with these, which go first. Returns how many it removed. */
 static size_t replace_faults(json_t *ruleset, json_t *faults)
 {
     json_t *all = json_copy(faults), *fault;
     size_t index, removed = 0;
     json_array_foreach(json_object_get(ruleset, "faults"), index, fault)
     {
-        if (is_of_regions(fault))
+        if (is_region_fault(fault))
             removed++;
         else
             json_array_append(all, fault);
@@ -75,7 +75,7 @@ static size_t replace_faults(json_t *ruleset, json_t *faults)
     return removed;
 }
 
-/* regions: NULL when there are none. *removed: how many faults were there before. */
+/* `regions` is NULL for `regions clear`. Sets *removed to the number of replaced faults. */
 static int put_faults(struct session *session, const char *path, const struct regions *regions,
                       json_t *faults, size_t *removed)
 {

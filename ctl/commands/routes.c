@@ -31,7 +31,7 @@ static void describe_enabled(struct text *text, json_t *route)
                 format_true(route, "enabled") ? "enabled" : "disabled");
 }
 
-/* A disabled route refuses connections, and its own are closed. */
+/* Disabling a route closes its connections, and makes it refuse new ones. */
 static int enable_route(struct session *session, const struct arguments *arguments, bool enabled)
 {
     char path[SESSION_PATH_MAX];

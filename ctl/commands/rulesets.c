@@ -26,8 +26,8 @@ static void report(struct text *text, const char *path, json_t *ruleset)
     text_append(text, " (ruleset %" PRId64 ")\n", format_number(ruleset, "version"));
 }
 
-/* Says which two versions differ: either may be the newer one, for severd counts from 1 again when
- * it is started. Without an answer severd's own words stay. */
+/* Names both versions in the error. Either may be higher, because a restarted severd counts from 1
+ * again. If severd does not respond, its original message is kept. */
 static void explain_stale(struct session *session, int64_t saved)
 {
     int64_t now;
@@ -75,7 +75,7 @@ int run_apply(struct session *session, const struct arguments *arguments)
     return code;
 }
 
-/* All of it, then closes fd. 0 or a negative errno. */
+/* Writes all the content and closes `fd`. Returns 0 or a negative errno. */
 static int write_all(int fd, const struct text *content)
 {
     int code = 0;
@@ -91,8 +91,8 @@ static int write_all(int fd, const struct text *content)
     return code;
 }
 
-/* Into a file of its own beside `path`, then renamed: a save that fails leaves what was there.
- * before: what was there, whose owner (where that can be) and mode the new file has, or NULL. */
+/* Writes a temporary file and renames it to `path`, so that a failure keeps the old file. Unless
+ * `before` is NULL, the new file gets its mode and, if possible, its owner. */
 static int replace_file(const char *path, const struct stat *before, const struct text *content)
 {
     struct text temporary = {0};
@@ -103,7 +103,7 @@ static int replace_file(const char *path, const struct stat *before, const struc
     if (fd < 0)
         code = -errno;
     if (!code && before && fchown(fd, before->st_uid, before->st_gid))
-        code = 0; /* only root can give a file away: then it is ours from here on */
+        code = 0; /* Only root can change the owner, so a failure is ignored. */
     if (!code && fchmod(fd, before ? before->st_mode & 0777 : 0666 & ~mask)) {
         code = -errno;
         close(fd);
@@ -118,8 +118,8 @@ static int replace_file(const char *path, const struct stat *before, const struc
     return code;
 }
 
-/* A regular file, or one that isn't there, is replaced in one step, behind a symbolic link too.
- * Anything else (a pipe, a device, a link to nowhere) is what it is: it is written into. */
+/* Replaces a regular or missing file atomically, following symbolic links. A pipe, a device or a
+ * dangling link is written to directly. */
 static int write_file(const char *path, const struct text *content, struct error *error)
 {
     struct stat status, link;
@@ -148,8 +148,8 @@ static void report_saved(struct session *session, const char *path, int64_t vers
     json_decref(saved);
 }
 
-/* As any JSON here, but each table on a line of its own: a trace has hundreds of thousands of
- * values. */
+/* Prints indented JSON, but keeps each table on one line, because a trace can have hundreds of
+ * thousands of values. */
 static void print_ruleset(struct session *session, json_t *ruleset)
 {
     json_t *tables = json_incref(json_object_get(ruleset, "tables")), *table;

@@ -9,7 +9,7 @@
 #include "ctl/format/format.h"
 #include "ctl/input/table_file.h"
 
-/* Whether the table of that name, which is there already, has these values. */
+/* Returns whether severd's table of this name has exactly these values. */
 static bool has_values(struct session *session, const char *name, json_t *values)
 {
     char path[SESSION_PATH_MAX];
@@ -23,7 +23,7 @@ static bool has_values(struct session *session, const char *name, json_t *values
     return same;
 }
 
-/* POST of the body as it is named. A table that is there with these values is as good. */
+/* Uploads a table. An existing table with the same name and values counts as success. */
 static int upload(struct session *session, json_t *body, bool *added)
 {
     int code = session_request(session, "POST", "/v1/tables", body, NULL);
@@ -45,7 +45,7 @@ int tables_upload(struct session *session, enum table_text_kind kind, const char
     int code = upload(session, body, added);
     const char *slash = strrchr(file, '/'), *whole = slash ? slash + 1 : file;
     if (session->error.code == -EEXIST && strcmp(whole, name) != 0 &&
-        strlen(whole) < RULESET_NAME_MAX) { /* LTE.up beside LTE.down */
+        strlen(whole) < RULESET_NAME_MAX) { /* The extension distinguishes LTE.up from LTE.down. */
         session->error = (struct error){0};
         snprintf(name, RULESET_NAME_MAX, "%s", whole);
         json_object_set_new(body, "name", json_string(name));

@@ -8,9 +8,9 @@
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/table_text.h"
 
-/* Makes the file a table of severd's, named after it, without its ending if that name is free; one
- * with the same values is as good as free. name: what it is called; *added: it wasn't there before.
- * An exit code. */
+/* Uploads the file as a table, and returns an exit code. The table is named after the file, without
+ * the extension unless a table with other values has that name. Writes the name, and sets *added if
+ * the table is new. */
 int tables_upload(struct session *session, enum table_text_kind kind, const char *file,
                   char name[RULESET_NAME_MAX], bool *added);
 

@@ -20,18 +20,18 @@
 
 enum { EVENTS_SHOWN = 8, DEFAULT_WIDTH = 80, DEFAULT_HEIGHT = 24 };
 
-struct sample { /* of the links */
+struct sample {
     json_t *links;
     uint64_t at_ns;
 };
 
 struct watch {
     struct session *session;
-    bool redraw;                /* a terminal, and no --json */
-    int code;                   /* what a write has ended with, SESSION_DONE until one fails */
-    struct wire_client *second; /* for the tables; NULL when not redrawing */
-    struct sample samples[2];   /* of the last two full seconds, the newer first */
-    bool due;                   /* something has changed: draw at once */
+    bool redraw;                      /* The output is a terminal, and --json was not given. */
+    int code;                         /* SESSION_DONE, or the exit code of a failed write */
+    struct wire_client *second;       /* the client that polls for the live view, or NULL */
+    struct sample samples[2];         /* the link counters of the last two seconds, newest first */
+    bool due;                         /* An event requires an immediate redraw. */
     struct text events[EVENTS_SHOWN]; /* the newest first */
     bool changed_terminal;
     struct termios terminal; /* These settings are restored at the end. */
@@ -51,7 +51,7 @@ static void note_size(int number)
     resized = 1;
 }
 
-/* False when nobody can read it any more. */
+/* Returns false if the output cannot be written. */
 static bool print_now(struct watch *watch)
 {
     watch->code = session_write(watch->session);
@@ -75,7 +75,7 @@ static void keep_event(struct watch *watch, const char *event, json_t *data)
     watch->events[0] = oldest;
 }
 
-/* False when it can't be written. */
+/* Returns false if the output cannot be written. */
 static bool show_event(struct watch *watch, const char *event, json_t *data)
 {
     struct text *out = &watch->session->out;
@@ -100,7 +100,7 @@ static bool show_event(struct watch *watch, const char *event, json_t *data)
     return true;
 }
 
-/* The sample that rates are counted from: old enough to count something. */
+/* Returns the newest sample that is old enough to compute rates from. */
 static const struct sample *baseline(const struct watch *watch, uint64_t now_ns)
 {
     const struct sample *newer = &watch->samples[0], *older = &watch->samples[1];
@@ -114,9 +114,9 @@ static void keep_sample(struct watch *watch, json_t *links, uint64_t now_ns)
     watch->samples[0] = (struct sample){json_incref(links), now_ns};
 }
 
-static void paint(struct watch *watch, const struct live_view *asked)
+static void paint(struct watch *watch, const struct live_view *content)
 {
-    struct live_view view = *asked;
+    struct live_view view = *content;
     struct winsize window = {0};
     struct text lines = {0};
     (void)ioctl(STDOUT_FILENO, TIOCGWINSZ, &window);
@@ -129,7 +129,7 @@ static void paint(struct watch *watch, const struct live_view *asked)
     text_free(&lines);
 }
 
-/* False when severd no longer answers, or the terminal is gone. */
+/* Returns false if severd stops responding or the terminal is closed. */
 static bool draw(struct watch *watch)
 {
     struct session *session = watch->session;
@@ -141,11 +141,11 @@ static bool draw(struct watch *watch)
     resized = 0;
     json_t *links = NULL, *status = NULL, *faults = NULL;
     struct wire_client *client = watch->second;
-    bool answered =
+    bool responded =
         !wire_client_request(client, "GET", "/v1/status", NULL, &status, &session->error) &&
         !wire_client_request(client, "GET", "/v1/faults", NULL, &faults, &session->error) &&
         !wire_client_request(client, "GET", "/v1/links", NULL, &links, &session->error);
-    if (answered) {
+    if (responded) {
         const struct sample *since = baseline(watch, now_ns);
         paint(watch, &(struct live_view){.url = wire_client_url(client),
                                          .status = status,
@@ -156,12 +156,12 @@ static bool draw(struct watch *watch)
                                          .events = watch->events,
                                          .colour = session->colour});
     }
-    if (answered && full)
+    if (responded && full)
         keep_sample(watch, links, now_ns);
     json_decref(status);
     json_decref(faults);
     json_decref(links);
-    return answered && print_now(watch);
+    return responded && print_now(watch);
 }
 
 /* Makes the terminal deliver single keys, and looks for a q. The mode is checked every time,
@@ -197,7 +197,7 @@ static bool on_event(void *context, const char *event, json_t *data)
     return !watch->redraw || draw(watch);
 }
 
-/* The cursor has no place in the picture. At the end it stands below. */
+/* The cursor is hidden during the live view, and is restored below it at the end. */
 static void show_cursor(struct watch *watch, bool shown)
 {
     if (!watch->redraw)

@@ -94,7 +94,7 @@ _severctl() {
                 [[ $command && " ${words[*]} " == *' --kube '* ]] && _severctl_section 'Options with'
             } | cut -d' ' -f1)
         elif [ "$command" = apply ] || [ "$command" = save ] || [ "$before" = --table ]; then
-            compopt -o default 2>/dev/null # files, quoted as bash does it
+            compopt -o default 2>/dev/null # Let bash complete and quote file names.
         else
             _severctl_offer < <(_severctl_words "$command")
         fi

@@ -5,8 +5,8 @@
 #include "ctl/input/fault_words.h"
 #include "ctl/input/parameters.h"
 
-/* Not 0, false, "" or absent. A toxicity is told when it limits something, and then 0 is one. */
-static bool is_something(json_t *value)
+/* Returns false for a value that is 0, false, "" or absent. */
+static bool is_set(json_t *value)
 {
     return json_is_true(value) || json_string_length(value) > 0 || json_number_value(value) > 0;
 }
@@ -15,7 +15,7 @@ struct formatting {
     struct text *text;
     json_t *fault;
     enum ruleset_fault_type type;
-    size_t begin; /* of the text */
+    size_t begin; /* the offset in `text` at which the parameters begin */
 };
 
 static void separate(struct formatting *formatting)
@@ -34,11 +34,11 @@ static void append_value(struct formatting *formatting, const struct fault_value
                          bool required)
 {
     json_t *json = json_object_get(formatting->fault, value->key);
-    if (!json || (!required && !is_something(json)))
+    if (!json || (!required && !is_set(json)))
         return;
     separate(formatting);
     append_key(formatting, value->key);
-    if (value->spread && is_something(json_object_get(formatting->fault, value->spread))) {
+    if (value->spread && is_set(json_object_get(formatting->fault, value->spread))) {
         text_append(formatting->text, "±");
         append_key(formatting, value->spread);
     }
@@ -53,7 +53,8 @@ static bool is_value_of(const struct fault_verb *verb, const char *key)
     return false;
 }
 
-/* "burst 64KiB", "normal", "shared"; nothing for what has no effect. */
+/* Appends a parameter such as "burst 64KiB", "normal" or "shared", unless it has no effect. A
+ * toxicity of 0 does have an effect. */
 static void append_other(struct formatting *formatting, const struct ruleset_parameter *parameter)
 {
     json_t *value = json_object_get(formatting->fault, parameter->key);
@@ -61,21 +62,22 @@ static void append_other(struct formatting *formatting, const struct ruleset_par
                         parameter->kind == RULESET_PARAMETER_LOSS_MODEL;
     const char *name;
     size_t length = ruleset_parameter_name(parameter, &name);
-    if (!is_something(value) && !(value && strcmp(parameter->key, "toxicity") == 0))
+    if (!is_set(value) && !(value && strcmp(parameter->key, "toxicity") == 0))
         return;
     if (parameter->kind == RULESET_PARAMETER_DISTRIBUTION &&
-        (!is_something(json_object_get(formatting->fault, "jitter_ns")) ||
-         is_something(json_object_get(formatting->fault, "table"))))
+        (!is_set(json_object_get(formatting->fault, "jitter_ns")) ||
+         is_set(json_object_get(formatting->fault, "table"))))
         return;
     if (parameter->kind == RULESET_PARAMETER_LOSS_MODEL &&
         (strcmp(json_string_value(value), "random") == 0 ||
-         is_something(json_object_get(formatting->fault, "every"))))
-        return; /* "every 10" says it */
+         is_set(json_object_get(formatting->fault, "every"))))
+        return; /* The model is the default, or "every 10" already names it. */
     if (parameter->kind == RULESET_PARAMETER_REPLY &&
         strcmp(json_string_value(value), ruleset_reply_name(RULESET_REPLY_REFUSED)) == 0)
         return;
     separate(formatting);
-    if (strcmp(parameter->key, "queue_packets") == 0) { /* beside a queue in bytes */
+    /* The unit distinguishes this from a queue in bytes. */
+    if (strcmp(parameter->key, "queue_packets") == 0) {
         text_append(formatting->text, "queue ");
         parameter_format(parameter, value, formatting->text);
         text_append(formatting->text, "packets");
@@ -95,7 +97,7 @@ void format_fault_parameters(struct text *text, json_t *fault)
     struct error ignored;
     size_t count;
     if (ruleset_parse_fault_type(json_text_at(fault, "type"), &formatting.type, &ignored))
-        return; /* a newer severd's */
+        return; /* A newer severd may have types that are unknown here. */
     const struct fault_verb *verb = &fault_type_of(formatting.type)->verb;
     const struct ruleset_parameter *parameters = ruleset_parameters(formatting.type, &count);
     for (size_t i = 0; i < FAULT_VALUES_MAX && verb->values[i].key; i++)

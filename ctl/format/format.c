@@ -73,7 +73,7 @@ void format_fault_place(struct text *text, json_t *fault)
         text_append(text, "route %s %s", route, direction);
 }
 
-/* The index of the link that runs the other way, or SIZE_MAX. */
+/* Returns the index of the opposite link, or SIZE_MAX. */
 static size_t find_reverse(json_t *links, const char *link)
 {
     const char *arrow = strstr(link, "->");
@@ -102,7 +102,7 @@ void format_links_short(struct text *text, json_t *links, size_t limit)
         const char *link = json_string_value(value);
         size_t reverse = link ? find_reverse(links, link) : SIZE_MAX;
         if (!link || reverse < index)
-            continue; /* shown with its pair */
+            continue; /* It was shown together with its opposite link. */
         if (shown == limit) {
             more++;
             continue;

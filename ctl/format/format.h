@@ -15,46 +15,46 @@
 int64_t format_number(json_t *object, const char *key);
 bool format_true(json_t *object, const char *key);
 
-/* GET /v1/status. url: where it came from. */
+/* Formats the response to GET /v1/status from the severd at `url`. */
 void format_status(struct text *text, json_t *status, const char *url);
-/* The whole answers of GET /v1/nodes, /links, ... as tables; a sentence when they are empty.
- * colour: with terminal colours. */
+/* These format the responses to GET /v1/nodes, /v1/links and so on as tables, or as a sentence if
+ * they are empty. `colour` enables terminal colours. */
 void format_nodes(struct text *text, json_t *response, bool colour);
 void format_links(struct text *text, json_t *response, bool colour);
 void format_routes(struct text *text, json_t *response, bool colour);
 void format_partitions(struct text *text, json_t *response, bool colour);
 void format_faults(struct text *text, json_t *response, bool colour);
 void format_clocks(struct text *text, json_t *response, bool colour);
-/* Of answer's "clocks", after an empty line; nothing when they have none. */
+/* Appends a blank line and a table of the processes of the response's "clocks", if there are
+ * any. */
 void format_clock_processes(struct text *text, json_t *response, bool colour);
 void format_tables(struct text *text, json_t *response, bool colour);
-/* GET /v1/lab: its nodes, and its ports if there are any. */
+/* Formats the nodes and ports of GET /v1/lab. */
 void format_lab(struct text *text, json_t *response, bool colour);
-/* GET /v1/lab/connections. */
 void format_lab_connections(struct text *text, json_t *response, bool colour);
-/* GET /v1/doctor: the table, and below it what to do about each check that is not fine. */
+/* Formats GET /v1/doctor as a table, followed by advice for each failed check. */
 void format_doctor(struct text *text, json_t *response, bool colour);
 
-/* "80ms±20ms normal", "5% toxicity 50%", "10mbit burst 64KiB". */
+/* Appends text such as "80ms±20ms normal", "5% toxicity 50%" or "10mbit burst 64KiB". */
 void format_fault_parameters(struct text *text, json_t *fault);
-/* Where the fault is: "n1->n2", "route n2 upstream". */
+/* Appends the fault's link or route, such as "n1->n2" or "route n2 upstream". */
 void format_fault_place(struct text *text, json_t *fault);
-/* "n1<->n3 n2->n3": pairs joined; at most `limit`, then "and N more". */
+/* Appends at most `limit` links and then "and N more". Opposite links are merged into "n1<->n3". */
 void format_links_short(struct text *text, json_t *links, size_t limit);
-/* "+2ms drift 50ppm", "true time". */
+/* Appends text such as "+2ms drift 50ppm" or "true time". */
 void format_clock_shift(struct text *text, json_t *clock);
 bool format_clock_is_shifted(json_t *clock);
-/* The data of a "ruleset" event as one line, without newline. */
+/* Formats a "ruleset" event as one line, without a newline. */
 void format_event(struct text *text, json_t *data);
-/* The data of a "lab" event, the same. */
+/* Formats any other event, such as "lab", in the same way. */
 void format_news(struct text *text, const char *event, json_t *data);
-/* " for 30s" of what ends by itself, nothing of the rest. */
+/* Appends text such as " for 30s" if the partition or fault has a duration. */
 void format_span(struct text *text, json_t *thing);
-/* "512", "64KiB", "1.5MiB": whole below 1024, else with one decimal at most. */
+/* Appends a size with at most one decimal, such as "512", "64KiB" or "1.5MiB". */
 void format_size(struct text *text, uint64_t bytes);
-/* "1 fault", "2 faults". thing: one of them. */
+/* Appends text such as "1 fault" or "2 faults". `thing` is the singular noun. */
 void format_count(struct text *text, int64_t count, const char *thing);
-/* "1d02h", "2h03m", "4m05s", "6s". */
+/* Appends text such as "1d02h", "2h03m", "4m05s" or "6s". */
 void format_uptime(struct text *text, uint64_t uptime_ns);
 
 #endif

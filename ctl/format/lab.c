@@ -102,7 +102,7 @@ static void append_ports(struct text *text, json_t *ports, bool colour)
     table_end(&table, colour, text);
 }
 
-/* What the gateway is, and where it leads. */
+/* Lists the host's node, the nodes' warnings and the ports that are forwarded out of the lab. */
 static void append_gateway(struct text *text, json_t *lab)
 {
     struct text lines = {0};

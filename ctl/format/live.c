@@ -14,19 +14,19 @@
 #include "proxy/base/units.h"
 
 enum {
-    SHORT_WINDOW = 20, /* below, the status has two lines */
+    SHORT_WINDOW = 20, /* A shorter window shows only STATUS_LINES of the status. */
     STATUS_LINES = 2,
-    EVENTS_PART = 4, /* of the lines below the status, at most one in so many is an event */
+    EVENTS_PART = 4, /* Events get at most a quarter of the lines below the status. */
 };
 
 struct live_row {
     json_t *link, *before;
     uint64_t units_per_s, bytes_per_s, activity;
-    unsigned rank; /* 0: cut, 1: with a fault, 2: neither */
+    unsigned rank; /* 0 if the link is cut, 1 if it has a fault, and otherwise 2 */
     size_t index;
 };
 
-/* What was gained a second; 0 without an earlier value, or when severd began anew meanwhile. */
+/* Returns a counter's growth per second, or 0 if it has no earlier value or was reset. */
 static uint64_t per_second(json_t *now, json_t *before, const char *key, uint64_t interval_ns)
 {
     uint64_t after = (uint64_t)format_number(now, key);
@@ -37,7 +37,7 @@ static uint64_t per_second(json_t *now, json_t *before, const char *key, uint64_
     return (uint64_t)((gained + interval_ns / 2) / interval_ns);
 }
 
-/* The same link in an earlier answer: at the same place, as long as no node came or went. */
+/* Finds the link in an earlier response. Its index is the same unless the nodes have changed. */
 static json_t *find_before(json_t *response, json_t *link, size_t index)
 {
     json_t *links = json_object_get(response, "links"), *other = json_array_get(links, index);
@@ -102,7 +102,7 @@ static void append_drops(struct text *text, const struct live_row *row, uint64_t
     }
 }
 
-/* "80ms±20ms+5ms": what the latency faults among its faults ask for. */
+/* Appends the delays of a link's latency faults, such as "80ms±20ms+5ms". */
 static void append_delay(struct text *text, json_t *faults, json_t *by_name)
 {
     char buffer[UNITS_TEXT_MAX];
@@ -121,7 +121,7 @@ static void append_delay(struct text *text, json_t *faults, json_t *by_name)
     }
 }
 
-/* The delays between regions are in a column already, and are many. */
+/* Omits the region faults, which are numerous and already appear in the DELAY column. */
 static void append_names(struct text *text, json_t *names)
 {
     json_t *name;
@@ -164,7 +164,7 @@ static void add_row(struct table *table, const struct live_row *row, json_t *by_
     text_free(&cell);
 }
 
-/* New reference: each fault by its name. */
+/* Returns a new object that maps names to faults. */
 static json_t *index_faults(json_t *response)
 {
     json_t *by_name = json_object(), *fault;
@@ -174,7 +174,7 @@ static json_t *index_faults(json_t *response)
     return by_name;
 }
 
-/* lines: how many there are for heading and links. */
+/* `lines` is the available height, including the heading. */
 static void append_links(struct text *text, const struct live_view *view, size_t lines)
 {
     json_t *links = json_object_get(view->links, "links"), *link;
@@ -185,7 +185,8 @@ static void append_links(struct text *text, const struct live_view *view, size_t
         text_append(text, "no links: add at least two nodes with severctl nodes add NAME\n");
     json_array_foreach(links, index, link) rows[index] = make_row(view, link, index);
     qsort(rows, count, sizeof(*rows), compare);
-    shown = lines < 2 ? 0 : count < lines ? count : lines - 2; /* heading, and how many more */
+    /* Reserve lines for the heading and for "and N more links". */
+    shown = lines < 2 ? 0 : count < lines ? count : lines - 2;
     json_t *by_name = index_faults(view->faults);
     if (shown > 0) {
         table_begin(&table,
@@ -208,7 +209,8 @@ void live_clip(struct text *text, const char *lines, size_t width)
     for (const char *at = lines; *at; at++) {
         size_t escape = at[0] == '\033' && at[1] == '[' ? 3 + strspn(at + 2, "0123456789;") : 0;
         if (escape && at[escape - 1] == 'm') {
-            if (column < width || coloured) /* one that is on ends there */
+            /* Past the edge, only the code that ends a colour is kept. */
+            if (column < width || coloured)
                 text_append_bytes(text, at, escape);
             coloured = column < width && at[escape - 2] != '0';
             at += escape - 1;
@@ -227,7 +229,7 @@ void live_clip(struct text *text, const char *lines, size_t width)
     }
 }
 
-/* The first `count` lines. */
+/* Appends the first `count` lines. */
 static void append_lines(struct text *text, const char *lines, size_t count)
 {
     for (; count > 0 && *lines; count--) {

@@ -13,29 +13,29 @@
 
 struct live_view {
     const char *url;
-    json_t *status, *links, *faults; /* answers of GET /v1/status, /links, /faults */
-    json_t *before;                  /* an earlier answer of /links; NULL: no rates yet */
-    uint64_t interval_ns;            /* since then */
+    json_t *status, *links, *faults; /* the responses to GET /v1/status, links and faults */
+    json_t *before;                  /* an earlier response to GET /v1/links, or NULL */
+    uint64_t interval_ns;            /* the time since that response */
     const struct text *events;       /* the newest first */
     size_t event_count;
     bool colour;
-    size_t width, height; /* of the window, in characters */
+    size_t width, height; /* the size of the window in characters */
 };
 
-/* Appends the lines: at most `height` of at most `width` characters, each with its newline. Links
- * come with the busiest first; then those that are cut or have a fault, then all others. What the
- * window has no room for is counted in a line. */
+/* Appends at most `height` lines of at most `width` characters. The busiest links come first, and
+ * among equally busy ones, those that are cut or have a fault. One line counts the links that do
+ * not fit. */
 void live_format(struct text *text, const struct live_view *view);
 
-/* Appends what draws these lines over the ones that a terminal has, from its first on, and clears
- * what is below. The last line has no newline, so that nothing scrolls. */
+/* Appends the terminal codes that overwrite the screen with these lines and clear the rest. The
+ * last line has no newline, so that nothing scrolls. */
 void live_paint(struct text *text, const char *lines);
 
-/* Appends `lines`, each clipped to `width` characters. Colours (ESC [ ... m) take no room, and one
- * that is on where a line is clipped ends there. */
+/* Appends `lines`, each clipped to `width` characters. Colour codes have no width, and an active
+ * colour is reset where a line is clipped. */
 void live_clip(struct text *text, const char *lines, size_t width);
 
-/* "0", "950bit", "1.25Mbit", "84.1Gbit": three digits. */
+/* Appends a rate with three significant digits, such as "950bit", "1.25Mbit" or "84.1Gbit". */
 void live_format_rate(struct text *text, uint64_t bytes_per_s);
 
 #endif

@@ -20,7 +20,7 @@ enum {
     ICMPV6_ECHO_REPLY = 129,
 };
 
-/* What is left to look at. */
+/* Holds the unparsed remainder of a packet. */
 struct view {
     const unsigned char *at;
     uint32_t left;
@@ -31,7 +31,7 @@ static uint16_t get_u16(const unsigned char *at)
     return (uint16_t)(at[0] << 8 | at[1]);
 }
 
-static struct view behind(struct view view, uint32_t length)
+static struct view skip_bytes(struct view view, uint32_t length)
 {
     uint32_t step = length < view.left ? length : view.left;
     return (struct view){view.at + step, view.left - step};
@@ -56,7 +56,7 @@ static const char *icmp_words(bool ipv6, uint8_t type)
 
 static void append_flags(struct text *text, uint8_t flags)
 {
-    static const char letters[] = "FSRP.U"; /* as tcpdump has them */
+    static const char letters[] = "FSRP.U"; /* These are tcpdump's letters. */
     text_append(text, " [");
     for (int bit = 0; letters[bit]; bit++)
         if (flags & 1 << bit)
@@ -64,7 +64,7 @@ static void append_flags(struct text *text, uint8_t flags)
     text_append(text, "]");
 }
 
-/* Between two addresses, which are 4 or 16 bytes each. */
+/* Appends "SOURCE > DESTINATION" from two consecutive addresses. `ports` may be NULL. */
 static void append_ends(struct text *text, int family, const unsigned char *addresses,
                         const unsigned char *ports)
 {
@@ -79,7 +79,7 @@ static void append_ends(struct text *text, int family, const unsigned char *addr
     }
 }
 
-/* transport: its header, nothing in it for a later fragment. */
+/* `transport` starts at the transport header, and is empty for any fragment but the first. */
 static void append_transport(struct text *text, int family, const unsigned char *addresses,
                              uint8_t protocol, struct view transport)
 {
@@ -115,7 +115,7 @@ static void append_ipv4(struct text *text, struct view view)
         return;
     }
     bool later = get_u16(view.at + 6) & 0x1fff;
-    struct view transport = behind(view, (view.at[0] & 15u) * 4);
+    struct view transport = skip_bytes(view, (view.at[0] & 15u) * 4);
     if (later)
         transport.left = 0;
     append_transport(text, AF_INET, view.at + 12, view.at[9], transport);
@@ -137,13 +137,13 @@ static void append_ipv6(struct text *text, struct view view)
     }
     uint8_t protocol = view.at[6];
     bool fragment = false;
-    struct view next = behind(view, IPV6_HEADER);
+    struct view next = skip_bytes(view, IPV6_HEADER);
     for (int i = 0; i < EXTENSIONS_MAX && is_extension(protocol) && next.left >= 8; i++) {
         uint32_t size = protocol == IPPROTO_FRAGMENT ? 8 : (next.at[1] + 1u) * 8;
         fragment = fragment || protocol == IPPROTO_FRAGMENT;
         bool later = protocol == IPPROTO_FRAGMENT && get_u16(next.at + 2) & 0xfff8;
         protocol = next.at[0];
-        next = behind(next, size);
+        next = skip_bytes(next, size);
         if (later)
             next.left = 0;
     }
@@ -175,10 +175,10 @@ void packet_line_append(struct text *text, const unsigned char *bytes, uint32_t 
     }
     struct view view = {bytes, captured};
     uint16_t type = get_u16(bytes + 12);
-    view = behind(view, ETHERNET);
+    view = skip_bytes(view, ETHERNET);
     if (type == TYPE_VLAN && view.left >= 4) {
         type = get_u16(view.at + 2);
-        view = behind(view, 4);
+        view = skip_bytes(view, 4);
     }
     switch (type) {
     case TYPE_IPV4:

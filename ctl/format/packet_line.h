@@ -6,8 +6,8 @@
 
 #include "proxy/base/text.h"
 
-/* Appends such as "TCP 10.77.0.1:41000 > 10.77.0.2:2379 [S.]". bytes: an Ethernet frame, or the
- * first `captured` bytes of it; nothing behind them is read. */
+/* Appends text such as "TCP 10.77.0.1:41000 > 10.77.0.2:2379 [S.]". It reads only the first
+ * `captured` bytes of the Ethernet frame. */
 void packet_line_append(struct text *text, const unsigned char *bytes, uint32_t captured);
 
 #endif

@@ -36,7 +36,7 @@ void table_add(struct table *table, enum table_colour colour, const char *format
     text_free(&content);
 }
 
-/* Characters of UTF-8 text: every byte but the continuations. */
+/* Counts the characters of UTF-8 text by skipping continuation bytes. */
 static size_t width_of(const char *content)
 {
     size_t width = 0;
@@ -65,7 +65,7 @@ static void append_cell(const struct table_cell *cell, size_t width, bool right,
     text_append(text, last ? "\n" : "  ");
 }
 
-/* An empty last cell must not leave the spaces before it. */
+/* Removes the trailing spaces that an empty last cell leaves. */
 static void trim_line(struct text *text)
 {
     size_t end = text->length - 1;
@@ -99,7 +99,7 @@ void table_end(struct table *table, bool colour, struct text *text)
     *table = (struct table){0};
 }
 
-/* Length of a table's code at this place, 0 when there is none. */
+/* Returns the length of the colour code that starts here, or 0 if there is none. */
 static size_t code_length(const char *at)
 {
     for (size_t i = 0; i < sizeof(codes) / sizeof(codes[0]); i++) {

@@ -18,12 +18,12 @@ struct table_cell {
 
 struct table {
     size_t column_count;
-    bool right[TABLE_COLUMNS_MAX]; /* numbers: flush right */
-    struct table_cell *cells;      /* row by row; row 0 is the heading */
+    bool right[TABLE_COLUMNS_MAX]; /* whether each column is right-aligned */
+    struct table_cell *cells;      /* the cells in row order, starting with the headings */
     size_t cell_count;
 };
 
-/* headings: NULL-terminated; one that starts with '>' makes its column flush right. */
+/* `headings` ends with NULL. A heading that starts with '>' makes its column right-aligned. */
 void table_begin(struct table *table, const char *const headings[]);
 /* Cells are added in order, row after row. */
 void table_add(struct table *table, enum table_colour colour, const char *format, ...)
@@ -31,8 +31,8 @@ void table_add(struct table *table, enum table_colour colour, const char *format
 /* Appends the table to text, without trailing spaces, and frees it. */
 void table_end(struct table *table, bool colour, struct text *text);
 
-/* Appends what is shown, tables among it: their colours stay, all else is plain text
- * (proxy/base/plain.h). Cells are so from the beginning: no name can be a colour. */
+/* Appends output with its control characters escaped (proxy/base/plain.h), except for the colour
+ * codes of tables. table_add has already escaped each cell, so a name cannot inject a colour. */
 void table_plain(struct text *text, const char *shown);
 
 #endif

@@ -20,7 +20,7 @@ static void append_names(struct text *text, json_t *names)
         text_append(text, "%s%s", index ? "," : "", json_string_value(name));
 }
 
-/* One cell from a function that appends. */
+/* Adds a cell with the text that `call` appends to the variable `cell`. */
 #define ADD_CELL(table, colour, call)                                                              \
     do {                                                                                           \
         struct text cell = {0};                                                                    \
@@ -53,7 +53,7 @@ static void append_cut_summary(struct text *text, json_t *status)
     }
 }
 
-/* "28.3s": nobody reads nanoseconds of what runs down. */
+/* Appends the remaining time, rounded up to a tenth of a second. */
 static void append_left(struct text *text, json_t *thing)
 {
     char buffer[UNITS_TEXT_MAX];
@@ -356,7 +356,7 @@ void format_clock_processes(struct text *text, json_t *response, bool colour)
         "Monotonic clocks, file and socket timestamps, and raw system calls are never shifted.\n");
 }
 
-/* To the microsecond. */
+/* Appends the measured offset, rounded to a microsecond. */
 static void append_measured(struct text *text, json_t *clock)
 {
     char buffer[UNITS_TEXT_MAX];

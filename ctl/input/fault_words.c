@@ -21,7 +21,7 @@ const char fault_link_words[] =
     "fault on a route. Set other parameters with KEY=VALUE, or with KEY VALUE after the required "
     "values, as in match 'udp port 53'. Use severctl faults to list and remove faults.";
 
-/* Options that are another way to write KEY=VALUE. */
+/* These options are alternative spellings of KEY=VALUE. */
 static const struct {
     enum option_bit bit;
     const char *name;
@@ -60,20 +60,20 @@ uint64_t fault_words_options(enum ruleset_fault_type type)
     return options & OPTION_DISTRIBUTION ? options | OPTION_TABLE : options;
 }
 
-/* One reading of words. */
+/* Holds the state of the parser. */
 struct reading {
     enum ruleset_fault_type type;
     const struct fault_value *values;
     size_t value_count, required;
-    size_t next; /* value */
+    size_t next; /* the index of the next positional value */
     const char *usage;
-    bool is_change; /* of a fault that is there: an empty match takes away the one it has */
+    bool is_change; /* An existing fault is being changed, so an empty match removes its filter. */
     json_t *body;
     const char *file;
     struct error *error;
 };
 
-/* A loss model has values of its own. */
+/* The loss model determines which positional values follow. */
 static void set_model(struct reading *reading, const char *name)
 {
     static const struct fault_value every = {.key = "every"};
@@ -90,7 +90,7 @@ static int put(struct reading *reading, const struct ruleset_parameter *paramete
 {
     if (json_object_get(reading->body, parameter->key))
         return error_set(reading->error, -EINVAL, "%s was given twice", parameter->key);
-    /* What a shell makes of a variable without a value would have the fault meet all. */
+    /* An unset shell variable gives an empty filter, which would silently match all traffic. */
     if (strcmp(parameter->key, "match") == 0 && text[0] == '\0' && !reading->is_change)
         return error_set(reading->error, -EINVAL,
                          "the filter is empty: omit it to affect all traffic");
@@ -103,7 +103,7 @@ static int put(struct reading *reading, const struct ruleset_parameter *paramete
     return 0;
 }
 
-/* "queue" with "100packets": the number, UNITS_TEXT_MAX bytes. False for any other. */
+/* Recognizes a queue size such as "100packets", and copies its number (UNITS_TEXT_MAX bytes). */
 static bool is_queue_in_packets(const char *name, size_t length, const char *text, char *number)
 {
     static const char queue[] = "queue", unit[] = "packets";
@@ -115,7 +115,7 @@ static bool is_queue_in_packets(const char *name, size_t length, const char *tex
     return true;
 }
 
-/* what: "--burst", "burst", for the error's place. */
+/* `what` is the user's spelling, such as "--burst" or "burst", and becomes the error's location. */
 static int put_named(struct reading *reading, const char *name, size_t length, const char *what,
                      const char *text)
 {
@@ -142,7 +142,7 @@ static int put_named(struct reading *reading, const char *name, size_t length, c
     return code;
 }
 
-/* "80ms±20ms": the second part, without the sign that is cut off; NULL when there is none. */
+/* Splits "80ms±20ms" in place. Returns the part after the sign, or NULL if there is no sign. */
 static char *split_spread(char *text)
 {
     static const char *const signs[] = {"\xc2\xb1", "+-"};
@@ -175,7 +175,7 @@ static int put_value(struct reading *reading, const struct fault_value *value, c
     return code;
 }
 
-/* The name of a loss model in place of the first value: what follows is that model's. */
+/* Returns whether the word names a loss model in place of the first value. */
 static bool is_model(const struct reading *reading, const char *word)
 {
     enum ruleset_loss_model model;
@@ -185,8 +185,7 @@ static bool is_model(const struct reading *reading, const char *word)
            ruleset_parse_loss_model(word, &model, &ignored) == 0;
 }
 
-/* The parameter whose name this word is, which then stands for KEY, NULL for any other word. The
- * names of models are not keys. */
+/* Returns the parameter that this word names, or NULL. Names of loss models are not keys. */
 static const struct ruleset_parameter *find_key(enum ruleset_fault_type type, const char *word)
 {
     enum ruleset_loss_model model;
@@ -196,7 +195,7 @@ static const struct ruleset_parameter *find_key(enum ruleset_fault_type type, co
     return ruleset_parameter_find(type, word, strlen(word));
 }
 
-/* Words from words[0] on that make one parameter: KEY VALUE, or KEY of a flag. *used: how many. */
+/* Reads KEY VALUE, or only KEY for a flag, and sets *used to the number of words. */
 static int read_pair(struct reading *reading, const struct ruleset_parameter *parameter,
                      const char *const words[], size_t count, size_t *used)
 {
@@ -237,7 +236,7 @@ static int read_word(struct reading *reading, const char *word)
     return put_value(reading, &reading->values[reading->next++], word);
 }
 
-/* Whether all values that have to be there are, in their places or by their names. */
+/* Returns whether all required values have been given, by position or by name. */
 static bool has_required(const struct reading *reading)
 {
     for (size_t i = reading->next; i < reading->required; i++)
@@ -277,7 +276,7 @@ static int read_options(struct reading *reading, const struct arguments *argumen
     return 0;
 }
 
-/* What an absent word stands for, or that it is missing. */
+/* Fills in the defaults of omitted values, and fails if a required one is missing. */
 static int complete(struct reading *reading)
 {
     for (; reading->next < reading->value_count; reading->next++) {
@@ -293,7 +292,7 @@ static int complete(struct reading *reading)
     return 0;
 }
 
-/* A jitter has a distribution, and a table is one. */
+/* A table counts as a distribution, and any distribution requires a jitter. */
 static int check_jitter(struct reading *reading, const struct arguments *arguments)
 {
     json_t *body = reading->body;
@@ -316,7 +315,6 @@ static int check_jitter(struct reading *reading, const struct arguments *argumen
     return 0;
 }
 
-/* How many of the words are the link. */
 static size_t count_link_words(enum ruleset_fault_type type, const char *const words[],
                                size_t count, const struct arguments *arguments)
 {
@@ -331,8 +329,9 @@ static size_t count_link_words(enum ruleset_fault_type type, const char *const w
     }
     while (values < FAULT_VALUES_MAX && verb->values[values].key)
         values++;
-    values += type == RULESET_LOSS;             /* "every 10" */
-    return plain > values ? plain - values : 0; /* one too many: that is a link beside --route */
+    values += type == RULESET_LOSS; /* Loss may also name a model, as in "every 10". */
+    /* Extra words are taken as a link, which is then refused because of --route. */
+    return plain > values ? plain - values : 0;
 }
 
 int fault_words_read(enum ruleset_fault_type type, const char *const words[], size_t count,

@@ -13,18 +13,18 @@
 
 enum { FAULT_PLACE_MAX = 256 };
 
-/* How every verb takes its link and its parameters: a paragraph of --help. */
+/* This paragraph of --help explains how fault commands take their link and parameters. */
 extern const char fault_link_words[];
 
-/* The type that this word makes, of a verb or the type's own name; false: none. */
+/* Finds a fault type by its command or its API name. Returns false if there is none. */
 bool fault_words_find(const char *word, enum ruleset_fault_type *type);
-/* enum option_bit of all that its command takes. */
+/* Returns the mask of the options that the type's command accepts. */
 uint64_t fault_words_options(enum ruleset_fault_type type);
 
-/* Reads [LINK] VALUE... [KEY=VALUE...] (or KEY VALUE in two words) and the options into the body of
- * POST /v1/faults. usage: the whole command's line, for messages. described: what to call the
- * place, FAULT_PLACE_MAX bytes. *file: what is still to be read, a table's file ("--table FILE",
- * "trace LINK FILE"); NULL when there is none. 0 or -EINVAL. */
+/* Parses [LINK] VALUE... [KEY=VALUE...] and the options into the body of POST /v1/faults. KEY VALUE
+ * is accepted too. `usage` is quoted in error messages. Writes the link or route to `described`
+ * (FAULT_PLACE_MAX bytes), and sets *file to a table file that the caller must upload, or to NULL.
+ * Returns 0 or -EINVAL. */
 int fault_words_read(enum ruleset_fault_type type, const char *const words[], size_t count,
                      const struct arguments *arguments, const char *usage, json_t *body,
                      char *described, const char **file, struct error *error);

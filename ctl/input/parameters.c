@@ -29,7 +29,7 @@ json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *t
     }
 }
 
-/* In the largest unit that has it whole. */
+/* Uses the largest unit that divides the size exactly. */
 static void append_bytes(struct text *text, uint64_t bytes)
 {
     static const char *const units[] = {"B", "KiB", "MiB", "GiB"};

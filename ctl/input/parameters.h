@@ -8,12 +8,12 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset_parameter_text.h"
 
-/* What the API has for the text: a new reference. NULL with *error, -EINVAL, for what is no value
- * of its kind, or out of its range. */
+/* Returns the API's value as a new reference, or NULL with -EINVAL in *error if the text is
+ * malformed or out of range. */
 json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *text,
                         struct error *error);
 
-/* Back to text, exactly. value: NULL appends nothing. */
+/* Formats a value without losing precision. A NULL value appends nothing. */
 void parameter_format(const struct ruleset_parameter *parameter, json_t *value, struct text *text);
 
 #endif

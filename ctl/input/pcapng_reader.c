@@ -13,8 +13,8 @@ enum {
     ISB_IFDROP = 5,
     BLOCK_MIN = 12,
     BLOCK_MAX = 1 << 20,
-    PACKET_HEADER = 28,     /* up to the packet's bytes */
-    STATISTICS_HEADER = 20, /* up to the options */
+    PACKET_HEADER = 28,     /* the offset of the packet's data */
+    STATISTICS_HEADER = 20, /* the offset of the options */
     INTERFACES = sizeof(((struct pcapng_reader *)NULL)->lost_by) / sizeof(uint64_t),
 };
 
@@ -37,7 +37,7 @@ static size_t padded(size_t length)
     return (length + 3) & ~(size_t)3;
 }
 
-/* The value of an option, NULL when it is not there. at, end: where the block's options are. */
+/* Searches the options between the offsets `at` and `end`. Returns the value, or NULL. */
 static const unsigned char *find_option(const unsigned char *block, size_t at, size_t end,
                                         uint16_t wanted, size_t *length)
 {
@@ -86,7 +86,7 @@ static void read_statistics(struct pcapng_reader *reader, const unsigned char *b
         memcpy(&reader->lost_by[interface], dropped, size);
 }
 
-/* 0, or 1 when the callback has ended it. */
+/* Returns 0, 1 if the callback wants to stop, or -EPROTO. */
 static int take_block(struct pcapng_reader *reader, const unsigned char *block, size_t length,
                       struct error *error)
 {

@@ -14,20 +14,21 @@ struct pcapng_seen {
     uint64_t time_ns;
     const unsigned char *bytes;
     uint32_t captured, length;
-    char comment[512]; /* cut to this; "" when there is none */
+    char comment[512]; /* the comment, truncated if necessary, or "" */
 };
 
 struct pcapng_reader {
-    struct text pending; /* the beginning of a block */
-    /* A whole block. packet: NULL for other blocks. False ends the reading. */
+    struct text pending; /* the bytes of an incomplete block */
+    /* Receives each complete block, and returns false to stop. `packet` is NULL unless it is a
+     * packet block. */
     bool (*block)(void *context, const void *block, size_t length,
                   const struct pcapng_seen *packet);
     void *context;
     uint64_t packets;
-    uint64_t lost_by[1024]; /* by interface, as the file has told last */
+    uint64_t lost_by[1024]; /* the latest drop count of each interface */
 };
 
-/* Takes more bytes. 0; 1 when the callback has ended it; -EPROTO for what is no pcapng. */
+/* Parses more bytes. Returns 0, 1 if the callback wants to stop, or -EPROTO for invalid pcapng. */
 int pcapng_reader_take(struct pcapng_reader *reader, const char *bytes, size_t length,
                        struct error *error);
 uint64_t pcapng_reader_lost(const struct pcapng_reader *reader);

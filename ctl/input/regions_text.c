@@ -10,21 +10,21 @@
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_text.h"
 
-enum { SHOWN_BYTES = 40 }; /* of a word, in a message */
+enum { SHOWN_BYTES = 40 }; /* A message quotes at most this much of a word. */
 
 struct word {
     const char *bytes;
-    size_t length; /* 0: the line is over */
+    size_t length; /* 0 at the end of the line */
 };
 
 struct reading {
     struct regions *regions;
-    const char *next, *end; /* of the line */
+    const char *next, *end; /* the unread part of the line */
     size_t line;
-    size_t columns[REGIONS_MAX]; /* the region of each */
-    size_t column_count;         /* 0: the heading has not come yet */
+    size_t columns[REGIONS_MAX]; /* the region of each column */
+    size_t column_count;         /* 0 until the heading has been read */
     bool has_row[REGIONS_MAX];
-    unsigned ways; /* 2: delays are those of round trips */
+    unsigned ways; /* 1 for one-way delays, or 2 for round trips */
     struct error *error;
 };
 
@@ -56,7 +56,7 @@ static bool is(struct word word, const char *text)
     return word.length == strlen(text) && memcmp(word.bytes, text, word.length) == 0;
 }
 
-/* The word without the colon that it ends with; false when there is none. */
+/* Removes a trailing colon, and returns whether there was one. */
 static bool strip_colon(struct word *word)
 {
     bool colon = word->length > 0 && word->bytes[word->length - 1] == ':';
@@ -64,7 +64,7 @@ static bool strip_colon(struct word *word)
     return colon;
 }
 
-/* SIZE_MAX when there is none. */
+/* Returns SIZE_MAX if there is no such region. */
 static size_t find_region(const struct regions *regions, struct word word)
 {
     for (size_t i = 0; i < regions->count; i++)

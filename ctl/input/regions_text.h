@@ -1,11 +1,15 @@
 /* Parses the file of regions and their delays for `severctl regions`. The module is pure.
  *
- *     region eu: n1 n2             a region and its nodes; a node is in one region at most
+ *     region eu: n1 n2
  *     region us: n3
  *
- *     round-trip: eu     us        or one-way: a row for each region, in any order, and in it a
- *     eu          1ms    85ms±4ms  column for each region of this line: the delay from the row's to
- *     us          85ms   1ms       the column's, also between nodes of one region
+ *     round-trip:  eu    us
+ *     eu           1ms   85ms±4ms
+ *     us           85ms  1ms
+ *
+ * A node belongs to at most one region. The matrix starts with "round-trip:" or "one-way:", and has
+ * a row for each region in any order. A cell is the delay from the row's region to the column's.
+ * The diagonal applies between the nodes of one region.
  *
  * A delay is DURATION or DURATION±JITTER; '-' is none. Each direction gets half of a round trip
  * and of its jitter. '#' begins a comment. */
@@ -23,10 +27,10 @@
 
 enum { REGIONS_MAX = 64, REGIONS_TEXT_BYTES_MAX = 1 << 20 };
 
-/* What the faults' names begin with: "region/n1<->n3". */
+/* The generated faults have names such as "region/n1<->n3". */
 #define REGIONS_PREFIX "region/"
 
-struct regions_delay { /* one way; both 0: none */
+struct regions_delay { /* This is a one-way delay. Two zeros mean no delay. */
     uint64_t delay_ns, jitter_ns;
 };
 
@@ -44,12 +48,12 @@ struct regions {
     struct regions_delay delays[REGIONS_MAX][REGIONS_MAX]; /* [from][to] */
 };
 
-/* -EINVAL with place "line 3" (from 1), or "" for what is missing at the end; -E2BIG for too much
- * of something. *regions is then undefined. */
+/* Returns -EINVAL with a place such as "line 3", which is empty if the file is incomplete, or
+ * -E2BIG if a limit is exceeded. *regions is then undefined. */
 int regions_parse(const char *text, size_t length, struct regions *regions, struct error *error);
 
-/* The faults, as the API has them: new reference, an array. One for each pair of nodes with a
- * delay, "n1<->n3" when both ways have the same, else one for each way. */
+/* Returns a new array of latency faults in the API's format. A pair of nodes gets one fault if its
+ * delays are symmetric, and otherwise one for each direction that has a delay. */
 json_t *regions_make_faults(const struct regions *regions);
 
 #endif

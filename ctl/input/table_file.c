@@ -9,7 +9,7 @@
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/ruleset_text.h"
 
-/* The file's name without directory and ending, as far as a name is long. */
+/* Derives a table name from the file's base name without its extension, truncated to fit. */
 static void name_after(const char *path, char name[RULESET_NAME_MAX])
 {
     const char *slash = strrchr(path, '/');
@@ -61,8 +61,8 @@ json_t *table_file_read(enum table_text_kind kind, const char *path, const char 
     return body;
 }
 
-/* Two errors in one, when they differ. */
-static void say_neither(const struct error *trace, const char *path, struct error *error)
+/* Combines the errors of both parsers if they differ. */
+static void combine_errors(const struct error *trace, const char *path, struct error *error)
 {
     char distribution[ERROR_MESSAGE_MAX];
     snprintf(distribution, sizeof(distribution), "%s", error->message);
@@ -84,7 +84,7 @@ json_t *table_file_read_either(const char *path, const char *name, struct error 
             body =
                 table_file_parse(TABLE_TEXT_DISTRIBUTION, text, content.length, path, name, error);
         if (!body)
-            say_neither(&trace, path, error);
+            combine_errors(&trace, path, error);
     }
     text_free(&content);
     return body;

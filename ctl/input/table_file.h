@@ -7,17 +7,16 @@
 #include "proxy/base/error.h"
 #include "proxy/fault/table_text.h"
 
-/* Reads a file into the body of POST /v1/tables, {"name", "values"}: a new reference. name: what to
- * call the table; NULL: the file's name without directory and ending. NULL with *error,
- * whose place is
- * the file: as table_text_parse, or -errno when it can't be read. */
+/* Reads a file into a new body for POST /v1/tables. If `name` is NULL, the table gets the file's
+ * base name without its extension. Returns NULL with *error, whose place is the file, if reading or
+ * table_text_parse fails. */
 json_t *table_file_read(enum table_text_kind kind, const char *path, const char *name,
                         struct error *error);
 
-/* The same of a file that is either of the two, which the fault that names the table will tell. */
+/* Accepts either a trace or a distribution. The fault that uses the table decides which it is. */
 json_t *table_file_read_either(const char *path, const char *name, struct error *error);
 
-/* table_file_read of the file's content. path: for the name and the error. Pure. */
+/* Works like table_file_read on text in memory. `path` is used only for the name and for errors. */
 json_t *table_file_parse(enum table_text_kind kind, const char *text, size_t length,
                          const char *path, const char *name, struct error *error);
 

@@ -15,7 +15,8 @@ int target_parse_link(const char *const words[], size_t count, struct target_lin
     int length;
     if (count == 0 || count > 2)
         return error_set(error, -EINVAL, "a link is required: %s", link_hint);
-    /* What the shell leaves of n1-> n2, and of n1 -> n2. */
+    /* The shell treats the > of an unquoted arrow as a redirection, and leaves a trailing
+     * hyphen. */
     for (size_t i = 0; i < count; i++)
         if (words[i][0] && words[i][strlen(words[i]) - 1] == '-')
             return error_set(error, -EINVAL,
@@ -44,7 +45,7 @@ int target_parse_link(const char *const words[], size_t count, struct target_lin
     return 0;
 }
 
-/* One word: names apart by commas, groups by slashes. */
+/* Parses one word, in which commas separate names and slashes separate groups. */
 static void parse_group_word(json_t *groups, const char *word)
 {
     while (*word) {

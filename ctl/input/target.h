@@ -18,24 +18,24 @@ struct target_link {
     char text[RULESET_LINK_TEXT_MAX]; /* "n1->n2", "n1<->n2" */
 };
 
-/* words: "n1" "n2" (both ways), or one of "n1->n2" and "n1<->n2". -EINVAL with what to write. */
+/* Parses "n1->n2", "n1<->n2", or two names, which mean both directions. Returns 0 or -EINVAL. */
 int target_parse_link(const char *const words[], size_t count, struct target_link *link,
                       struct error *error);
 
-/* "n1,n2 / n3,n4", in one word or several; blanks separate as commas do. *groups: new reference,
- * an array of arrays of names. -EINVAL: fewer than two groups, or an empty one. */
+/* Parses "n1,n2 / n3,n4" from one or more words, where spaces work like commas. Sets *groups to a
+ * new array of arrays of names. Returns -EINVAL for an empty group or fewer than two groups. */
 int target_parse_groups(const char *const words[], size_t count, json_t **groups,
                         struct error *error);
 
-/* Appends "n1,n2 / n3" of such an array to text. */
+/* Appends the groups in the form "n1,n2 / n3". */
 void target_format_groups(json_t *groups, struct text *text);
 
-/* The target of a fault: --route [--direction], else a link in `words`. Puts it into the body.
- * described: what to call it in a message, size bytes. */
+/* Adds a fault's target to the body, from --route and --direction or else from the link in `words`.
+ * Writes a description for messages to `described`. */
 int target_parse_fault(const struct arguments *arguments, const char *const words[], size_t count,
                        json_t *body, char *described, size_t size, struct error *error);
 
-/* --for: puts "for_ns" into the body, if it was given. -EINVAL when it is no time. */
+/* Adds "for_ns" to the body if --for was given. Returns -EINVAL for an invalid duration. */
 int target_parse_span(const struct arguments *arguments, json_t *body, struct error *error);
 
 #endif

@@ -37,17 +37,18 @@ enum { FORWARDED = sizeof(forwarded) / sizeof(forwarded[0]) };
 static volatile pid_t program_pid;
 
 struct program {
-    pid_t node; /* the first process of the one to run it in */
+    pid_t node; /* the init process of the node */
     char **argv;
     bool privileged;
-    bool on_host; /* the node has the host's network, and so its loopback */
+    bool on_host; /* The node shares the host's network, including its loopback. */
     struct lab_loopback loopback;
     struct clock_launch clock;
-    int severctl; /* a pidfd of this process, which the program can't see as its parent; or negative
-                   */
+    /* This is a pidfd of severctl, or negative. The program cannot see its parent's PID from inside
+     * the node. */
+    int severctl;
 };
 
-/* What a terminal sends the program has had by itself. */
+/* Forwards only signals that a process sent. The program gets the terminal's signals directly. */
 static void forward_signal(int number, siginfo_t *info, void *context)
 {
     int saved = errno;
@@ -57,7 +58,7 @@ static void forward_signal(int number, siginfo_t *info, void *context)
     errno = saved;
 }
 
-/* Why not: it alone has ended, or the lab. */
+/* Explains whether only this node or the whole lab has stopped. */
 static int refuse_ended(struct session *session, const struct wire_lab *lab, const char *name)
 {
     for (size_t i = 0; i < lab->node_count; i++)
@@ -96,7 +97,7 @@ static int find_node(struct session *session, const char *name, struct program *
     return code;
 }
 
-/* Into the node, where the current directory is, if it is there. */
+/* Enters the node, and keeps the current directory if it exists there. */
 static int enter(pid_t node, struct error *error)
 {
     char *directory = getcwd(NULL, 0);
@@ -110,7 +111,7 @@ static int enter(pid_t node, struct error *error)
     return result;
 }
 
-static _Noreturn void become(const struct program *program, const sigset_t *mask)
+static _Noreturn void exec_program(const struct program *program, const sigset_t *mask)
 {
     struct sigaction plain = {.sa_handler = SIG_DFL};
     struct pollfd ended = {.fd = program->severctl, .events = POLLIN};
@@ -124,7 +125,7 @@ static _Noreturn void become(const struct program *program, const sigset_t *mask
     }
     int result = lab_entry_limit(program->privileged);
     prctl(PR_SET_PDEATHSIG, SIGTERM);
-    if (poll(&ended, 1, 0) == 1) /* before that line, so that nothing will come */
+    if (poll(&ended, 1, 0) == 1) /* severctl exited before the prctl, so no signal will come. */
         _exit(EXIT_BY_SIGNAL + SIGTERM);
     sigprocmask(SIG_SETMASK, mask, NULL);
     if (result == 0)
@@ -139,7 +140,7 @@ static _Noreturn void become(const struct program *program, const sigset_t *mask
     _exit(code == ENOENT ? EXEC_NOT_FOUND : EXEC_NOT_EXECUTABLE);
 }
 
-/* A shell in the node had it. */
+/* A shell in the node may have made its own process group the foreground group. */
 static void take_terminal_back(void)
 {
     struct sigaction ignore = {.sa_handler = SIG_IGN};
@@ -158,8 +159,8 @@ static int wait_for_program(void)
     return WIFSIGNALED(status) ? EXIT_BY_SIGNAL + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
-/* The helper: starts the program in the node and writes its pid. */
-static _Noreturn void help(const struct program *program, const sigset_t *mask, int report)
+/* Runs in the helper process, which starts the program in the node and reports its PID. */
+static _Noreturn void run_helper(const struct program *program, const sigset_t *mask, int report)
 {
     struct error error = {0};
     if (enter(program->node, &error)) {
@@ -168,14 +169,14 @@ static _Noreturn void help(const struct program *program, const sigset_t *mask, 
     }
     pid_t pid = (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
     if (pid == 0)
-        become(program, mask);
+        exec_program(program, mask);
     if (pid < 0)
         fprintf(stderr, "severctl: can't start a process in the node: %s\n", strerror(errno));
     _exit(pid > 0 && write(report, &pid, sizeof(pid)) == sizeof(pid) ? SESSION_DONE
                                                                      : SESSION_REFUSED);
 }
 
-/* The program's pid; 0 when it was not started, the reason being on standard error. */
+/* Returns the program's PID, or 0 if it was not started. The helper prints the reason. */
 static pid_t start_program(const struct program *program, const sigset_t *mask)
 {
     int report[2], status;
@@ -185,7 +186,7 @@ static pid_t start_program(const struct program *program, const sigset_t *mask)
     fflush(NULL);
     pid_t helper = fork();
     if (helper == 0)
-        help(program, mask, report[1]);
+        run_helper(program, mask, report[1]);
     close(report[1]);
     if (read(report[0], &pid, sizeof(pid)) != sizeof(pid))
         pid = 0;
@@ -195,7 +196,7 @@ static pid_t start_program(const struct program *program, const sigset_t *mask)
     return pid;
 }
 
-/* Signals that come before the program is there wait for it. */
+/* Signals are blocked until the program exists, so that they can be forwarded to it. */
 static int run_program(struct session *session, struct program *program)
 {
     struct sigaction forward = {.sa_sigaction = forward_signal, .sa_flags = SA_SIGINFO};
@@ -210,7 +211,7 @@ static int run_program(struct session *session, struct program *program)
     if (code)
         return code;
     code = wait_for_program();
-    program_pid = 0; /* the number may be another's soon */
+    program_pid = 0; /* The PID may be reused from now on. */
     lab_loopback_finish(&program->loopback);
     return code;
 }

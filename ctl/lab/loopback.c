@@ -58,8 +58,8 @@ int lab_loopback_parse(struct session *session, const char *list, struct lab_loo
 
 /* --- the helper --- */
 
-/* In memory that both processes have. */
-struct errand {
+/* This process and the helper share this memory. */
+struct helper_job {
     struct lab_loopback loopback;
     struct error error;
     bool done;
@@ -98,14 +98,15 @@ static int listen_on_both(uint16_t port, struct lab_loopback *loopback, struct e
                                            : strerror(-result));
 }
 
-static _Noreturn void help(pid_t node, struct errand *errand)
+static _Noreturn void run_helper(pid_t node, struct helper_job *helper_job)
 {
-    int result = lab_entry_join(node, &errand->error);
+    int result = lab_entry_join(node, &helper_job->error);
     if (result == 0)
-        result = lab_entry_use_network(node, &errand->error);
-    for (size_t i = 0; i < errand->loopback.port_count && result == 0; i++)
-        result = listen_on_both(errand->loopback.ports[i], &errand->loopback, &errand->error);
-    errand->done = result == 0;
+        result = lab_entry_use_network(node, &helper_job->error);
+    for (size_t i = 0; i < helper_job->loopback.port_count && result == 0; i++)
+        result = listen_on_both(helper_job->loopback.ports[i], &helper_job->loopback,
+                                &helper_job->error);
+    helper_job->done = result == 0;
     _exit(0);
 }
 
@@ -113,20 +114,21 @@ int lab_loopback_listen(struct session *session, pid_t node, struct lab_loopback
 {
     if (loopback->port_count == 0)
         return SESSION_DONE;
-    struct errand *errand =
-        mmap(NULL, sizeof(*errand), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (errand == MAP_FAILED)
+    struct helper_job *helper_job =
+        mmap(NULL, sizeof(*helper_job), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (helper_job == MAP_FAILED)
         return session_refuse(session, "--host-port: %s", strerror(errno));
-    errand->loopback = *loopback;
-    error_set(&errand->error, -ECHILD, "--host-port: can't start a process in the node");
+    helper_job->loopback = *loopback;
+    error_set(&helper_job->error, -ECHILD, "--host-port: can't start a process in the node");
     pid_t helper = (pid_t)syscall(SYS_clone, CLONE_FILES | SIGCHLD, NULL, NULL, NULL, NULL);
     if (helper == 0)
-        help(node, errand);
+        run_helper(node, helper_job);
     while (helper > 0 && waitpid(helper, NULL, 0) < 0 && errno == EINTR)
         ;
-    *loopback = errand->loopback;
-    int code = errand->done ? SESSION_DONE : session_refuse(session, "%s", errand->error.message);
-    munmap(errand, sizeof(*errand));
+    *loopback = helper_job->loopback;
+    int code =
+        helper_job->done ? SESSION_DONE : session_refuse(session, "%s", helper_job->error.message);
+    munmap(helper_job, sizeof(*helper_job));
     return code;
 }
 
@@ -137,7 +139,8 @@ static void accept_waiting(int listener)
     for (int i = 0; i < SOMAXCONN; i++) {
         int fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
         if (fd < 0 && errno != EAGAIN)
-            poll(NULL, 0, ACCEPT_RETRY_MS); /* no descriptors: the backlog pushes back */
+            /* Without free descriptors, clients wait in the backlog. */
+            poll(NULL, 0, ACCEPT_RETRY_MS);
         if (fd < 0)
             return;
         lab_relay_begin(fd, NULL);
@@ -167,7 +170,8 @@ int lab_loopback_start(struct session *session, struct lab_loopback *loopback)
     struct rlimit files;
     if (loopback->listener_count == 0)
         return SESSION_DONE;
-    if (getrlimit(RLIMIT_NOFILE, &files) == 0) { /* two for each that the program has */
+    /* The relay needs two descriptors for each of the program's connections. */
+    if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
         files.rlim_cur = files.rlim_max;
         setrlimit(RLIMIT_NOFILE, &files);
     }

@@ -1,4 +1,4 @@
-/* `severctl lab exec --host-port` offers TCP ports of the host's loopback on that of a node. */
+/* `severctl lab exec --host-port` forwards TCP ports from a node's loopback to the host's. */
 #ifndef SEVER_CTL_LAB_LOOPBACK_H
 #define SEVER_CTL_LAB_LOOPBACK_H
 
@@ -11,23 +11,23 @@
 
 enum { LAB_LOOPBACK_PORTS_MAX = 64 };
 
-/* Zero-initialised it has no ports, and none of the functions does anything. */
+/* A zeroed struct has no ports, so listening, starting and finishing do nothing. */
 struct lab_loopback {
     uint16_t ports[LAB_LOOPBACK_PORTS_MAX];
     size_t port_count;
-    int listeners[2 * LAB_LOOPBACK_PORTS_MAX]; /* in the node: IPv4, and IPv6 where it has that */
+    int listeners[2 * LAB_LOOPBACK_PORTS_MAX]; /* the IPv4 and IPv6 sockets inside the node */
     size_t listener_count;
-    int end; /* an eventfd that tells the thread to */
+    int end; /* an eventfd that stops the thread */
     pthread_t thread;
 };
 
-/* These return an exit code of session.h. list: "5432,6379", or NULL. */
+/* These return an exit code of session.h. `list` has the form "5432,6379", or is NULL. */
 int lab_loopback_parse(struct session *session, const char *list, struct lab_loopback *loopback);
-/* Listens in the node whose first process that is. This process must have one thread. */
+/* Listens in the node whose init process is `node`. The caller must be single-threaded. */
 int lab_loopback_listen(struct session *session, pid_t node, struct lab_loopback *loopback);
-/* Relays from now on, on threads that have the caller's mask of signals. */
+/* Starts relaying, on threads that inherit the caller's signal mask. */
 int lab_loopback_start(struct session *session, struct lab_loopback *loopback);
-/* Before the process ends: what was sent to the host gets there (lab_relay_drain). */
+/* Stops accepting, and waits for pending data to reach the host. Call this before exiting. */
 void lab_loopback_finish(struct lab_loopback *loopback);
 
 #endif

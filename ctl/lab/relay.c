@@ -31,20 +31,20 @@ struct flow {
 };
 
 struct relay {
-    struct flow out, in;        /* of the node, and into it */
-    struct address destination; /* It is unset for the same port of the loopback. */
-    bool broken;                /* one end has been reset */
+    struct flow out, in;        /* the flows from and to the node */
+    struct address destination; /* If this is unset, the same port on loopback is used. */
+    bool broken;                /* One end has been reset. */
 };
 
-static atomic_uint sending; /* relays whose flow out of the node has not ended */
+static atomic_uint sending; /* the number of relays whose flow from the node has not ended */
 static atomic_uint open_relays;
 static atomic_flag shown = ATOMIC_FLAG_INIT;
-static int unprepared; /* -errno: nothing is dialled */
+static int prepare_error; /* If lab_relay_prepare failed, every connection fails with this code. */
 
-/* Until a stream is whole, closing its socket is a reset: a part must not look like all of it. */
-static void set_whole(int fd, bool whole)
+/* Until a stream is complete, closing its socket sends RST, so that the peer notices truncation. */
+static void set_complete(int fd, bool complete)
 {
-    struct linger linger = {.l_onoff = !whole};
+    struct linger linger = {.l_onoff = !complete};
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
 }
 
@@ -52,14 +52,14 @@ static void set_options(int fd)
 {
     int on = 1;
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
-    set_whole(fd, false);
+    set_complete(fd, false);
 }
 
 static int dial_address(struct address address)
 {
     int on = 1;
-    if (unprepared)
-        return unprepared;
+    if (prepare_error)
+        return prepare_error;
     int fd = socket(address.storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
@@ -80,16 +80,16 @@ static int dial(bool ipv6, uint16_t port)
     return dial_address(address);
 }
 
-/* The client is connected already, and won't try localhost's other address: that is done for it. */
+/* Tries both loopback addresses, because the client is already connected and will not do so. */
 static int dial_for(int accepted)
 {
-    struct address asked = {.length = sizeof(asked.storage)};
-    getsockname(accepted, (struct sockaddr *)&asked.storage, &asked.length);
-    bool ipv6 = asked.storage.ss_family == AF_INET6;
-    int first = dial(ipv6, address_port(&asked));
-    int fd = first < 0 ? dial(!ipv6, address_port(&asked)) : first;
+    struct address local = {.length = sizeof(local.storage)};
+    getsockname(accepted, (struct sockaddr *)&local.storage, &local.length);
+    bool ipv6 = local.storage.ss_family == AF_INET6;
+    int first = dial(ipv6, address_port(&local));
+    int fd = first < 0 ? dial(!ipv6, address_port(&local)) : first;
     if (fd < 0 && !atomic_flag_test_and_set(&shown))
-        dprintf(STDERR_FILENO, "severctl: --host-port %u, on the host: %s\n", address_port(&asked),
+        dprintf(STDERR_FILENO, "severctl: --host-port %u, on the host: %s\n", address_port(&local),
                 strerror(-first));
     return fd;
 }
@@ -101,7 +101,7 @@ static void end_flow(struct relay *relay, struct flow *flow)
     flow->ended = true;
 }
 
-/* An end that takes no more may have answered before: the other flow goes on to read that. */
+/* A peer that has stopped receiving may already have responded, so the opposite flow continues. */
 static void send_some(struct relay *relay, struct flow *flow)
 {
     ssize_t sent = send(flow->to, flow->bytes + flow->sent, flow->received - flow->sent,
@@ -122,7 +122,7 @@ static void receive_some(struct relay *relay, struct flow *flow)
         flow->received = (size_t)got;
         send_some(relay, flow);
     } else if (got == 0 && !relay->broken) {
-        set_whole(flow->to, true);
+        set_complete(flow->to, true);
         shutdown(flow->to, SHUT_WR);
         end_flow(relay, flow);
     } else if (got == 0 || errno != EAGAIN) {
@@ -176,7 +176,7 @@ static void *run(void *context)
 
 void lab_relay_prepare(void)
 {
-    unprepared = unshare(CLONE_FILES) ? -errno : 0;
+    prepare_error = unshare(CLONE_FILES) ? -errno : 0;
 }
 
 void lab_relay_begin(int accepted, const struct address *destination)
@@ -196,9 +196,9 @@ void lab_relay_begin(int accepted, const struct address *destination)
         pthread_detach(thread);
 }
 
-void lab_relay_await_closed(uint64_t patience_ns)
+void lab_relay_await_closed(uint64_t timeout_ns)
 {
-    uint64_t end_ns = monotonic_now_ns() + patience_ns;
+    uint64_t end_ns = monotonic_now_ns() + timeout_ns;
     while (atomic_load(&open_relays) > 0 && monotonic_now_ns() < end_ns)
         poll(NULL, 0, 1);
 }

@@ -17,6 +17,6 @@ void lab_relay_begin(int accepted, const struct address *destination);
  * many have not. The end of the process resets those. */
 void lab_relay_drain(void);
 /* Waits for at most this time until both ends have closed every connection. */
-void lab_relay_await_closed(uint64_t patience_ns);
+void lab_relay_await_closed(uint64_t timeout_ns);
 
 #endif

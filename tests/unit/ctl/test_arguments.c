@@ -33,7 +33,7 @@ static void test_words_keep_their_order_around_options(void **state)
     assert_null(arguments.rest);
 }
 
-static void test_values_after_equals(void **state)
+static void test_a_value_may_follow_an_equals_sign(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("--url=unix:/a=b", "--queue=", "status"), 0);
@@ -42,7 +42,7 @@ static void test_values_after_equals(void **state)
     assert_int_equal(arguments.word_count, 1);
 }
 
-static void test_a_negative_offset_is_a_word(void **state)
+static void test_a_negative_offset_is_not_an_option(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("clock", "n1", "-1s", "drift", "-5ppm"), 0);
@@ -52,7 +52,7 @@ static void test_a_negative_offset_is_a_word(void **state)
     assert_string_equal(arguments.words[1], "-");
 }
 
-static void test_nothing_behind_the_dashes_is_read(void **state)
+static void test_parsing_stops_at_a_double_dash(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("exec", "n1", "--", "date", "--utc", "--", "x"), 0);
@@ -67,17 +67,18 @@ static void test_nothing_behind_the_dashes_is_read(void **state)
     assert_null(arguments.rest[0]);
 }
 
-static void test_words_are_printable_texts(void **state)
+static void test_unprintable_arguments_are_refused(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("cut", "n\xff"), -EINVAL);
     assert_string_equal(error.message, "argument 2 must be UTF-8 text without control characters");
     assert_int_equal(PARSE("cut", "--name", "\x1b[2J"), -EINVAL);
     assert_int_equal(PARSE("cut", "--name=\xc2"), -EINVAL);
-    assert_int_equal(PARSE("exec", "n1", "--", "date", "+\n\xff"), 0); /* not ours */
+    /* The command after "--" is not checked. */
+    assert_int_equal(PARSE("exec", "n1", "--", "date", "+\n\xff"), 0);
 }
 
-static void test_addresses_repeat(void **state)
+static void test_the_address_option_can_be_repeated(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("nodes", "add", "n1", "--address", "127.0.1.1", "--address=::1"), 0);
@@ -95,7 +96,7 @@ static void test_addresses_repeat(void **state)
     assert_non_null(strstr(error.message, "too often"));
 }
 
-static void test_what_is_refused(void **state)
+static void test_malformed_options_are_refused(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("status", "--jsno"), -EINVAL);
@@ -106,7 +107,7 @@ static void test_what_is_refused(void **state)
     assert_string_equal(error.message, "--json takes no value");
     assert_int_equal(PARSE("cut", "--name", "a", "--name", "b"), -EINVAL);
     assert_string_equal(error.message, "--name was given twice");
-    assert_int_equal(PARSE("--ur", "x"), -EINVAL); /* no abbreviations */
+    assert_int_equal(PARSE("--ur", "x"), -EINVAL); /* Options cannot be abbreviated. */
     assert_int_equal(PARSE("--urlx=1"), -EINVAL);
 }
 
@@ -119,7 +120,7 @@ static void test_help_has_a_short_form(void **state)
     assert_int_equal(arguments.word_count, 0);
 }
 
-static void test_options_of_other_commands(void **state)
+static void test_options_of_other_commands_are_refused(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("cut", "--udp", "--name", "x"), 0);
@@ -131,7 +132,7 @@ static void test_options_of_other_commands(void **state)
                         "cut does not take the option --udp: see severctl cut --help");
 }
 
-static void test_more_words_than_there_is_room_for(void **state)
+static void test_too_many_arguments_are_refused(void **state)
 {
     (void)state;
     static char *argv[ARGUMENTS_WORDS_MAX + 1];
@@ -143,8 +144,7 @@ static void test_more_words_than_there_is_room_for(void **state)
     assert_int_equal(arguments_parse(argv, ARGUMENTS_WORDS_MAX + 1, &arguments, &error), -EINVAL);
 }
 
-/* Property: each option of the table is read, with or without a value, and sets its own bit. */
-static void test_every_option_of_the_table(void **state)
+static void test_every_option_sets_its_own_bit(void **state)
 {
     (void)state;
     uint64_t seen = 0;
@@ -164,16 +164,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_words_keep_their_order_around_options),
-        cmocka_unit_test(test_values_after_equals),
-        cmocka_unit_test(test_a_negative_offset_is_a_word),
-        cmocka_unit_test(test_nothing_behind_the_dashes_is_read),
-        cmocka_unit_test(test_words_are_printable_texts),
-        cmocka_unit_test(test_addresses_repeat),
-        cmocka_unit_test(test_what_is_refused),
+        cmocka_unit_test(test_a_value_may_follow_an_equals_sign),
+        cmocka_unit_test(test_a_negative_offset_is_not_an_option),
+        cmocka_unit_test(test_parsing_stops_at_a_double_dash),
+        cmocka_unit_test(test_unprintable_arguments_are_refused),
+        cmocka_unit_test(test_the_address_option_can_be_repeated),
+        cmocka_unit_test(test_malformed_options_are_refused),
         cmocka_unit_test(test_help_has_a_short_form),
-        cmocka_unit_test(test_options_of_other_commands),
-        cmocka_unit_test(test_more_words_than_there_is_room_for),
-        cmocka_unit_test(test_every_option_of_the_table),
+        cmocka_unit_test(test_options_of_other_commands_are_refused),
+        cmocka_unit_test(test_too_many_arguments_are_refused),
+        cmocka_unit_test(test_every_option_sets_its_own_bit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

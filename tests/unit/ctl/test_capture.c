@@ -1,4 +1,4 @@
-/* What severctl capture reads: pcapng blocks in any pieces, packets in brief. */
+/* Tests the pcapng reader and the packet summaries of `severctl capture`. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -12,25 +12,27 @@
 
 enum { BLOCKS = 4, PACKET = 28 + 8 + 8 + 16 + 4 + 4, STATISTICS = 20 + 12 + 4 + 4 };
 
-struct heard {
+struct received {
     unsigned blocks, packets, until;
     struct pcapng_seen last;
     unsigned char bytes[8];
 };
 
-static bool hear(void *context, const void *block, size_t length, const struct pcapng_seen *packet)
+static bool on_block(void *context, const void *block, size_t length,
+                     const struct pcapng_seen *packet)
 {
-    struct heard *heard = context;
+    struct received *received = context;
     assert_compare(length, >=, 12);
     assert_true(block);
-    heard->blocks++;
+    received->blocks++;
     if (packet) {
-        heard->packets++;
-        heard->last = *packet;
-        memcpy(heard->bytes, packet->bytes,
-               packet->captured < sizeof(heard->bytes) ? packet->captured : sizeof(heard->bytes));
+        received->packets++;
+        received->last = *packet;
+        memcpy(received->bytes, packet->bytes,
+               packet->captured < sizeof(received->bytes) ? packet->captured
+                                                          : sizeof(received->bytes));
     }
-    return heard->packets != heard->until || !heard->until;
+    return received->packets != received->until || !received->until;
 }
 
 static void put(unsigned char *at, uint32_t value)
@@ -38,7 +40,8 @@ static void put(unsigned char *at, uint32_t value)
     memcpy(at, &value, sizeof(value));
 }
 
-/* A section, a packet of 7 bytes with a comment of 11, statistics with 5 lost, another packet. */
+/* Builds a file with a section header and two 7-byte packets with comments. A statistics block
+ * between the packets reports 5 drops. */
 static size_t make(unsigned char *file)
 {
     unsigned char *at = file;
@@ -74,14 +77,14 @@ static size_t make(unsigned char *file)
     return (size_t)(at - file);
 }
 
-static void blocks_in_any_pieces(void **state)
+static void blocks_are_parsed_from_chunks_of_any_size(void **state)
 {
     (void)state;
     unsigned char file[1024];
     size_t length = make(file);
     for (size_t piece = 1; piece <= length; piece++) {
-        struct heard heard = {0};
-        struct pcapng_reader reader = {.block = hear, .context = &heard};
+        struct received received = {0};
+        struct pcapng_reader reader = {.block = on_block, .context = &received};
         struct error error = {0};
         for (size_t at = 0; at < length; at += piece) {
             size_t part = piece < length - at ? piece : length - at;
@@ -90,33 +93,33 @@ static void blocks_in_any_pieces(void **state)
             assert_int_equal(pcapng_reader_take(&reader, exact, part, &error), 0);
             free(exact);
         }
-        assert_int_equal(heard.blocks, BLOCKS);
+        assert_int_equal(received.blocks, BLOCKS);
         assert_int_equal(reader.packets, 2);
         assert_int_equal(pcapng_reader_lost(&reader), 5);
-        assert_string_equal(heard.last.comment, "n1->n2 fate");
-        assert_int_equal(heard.last.time_ns, (UINT64_C(1) << 32 | 2));
-        assert_int_equal(heard.last.captured, 7);
-        assert_int_equal(heard.last.length, 1500);
-        assert_memory_equal(heard.bytes, "packet", 7);
+        assert_string_equal(received.last.comment, "n1->n2 fate");
+        assert_int_equal(received.last.time_ns, (UINT64_C(1) << 32 | 2));
+        assert_int_equal(received.last.captured, 7);
+        assert_int_equal(received.last.length, 1500);
+        assert_memory_equal(received.bytes, "packet", 7);
         pcapng_reader_free(&reader);
     }
 }
 
-static void the_callback_ends_it(void **state)
+static void the_callback_can_stop_the_reader(void **state)
 {
     (void)state;
     unsigned char file[1024];
-    struct heard heard = {.until = 1};
-    struct pcapng_reader reader = {.block = hear, .context = &heard};
+    struct received received = {.until = 1};
+    struct pcapng_reader reader = {.block = on_block, .context = &received};
     struct error error = {0};
     size_t length = make(file);
     assert_int_equal(pcapng_reader_take(&reader, (const char *)file, length, &error), 1);
-    assert_int_equal(heard.blocks, 2);
+    assert_int_equal(received.blocks, 2);
     pcapng_reader_free(&reader);
 }
 
-/* Each byte changed in every way that matters: an answer, and nothing outside the memory. */
-static void broken_blocks(void **state)
+/* Sets each byte to several boundary values. A sanitizer detects any read out of bounds. */
+static void corrupt_blocks_are_handled_safely(void **state)
 {
     (void)state;
     unsigned char file[1024];
@@ -125,8 +128,8 @@ static void broken_blocks(void **state)
     unsigned refused = 0;
     for (size_t i = 0; i < length; i++)
         for (size_t v = 0; v < sizeof(values); v++) {
-            struct heard heard = {0};
-            struct pcapng_reader reader = {.block = hear, .context = &heard};
+            struct received received = {0};
+            struct pcapng_reader reader = {.block = on_block, .context = &received};
             struct error error = {0};
             make(file);
             file[i] = values[v];
@@ -142,7 +145,7 @@ static void broken_blocks(void **state)
 
 static void check(const char *wanted, const void *bytes, size_t length)
 {
-    /* Also of all shorter ones, which is for the sanitizer to judge. */
+    /* Formats every prefix too, so that a sanitizer can detect reads past the end. */
     for (size_t part = 0; part <= length; part++) {
         struct text text = {0};
         unsigned char *exact = malloc(part ? part : 1);
@@ -165,7 +168,7 @@ static void check(const char *wanted, const void *bytes, size_t length)
 #define TCP(flags) "\xa0\x28\x09\x4b\0\0\0\0\0\0\0\0\x50" flags "\0\0\0\0\0\0"
 #define CHECK(wanted, bytes) check(wanted, bytes, sizeof(bytes) - 1)
 
-static void packets_in_brief(void **state)
+static void packets_are_summarized_in_one_line(void **state)
 {
     (void)state;
     CHECK("TCP 10.77.0.1:41000 > 10.77.0.2:2379 [S.]", MACS IPV4("\6", "\0\0") TCP("\x12"));
@@ -196,10 +199,10 @@ static void packets_in_brief(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(blocks_in_any_pieces),
-        cmocka_unit_test(the_callback_ends_it),
-        cmocka_unit_test(broken_blocks),
-        cmocka_unit_test(packets_in_brief),
+        cmocka_unit_test(blocks_are_parsed_from_chunks_of_any_size),
+        cmocka_unit_test(the_callback_can_stop_the_reader),
+        cmocka_unit_test(corrupt_blocks_are_handled_safely),
+        cmocka_unit_test(packets_are_summarized_in_one_line),
     };
     return cmocka_run_group_tests_name("ctl/commands/capture", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Faults in words: each parameter of the vocabulary by its name, and the places of the verbs. */
+/* Tests how the positional and named parameters of fault commands are parsed. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -19,11 +19,11 @@ static const char *file;
 
 enum { WORDS_MAX = 32 };
 
-/* Splits at blanks, reads, and returns the body; NULL with `error` for what is refused. */
+/* Splits the line at spaces and parses it. Returns the request body, or NULL with `error`. */
 static json_t *read_line(const char *line)
 {
     const char *words[WORDS_MAX];
-    static char copy[1024]; /* the name of a file stays */
+    static char copy[1024]; /* `file` points into this buffer. */
     char place[FAULT_PLACE_MAX];
     size_t count = 0;
     snprintf(copy, sizeof(copy), "%s", line);
@@ -72,7 +72,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static void values_have_their_places(void **state)
+static void positional_values_set_their_parameters(void **state)
 {
     (void)state;
     expect("delay n1 n2 80ms±20ms",
@@ -94,7 +94,7 @@ static void values_have_their_places(void **state)
     expect("limit_data n1->n2 1MiB", "{\"link\":\"n1->n2\",\"bytes\":1048576}");
 }
 
-static void names_may_stand_for_places(void **state)
+static void named_values_can_replace_positional_ones(void **state)
 {
     (void)state;
     expect("delay n1->n2 jitter=5ms delay=1s",
@@ -114,7 +114,7 @@ static void names_may_stand_for_places(void **state)
            "\"udp\"}");
 }
 
-/* Reads the words as they are: some have blanks. */
+/* Parses words that are already split, and so may contain spaces. */
 static void expect_words(const char *verb, const char *const words[], size_t count,
                          const char *wanted)
 {
@@ -149,7 +149,7 @@ static void a_key_and_its_value_may_be_two_words(void **state)
     expect("rate n1->n2 rate=10mbit queue 100packets burst 64KiB",
            "{\"link\":\"n1->n2\",\"bytes_per_s\":1250000,\"queue_packets\":100,\"burst_bytes\":"
            "65536}");
-    expect("delay first after 5ms reorder match udp", /* from first to after */
+    expect("delay first after 5ms reorder match udp", /* The nodes are named "first" and "after". */
            "{\"link\":\"first<->after\",\"delay_ns\":5000000,\"reorder\":true,\"match\":\"udp\"}");
     expect("trace n1->n2 match after 5s", "{\"link\":\"n1->n2\",\"after_ns\":5000000000}");
     assert_string_equal(file, "match");
@@ -166,7 +166,7 @@ static void a_key_and_its_value_may_be_two_words(void **state)
     expect_refused("loss n1->n2 5% match udp", "", "");
 }
 
-static void a_loss_has_a_model(void **state)
+static void the_loss_model_determines_the_values(void **state)
 {
     (void)state;
     expect("loss n1->n2 random 5%", "{\"link\":\"n1->n2\",\"model\":\"random\",\"probability\":"
@@ -179,7 +179,7 @@ static void a_loss_has_a_model(void **state)
     expect_refused("loss n1->n2 5% markov", "", "unexpected argument");
 }
 
-static void files_are_left_to_the_caller(void **state)
+static void table_file_names_are_returned_to_the_caller(void **state)
 {
     (void)state;
     expect("trace n1->n2 lte.up", "{\"link\":\"n1->n2\"}");
@@ -195,7 +195,7 @@ static void files_are_left_to_the_caller(void **state)
     expect_refused("loss n1->n2 5%", "", "--table applies only to a delay");
 }
 
-static void options_are_names(void **state)
+static void options_work_like_named_values(void **state)
 {
     (void)state;
     arguments = (struct arguments){
@@ -209,7 +209,7 @@ static void options_are_names(void **state)
                    "correlation, repair, toxicity");
 }
 
-static void what_is_refused(void **state)
+static void invalid_links_and_values_are_refused(void **state)
 {
     (void)state;
     expect_refused("corrupt n1", "", "'n1' is not a link");
@@ -226,7 +226,7 @@ static void what_is_refused(void **state)
     expect_refused("loss n1 n2 every 0", "", "out of range");
 }
 
-/* The JSON of a fault as KEY=VALUE words, each from parameter_format. */
+/* Formats a fault as KEY=VALUE words with parameter_format. */
 static char *as_words(const struct ruleset_fault *fault, json_t *json)
 {
     struct text line = {0};
@@ -245,8 +245,7 @@ static char *as_words(const struct ruleset_fault *fault, json_t *json)
     return line.data;
 }
 
-/* Property: every parameter of every type, written as severctl shows it, is read to the same. */
-static void what_is_shown_is_read_to_the_same(void **state)
+static void formatted_parameters_parse_to_the_same_fault(void **state)
 {
     (void)state;
     for (int t = 0; t < RULESET_FAULT_TYPES; t++)
@@ -254,11 +253,12 @@ static void what_is_shown_is_read_to_the_same(void **state)
             struct ruleset_fault fault = random_fault_of(&dice, (enum ruleset_fault_type)t, true);
             struct ruleset_fault decoded;
             random_reach(&dice, &fault);
-            fault.span.for_ns = 0; /* is an option */
+            fault.span.for_ns = 0; /* The duration is an option and not a parameter. */
             memcpy(fault.link.from, "n1", 3);
             memcpy(fault.link.to, "n2", 3);
             if (fault.type == RULESET_LATENCY && fault.latency.distribution == RULESET_TABLE)
-                memcpy(fault.latency.table, "t", 2); /* words end at blanks */
+                /* read_line would split a name that contains spaces. */
+                memcpy(fault.latency.table, "t", 2);
             json_t *json = wire_encode_fault(&fault);
             char *line = as_words(&fault, json);
             json_t *body = read_line(line);
@@ -280,7 +280,7 @@ static int read_changes(const char *const words[], size_t count, json_t *body)
     return fault_words_read_changes(RULESET_LATENCY, words, count, &arguments, body, &error);
 }
 
-static void changes_are_names_only(void **state)
+static void changing_a_fault_requires_named_values(void **state)
 {
     (void)state;
     json_t *body = json_object();
@@ -303,7 +303,7 @@ static void changes_are_names_only(void **state)
     json_decref(body);
 }
 
-static void each_type_has_a_verb(void **state)
+static void each_fault_type_has_a_command(void **state)
 {
     (void)state;
     for (int t = 0; t < RULESET_FAULT_TYPES; t++) {
@@ -329,16 +329,16 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
     const struct CMUnitTest tests[] = {
-        TEST(values_have_their_places),
-        TEST(names_may_stand_for_places),
+        TEST(positional_values_set_their_parameters),
+        TEST(named_values_can_replace_positional_ones),
         TEST(a_key_and_its_value_may_be_two_words),
-        TEST(a_loss_has_a_model),
-        TEST(files_are_left_to_the_caller),
-        TEST(options_are_names),
-        TEST(what_is_refused),
-        TEST(what_is_shown_is_read_to_the_same),
-        TEST(changes_are_names_only),
-        TEST(each_type_has_a_verb),
+        TEST(the_loss_model_determines_the_values),
+        TEST(table_file_names_are_returned_to_the_caller),
+        TEST(options_work_like_named_values),
+        TEST(invalid_links_and_values_are_refused),
+        TEST(formatted_parameters_parse_to_the_same_fault),
+        TEST(changing_a_fault_requires_named_values),
+        TEST(each_fault_type_has_a_command),
     };
     return cmocka_run_group_tests_name("ctl/input/fault_words", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What severctl prints for answers as proxy/doc/API.md shows them. */
+/* Tests how severctl formats the responses that proxy/doc/API.md describes. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -54,7 +54,7 @@ static const char *uptime_of(uint64_t seconds)
     return text_get(&text);
 }
 
-static void test_sizes_and_uptimes(void **state)
+static void test_sizes_and_uptimes_use_readable_units(void **state)
 {
     (void)state;
     assert_string_equal(size_of(0), "0");
@@ -71,7 +71,7 @@ static void test_sizes_and_uptimes(void **state)
     assert_string_equal(uptime_of(86400 + 7200), "1d02h");
 }
 
-static void test_fault_parameters(void **state)
+static void test_fault_parameters_omit_defaults(void **state)
 {
     (void)state;
     check_value(format_fault_parameters,
@@ -117,7 +117,7 @@ static void test_fault_parameters(void **state)
     check_value(format_fault_parameters, "{\"type\":\"to come\"}", "");
 }
 
-static void test_fault_places(void **state)
+static void test_a_fault_shows_its_link_or_route(void **state)
 {
     (void)state;
     check_value(format_fault_place, "{\"link\":\"n1<->n2\"}", "n1<->n2");
@@ -148,7 +148,7 @@ static void test_pairs_of_links_are_joined(void **state)
     check_links("[\"odd\", 5]", 6, "odd");
 }
 
-static void test_clock_shifts(void **state)
+static void test_clocks_show_offset_and_drift(void **state)
 {
     (void)state;
     check_value(format_clock_shift, "{\"offset_ns\":0,\"drift_ppb\":0}", "true time");
@@ -158,7 +158,7 @@ static void test_clock_shifts(void **state)
     check_value(format_clock_shift, "{\"offset_ns\":0,\"drift_ppb\":-20000}", "drift -20ppm");
 }
 
-static void test_events(void **state)
+static void test_an_event_is_one_line(void **state)
 {
     (void)state;
     check_value(format_event, "{\"version\":3}", "ruleset 3");
@@ -184,7 +184,7 @@ static void test_empty_lists_are_sentences(void **state)
                 "no clocks: add a node with severctl nodes add NAME\n");
 }
 
-static void test_nodes_and_routes(void **state)
+static void test_nodes_and_routes_print_as_tables(void **state)
 {
     (void)state;
     check_table(format_nodes,
@@ -216,7 +216,7 @@ static const char links_now[] =
     "\"units\":0,\"bytes\":0,\"dropped\":{\"cut\":0,\"loss\":0,\"queue\":0},\"held_bytes\":0,"
     "\"connections\":0,\"refused\":0}]}";
 
-static void test_links(void **state)
+static void test_links_print_with_their_counters(void **state)
 {
     (void)state;
     check_table(
@@ -227,7 +227,7 @@ static void test_links(void **state)
         "0\n");
 }
 
-static void test_partitions_faults_and_clocks(void **state)
+static void test_partitions_faults_and_clocks_print_as_tables(void **state)
 {
     (void)state;
     check_table(format_partitions,
@@ -250,7 +250,7 @@ static void test_partitions_faults_and_clocks(void **state)
                 "n2    true time  -\n");
 }
 
-static void test_status(void **state)
+static void test_status_summarizes_the_daemon(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -276,7 +276,7 @@ static void test_status(void **state)
     text_free(&text);
 }
 
-static void test_doctor(void **state)
+static void test_doctor_prints_advice_for_failed_checks(void **state)
 {
     (void)state;
     check_table(format_doctor,
@@ -323,18 +323,18 @@ static void test_tables_align_characters_and_colour(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sizes_and_uptimes),
-        cmocka_unit_test(test_fault_parameters),
-        cmocka_unit_test(test_fault_places),
+        cmocka_unit_test(test_sizes_and_uptimes_use_readable_units),
+        cmocka_unit_test(test_fault_parameters_omit_defaults),
+        cmocka_unit_test(test_a_fault_shows_its_link_or_route),
         cmocka_unit_test(test_pairs_of_links_are_joined),
-        cmocka_unit_test(test_clock_shifts),
-        cmocka_unit_test(test_events),
+        cmocka_unit_test(test_clocks_show_offset_and_drift),
+        cmocka_unit_test(test_an_event_is_one_line),
         cmocka_unit_test(test_empty_lists_are_sentences),
-        cmocka_unit_test(test_nodes_and_routes),
-        cmocka_unit_test(test_links),
-        cmocka_unit_test(test_partitions_faults_and_clocks),
-        cmocka_unit_test(test_status),
-        cmocka_unit_test(test_doctor),
+        cmocka_unit_test(test_nodes_and_routes_print_as_tables),
+        cmocka_unit_test(test_links_print_with_their_counters),
+        cmocka_unit_test(test_partitions_faults_and_clocks_print_as_tables),
+        cmocka_unit_test(test_status_summarizes_the_daemon),
+        cmocka_unit_test(test_doctor_prints_advice_for_failed_checks),
         cmocka_unit_test(test_tables_align_characters_and_colour),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

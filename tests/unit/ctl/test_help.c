@@ -27,7 +27,7 @@ static char *read_source(const char *path)
     return content.data;
 }
 
-/* Is `word` in `haystack` as a whole word? */
+/* Returns whether `haystack` contains `word` as a whole word. */
 static bool has_word(const char *haystack, const char *word)
 {
     size_t length = strlen(word);
@@ -46,7 +46,7 @@ static void expect_word(const char *haystack, const char *word, const char *wher
         fail_msg("%s does not say '%s'", where, word);
 }
 
-/* On a terminal of 80 columns no line is broken. */
+/* Checks that every line fits in 80 columns. */
 static void expect_narrow(const char *text, const char *where)
 {
     for (const char *line = text; *line; line += strcspn(line, "\n") + 1)
@@ -81,7 +81,7 @@ static void test_overview_and_help_cover_the_table(void **state)
     text_free(&overview);
 }
 
-/* Each example is a command line that the parser takes, of its own command. */
+/* Each command's example must be a valid invocation of that command. */
 static void test_examples_parse(void **state)
 {
     (void)state;
@@ -204,7 +204,7 @@ static void test_fault_model_has_each_command_and_parameter(void **state)
     free(page);
 }
 
-static void test_nearest_command(void **state)
+static void test_a_typo_suggests_the_nearest_command(void **state)
 {
     (void)state;
     assert_string_equal(command_nearest("hela"), "heal");
@@ -233,7 +233,7 @@ int main(void)
         cmocka_unit_test(test_man_page_has_each_command_and_common_option),
         cmocka_unit_test(test_reference_has_each_command_and_option_and_no_other),
         cmocka_unit_test(test_fault_model_has_each_command_and_parameter),
-        cmocka_unit_test(test_nearest_command),
+        cmocka_unit_test(test_a_typo_suggests_the_nearest_command),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The picture of `severctl watch`: rates, order, and what fits into the window. */
+/* Tests the rates, order and clipping of the live view of `severctl watch`. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -45,7 +45,7 @@ static json_t *parse(const char *source)
     return json;
 }
 
-/* Draws into `drawn`. earlier: may be NULL. */
+/* Draws the view into `drawn`. `earlier` may be NULL. */
 static void draw(const char *earlier, size_t width, size_t height, bool colour, size_t event_count)
 {
     struct live_view view = {.url = "unix:/s",
@@ -102,8 +102,8 @@ static void the_busiest_links_come_first(void **state)
         "n2->n1  open        0         0                              0     0\n");
 }
 
-/* The first picture, and one after severd began anew. */
-static void without_an_earlier_answer_there_are_no_rates(void **state)
+/* This happens in the first frame, and after severd has restarted. */
+static void rates_are_zero_without_an_earlier_sample(void **state)
 {
     (void)state;
     draw(NULL, 200, 12, false, 0);
@@ -113,8 +113,8 @@ static void without_an_earlier_answer_there_are_no_rates(void **state)
     assert_non_null(strstr(text_get(&drawn), "n1->n2  open        0  1.00Mbit"));
 }
 
-/* A node has come in front of the others. */
-static void a_link_is_found_wherever_it_was(void **state)
+/* Adding a node changes the indexes of the links. */
+static void links_are_matched_by_name_between_samples(void **state)
 {
     (void)state;
     draw("{\"links\":[{\"link\":\"n3->n1\",\"units\":7,\"bytes\":7,\"dropped\":{\"cut\":1005}},"
@@ -132,7 +132,7 @@ static size_t line_count(void)
     return count;
 }
 
-static void what_has_no_room_is_counted(void **state)
+static void links_that_do_not_fit_are_counted(void **state)
 {
     (void)state;
     draw(before, 200, 7, false, 0);
@@ -143,12 +143,12 @@ static void what_has_no_room_is_counted(void **state)
     assert_null(strstr(text_get(&drawn), "more links"));
     draw(before, 200, 40, false, 3);
     assert_non_null(strstr(text_get(&drawn), "\n\nevent 0\nevent 1\nevent 2\n"));
-    draw(before, 200, 12, false, 3); /* the newest two */
+    draw(before, 200, 12, false, 3); /* Only the two newest events fit. */
     assert_non_null(strstr(text_get(&drawn), "\n\nevent 0\nevent 1\n"));
     assert_null(strstr(text_get(&drawn), "event 2"));
 }
 
-/* Characters of a line without colours. */
+/* Counts the characters of a line, excluding colour codes. */
 static size_t width_of(const char *line, size_t length, bool *coloured)
 {
     size_t width = 0;
@@ -164,7 +164,7 @@ static size_t width_of(const char *line, size_t length, bool *coloured)
     return width;
 }
 
-/* Any window: no line is longer, there are no more of them, and no colour runs out of its line. */
+/* For every window size, the lines must fit, and each colour must end within its line. */
 static void everything_fits_into_the_window(void **state)
 {
     (void)state;
@@ -205,7 +205,7 @@ static void clipping_counts_characters(void **state)
     }
 }
 
-static void painting_goes_over_what_is_there(void **state)
+static void painting_overwrites_the_previous_frame(void **state)
 {
     (void)state;
     text_clear(&drawn);
@@ -244,10 +244,14 @@ static void rates_have_three_digits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(the_busiest_links_come_first),     TEST(without_an_earlier_answer_there_are_no_rates),
-        TEST(a_link_is_found_wherever_it_was),  TEST(what_has_no_room_is_counted),
-        TEST(everything_fits_into_the_window),  TEST(clipping_counts_characters),
-        TEST(painting_goes_over_what_is_there), TEST(rates_have_three_digits),
+        TEST(the_busiest_links_come_first),
+        TEST(rates_are_zero_without_an_earlier_sample),
+        TEST(links_are_matched_by_name_between_samples),
+        TEST(links_that_do_not_fit_are_counted),
+        TEST(everything_fits_into_the_window),
+        TEST(clipping_counts_characters),
+        TEST(painting_overwrites_the_previous_frame),
+        TEST(rates_have_three_digits),
     };
     return cmocka_run_group_tests_name("ctl/format/live", tests, NULL, NULL);
 }

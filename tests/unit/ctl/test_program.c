@@ -1,4 +1,5 @@
-/* Programs are this test's own file with a few bytes changed, and scripts that lead to it. */
+/* The inspected programs are modified copies of this test's executable, and scripts that name those
+ * copies as their interpreters. */
 #include "tests/lib/test.h"
 
 #include <elf.h>
@@ -15,7 +16,8 @@
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
 
-static const char itself[] = "/proc/self/exe"; /* for the library: the same machine */
+/* This also stands in for the library, whose architecture must match. */
+static const char itself[] = "/proc/self/exe";
 
 struct fixture {
     char directory[64], path[128], *search_path;
@@ -41,7 +43,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* directory/name with this content, executable. Returns its path, until the next call. */
+/* Creates an executable file, and returns its path, which is valid until the next call. */
 static const char *make_file(struct fixture *fixture, const char *name, const void *content,
                              size_t length)
 {
@@ -73,7 +75,7 @@ static ElfW(Ehdr) * header_of(struct text *content)
     return (ElfW(Ehdr) *)(void *)content->data;
 }
 
-/* The first segment of this type. */
+/* Returns the first segment of this type. */
 static ElfW(Phdr) * segment_of(struct text *content, unsigned type)
 {
     ElfW(Phdr) *segments = (ElfW(Phdr) *)(void *)(content->data + header_of(content)->e_phoff);
@@ -126,7 +128,7 @@ static void test_a_static_program_is_refused(void **state)
     expect_refused(fixture, make_static(fixture, "static"), "/static is linked statically");
 }
 
-static void test_what_is_not_there_is_left_to_exec(void **state)
+static void test_a_missing_program_is_left_to_exec(void **state)
 {
     struct fixture *fixture = *state;
     expect_fine(fixture, "/no/such/program");
@@ -137,7 +139,7 @@ static void test_what_is_not_there_is_left_to_exec(void **state)
     expect_fine(fixture, make_script(fixture, "blank", "#!\n"));
 }
 
-static void test_scripts_lead_to_their_interpreter(void **state)
+static void test_the_interpreter_of_a_script_is_checked(void **state)
 {
     struct fixture *fixture = *state;
     char first[256], second[256];
@@ -145,10 +147,10 @@ static void test_scripts_lead_to_their_interpreter(void **state)
     snprintf(second, sizeof(second), "#!%s", make_script(fixture, "first", first));
     expect_refused(fixture, fixture->path, "/first is run by ");
     expect_refused(fixture, make_script(fixture, "second", second), "/static, which is linked");
-    /* A circle ends; the kernel says ELOOP. */
-    char circle[256];
-    snprintf(circle, sizeof(circle), "#!%s/circle\n", fixture->directory);
-    expect_fine(fixture, make_script(fixture, "circle", circle));
+    /* A cycle of interpreters must not hang the check. exec reports it as ELOOP. */
+    char cycle[256];
+    snprintf(cycle, sizeof(cycle), "#!%s/circle\n", fixture->directory);
+    expect_fine(fixture, make_script(fixture, "circle", cycle));
 }
 
 static void test_the_search_path_is_walked_as_exec_does(void **state)
@@ -164,7 +166,7 @@ static void test_the_search_path_is_walked_as_exec_does(void **state)
     expect_fine(fixture, "sh");
     setenv("PATH", "/no/such", 1);
     expect_fine(fixture, "clock-program");
-    /* An empty folder is the current one. */
+    /* An empty entry of PATH means the current directory. */
     assert_non_null(getcwd(here, sizeof(here)));
     assert_int_equal(chdir(fixture->directory), 0);
     setenv("PATH", "/no/such:", 1);
@@ -174,7 +176,7 @@ static void test_the_search_path_is_walked_as_exec_does(void **state)
     assert_int_equal(chdir(here), 0);
 }
 
-static void test_another_machine_is_refused(void **state)
+static void test_another_architecture_is_refused(void **state)
 {
     struct fixture *fixture = *state;
     struct text content = {0};
@@ -203,7 +205,7 @@ static void test_a_go_program_is_refused(void **state)
     text_free(&content);
 }
 
-static void test_go_is_known_without_its_build_id(void **state)
+static void test_go_is_detected_without_its_build_id(void **state)
 {
     static const char name[] = ".go.buildinfo";
     struct fixture *fixture = *state;
@@ -231,20 +233,21 @@ static void test_set_id_programs_are_refused(void **state)
     const char *path = make_file(fixture, "set-id", content.data, content.length);
     text_free(&content);
     assert_int_equal(chmod(path, 04755), 0);
-    expect_fine(fixture, path); /* its own user: nothing changes */
+    expect_fine(fixture, path); /* The owner is the current user, so the bit has no effect. */
     assert_int_equal(chown(path, 65534, 0), 0);
     assert_int_equal(chmod(path, 04755), 0);
     expect_refused(fixture, path, "set-ID");
     assert_int_equal(chown(path, 0, 65534), 0);
     assert_int_equal(chmod(path, 02755), 0);
     expect_refused(fixture, path, "set-ID");
-    assert_int_equal(chmod(path, 02745), 0); /* without x: mandatory locking, no set-ID */
+    /* Without group execute permission, this bit means mandatory locking. */
+    assert_int_equal(chmod(path, 02745), 0);
     expect_fine(fixture, path);
 }
 
-/* However an ELF file is cut off or its table of segments lies: what isn't there is not read (which
- * asan sees), and a file without the segment for the linker is refused. */
-static void test_broken_files(void **state)
+/* A truncated file or a corrupt segment table must not cause reads out of bounds, which ASan would
+ * detect. A file without PT_INTERP is refused. */
+static void test_corrupt_elf_files_are_refused(void **state)
 {
     struct fixture *fixture = *state;
     struct text content = {0};
@@ -252,7 +255,8 @@ static void test_broken_files(void **state)
     for (size_t length = 1; length < sizeof(ElfW(Ehdr)) + sizeof(ElfW(Phdr)); length++) {
         const char *path = make_file(fixture, "cut", content.data, length);
         if (length < SELFMAG)
-            expect_fine(fixture, path); /* for the shell */
+            /* This is too short for ELF, and counts as a shell script. */
+            expect_fine(fixture, path);
         else
             expect_refused(fixture, path,
                            length < sizeof(ElfW(Ehdr)) ? "a different architecture" : "statically");
@@ -272,14 +276,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(dynamic_programs_and_scripts_are_fine),
         TEST(a_static_program_is_refused),
-        TEST(what_is_not_there_is_left_to_exec),
-        TEST(scripts_lead_to_their_interpreter),
+        TEST(a_missing_program_is_left_to_exec),
+        TEST(the_interpreter_of_a_script_is_checked),
         TEST(the_search_path_is_walked_as_exec_does),
-        TEST(another_machine_is_refused),
+        TEST(another_architecture_is_refused),
         TEST(a_go_program_is_refused),
-        TEST(go_is_known_without_its_build_id),
+        TEST(go_is_detected_without_its_build_id),
         TEST(set_id_programs_are_refused),
-        TEST(broken_files),
+        TEST(corrupt_elf_files_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

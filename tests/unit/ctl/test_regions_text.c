@@ -1,4 +1,4 @@
-/* Files of regions: the faults that they become, and for each way to write a bad one its line. */
+/* Tests the faults that a regions file produces, and the line numbers of its errors. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -59,10 +59,10 @@ static void each_pair_of_nodes_has_a_delay(void **state)
            "region/n2<->n3 n2<->n3 40000+2000\n");
 }
 
-static void a_way_may_be_slower_than_the_other(void **state)
+static void delays_may_be_asymmetric(void **state)
 {
     (void)state;
-    expect(REGIONS "one-way: us eu\nus: - 50ms\neu: 40ms -", /* no newline */
+    expect(REGIONS "one-way: us eu\nus: - 50ms\neu: 40ms -", /* The final newline is optional. */
            "region/n1->n3 n1->n3 40000+0\n"
            "region/n3->n1 n3->n1 50000+0\n"
            "region/n2->n3 n2->n3 40000+0\n"
@@ -71,7 +71,7 @@ static void a_way_may_be_slower_than_the_other(void **state)
                                                         "region/n2->n3 n2->n3 40000+0\n");
 }
 
-static void half_of_a_round_trip_is_one_way(void **state)
+static void round_trip_delays_are_halved(void **state)
 {
     (void)state;
     expect("# far apart\r\nregion a: n1 # one\r\nregion b:\tn2,\r\n\r\nround-trip: a b\r\n"
@@ -85,7 +85,7 @@ static void a_region_may_be_empty(void **state)
     expect("region a:\none-way: a\na 1ms\n", "");
 }
 
-static void what_is_wrong_has_its_line(void **state)
+static void errors_name_their_line(void **state)
 {
     (void)state;
     static const char matrix[] = "one-way: eu us\n";
@@ -129,7 +129,7 @@ static void what_is_wrong_has_its_line(void **state)
     assert_string_equal(error.place, "line 3");
 }
 
-static void there_are_limits(void **state)
+static void regions_nodes_and_file_size_are_limited(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -161,11 +161,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_pair_of_nodes_has_a_delay),
-        cmocka_unit_test(a_way_may_be_slower_than_the_other),
-        cmocka_unit_test(half_of_a_round_trip_is_one_way),
+        cmocka_unit_test(delays_may_be_asymmetric),
+        cmocka_unit_test(round_trip_delays_are_halved),
         cmocka_unit_test(a_region_may_be_empty),
-        cmocka_unit_test(what_is_wrong_has_its_line),
-        cmocka_unit_test(there_are_limits),
+        cmocka_unit_test(errors_name_their_line),
+        cmocka_unit_test(regions_nodes_and_file_size_are_limited),
     };
     return cmocka_run_group_tests_name("ctl/input/regions_text", tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* What a session makes of a severd that answers the change and is gone for the question after it.
- */
+/* Tests a session whose severd responds to one request and then disappears. */
 #include "tests/lib/test.h"
 
 #include <pthread.h>
@@ -19,7 +18,7 @@ struct fixture {
     struct session session;
 };
 
-/* One request, answered with 204; nobody is there for a second one. */
+/* Responds to one request with 204, and stops listening. */
 static void *serve_once(void *context)
 {
     static const char answer[] = "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n";
@@ -80,19 +79,19 @@ static void expect_removed(struct session *session, const char *printed)
     assert_true(session->changed);
 }
 
-static void test_removed_although_the_version_is_not_known(void **state)
+static void test_removal_succeeds_without_a_version(void **state)
 {
     expect_removed(&((struct fixture *)*state)->session, "node n1 removed\n");
 }
 
-static void test_removed_as_json_although_the_version_is_not_known(void **state)
+static void test_json_output_omits_an_unknown_version(void **state)
 {
     struct fixture *fixture = *state;
     fixture->session.json = true;
     expect_removed(&fixture->session, "{\n  \"removed\": \"n1\"\n}\n");
 }
 
-static void test_a_question_changes_nothing(void **state)
+static void test_reads_and_failures_do_not_count_as_changes(void **state)
 {
     struct session *session = &((struct fixture *)*state)->session;
     assert_int_equal(session_request(session, "GET", "/v1/status", NULL, NULL), SESSION_DONE);
@@ -107,9 +106,9 @@ static void test_a_question_changes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(removed_although_the_version_is_not_known),
-        TEST(removed_as_json_although_the_version_is_not_known),
-        TEST(a_question_changes_nothing),
+        TEST(removal_succeeds_without_a_version),
+        TEST(json_output_omits_an_unknown_version),
+        TEST(reads_and_failures_do_not_count_as_changes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

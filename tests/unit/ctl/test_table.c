@@ -1,11 +1,11 @@
-/* Names come from others: a table shows them as text, with no colours but its own. */
+/* Names are untrusted, so a table must escape any terminal codes in them. */
 #include "tests/lib/test.h"
 
 #include <string.h>
 
 #include "ctl/format/table.h"
 
-static void a_name_is_no_colour(void **state)
+static void terminal_codes_in_names_are_escaped(void **state)
 {
     (void)state;
     static const char *const headings[] = {"NAME", "STATE", NULL};
@@ -28,6 +28,6 @@ static void a_name_is_no_colour(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_name_is_no_colour)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(terminal_codes_in_names_are_escaped)};
     return cmocka_run_group_tests_name("table", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Files of numbers: what they become, and for each way to write a bad one its line. */
+/* Tests how files of numbers become tables, and the line numbers of their errors. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -10,24 +10,23 @@
 #include "ctl/input/table_file.h"
 #include "proxy/fault/ruleset.h"
 
-static char folder[] = "/tmp/sever-table-XXXXXX";
+static char directory[] = "/tmp/sever-table-XXXXXX";
 static char path[128];
 static struct error error;
 
 static int set_up(void **state)
 {
     (void)state;
-    return mkdtemp(folder) ? 0 : -1;
+    return mkdtemp(directory) ? 0 : -1;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    return rmdir(folder);
+    return rmdir(directory);
 }
 
-/* Reads the text as a file of that name. */
-/* A distribution by the ending of its name, else a trace. */
+/* A .dist file is a distribution, and any other file is a trace. */
 static enum table_text_kind kind_of(const char *name)
 {
     const char *dot = strrchr(name, '.');
@@ -36,7 +35,7 @@ static enum table_text_kind kind_of(const char *name)
 
 static json_t *read_text(const char *name, const char *text, const char *called)
 {
-    snprintf(path, sizeof(path), "%s/%s", folder, name);
+    snprintf(path, sizeof(path), "%s/%s", directory, name);
     FILE *file = fopen(path, "we");
     assert_non_null(file);
     assert_int_equal(fwrite(text, 1, strlen(text), file), strlen(text));
@@ -77,7 +76,7 @@ static void files_become_tables(void **state)
     expect("a.b.dist", "1 2\r\n3\n", NULL, "{\"name\":\"a.b\",\"values\":[1,2,3]}");
 }
 
-static void bad_files_are_told_by_line(void **state)
+static void errors_name_their_line(void **state)
 {
     (void)state;
     expect_refused("bad", "1\n2\nx\n", "line 3");
@@ -85,16 +84,16 @@ static void bad_files_are_told_by_line(void **state)
     expect_refused("big", "1\n99999999999\n", "line 2");
     expect_refused("empty", "", "at least one number");
     expect_refused("empty.dist", "# nothing\n", "at least two numbers");
-    /* a NUL doesn't end a file early */
+    /* A NUL byte must not be mistaken for the end of the file. */
     assert_null(table_file_parse(TABLE_TEXT_TRACE, "1\n2\0003\n", 6, "nul", NULL, &error));
     assert_string_equal(error.message, "line 2: expected integers in a text file");
     assert_null(table_file_read(TABLE_TEXT_TRACE, "/no/such/file", NULL, &error));
     assert_int_equal(error.code, -ENOENT);
-    assert_null(table_file_read(TABLE_TEXT_TRACE, folder, NULL, &error));
+    assert_null(table_file_read(TABLE_TEXT_TRACE, directory, NULL, &error));
 }
 
-/* 63 bytes are what a name has; here the last of them is half a character. */
-static void a_file_whose_name_is_none_needs_another(void **state)
+/* The name is truncated to 63 bytes, which splits a UTF-8 character here. */
+static void an_invalid_file_name_requires_a_table_name(void **state)
 {
     (void)state;
     char name[80];
@@ -103,7 +102,7 @@ static void a_file_whose_name_is_none_needs_another(void **state)
     expect(name, "1\n", "short", "{\"name\":\"short\",\"values\":[1]}");
 }
 
-static void a_table_has_its_bound(void **state)
+static void the_number_of_values_is_limited(void **state)
 {
     (void)state;
     char *text = malloc(2 * (size_t)RULESET_VALUES_MAX + 3);
@@ -121,9 +120,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(files_become_tables),
-        cmocka_unit_test(bad_files_are_told_by_line),
-        cmocka_unit_test(a_file_whose_name_is_none_needs_another),
-        cmocka_unit_test(a_table_has_its_bound),
+        cmocka_unit_test(errors_name_their_line),
+        cmocka_unit_test(an_invalid_file_name_requires_a_table_name),
+        cmocka_unit_test(the_number_of_values_is_limited),
     };
     return cmocka_run_group_tests_name("ctl/input/table_file", tests, set_up, tear_down);
 }

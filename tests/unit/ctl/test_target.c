@@ -17,7 +17,7 @@ static const char *link_of(const char *a, const char *b)
     return link.text;
 }
 
-static void test_links_as_people_write_them(void **state)
+static void test_every_link_notation_is_parsed(void **state)
 {
     (void)state;
     assert_string_equal(link_of("n1", "n2"), "n1<->n2");
@@ -28,7 +28,7 @@ static void test_links_as_people_write_them(void **state)
     assert_string_equal(link_of("a-b", "c.d_e"), "a-b<->c.d_e");
 }
 
-static void test_links_that_are_refused_say_what_to_write(void **state)
+static void test_invalid_links_are_refused_with_advice(void **state)
 {
     (void)state;
     assert_non_null(strstr(link_of("n1", NULL), "'n1' is not a link: write n1 n2"));
@@ -44,7 +44,7 @@ static void test_links_that_are_refused_say_what_to_write(void **state)
     memset(name, 'x', sizeof(name));
     name[sizeof(name) - 1] = '\0';
     assert_non_null(strstr(link_of(name, "n2"), "at most 63"));
-    name[RULESET_NAME_MAX] = '\0'; /* one too long for a name, not for the buffer */
+    name[RULESET_NAME_MAX] = '\0'; /* This is one byte too long for a name, but fits the buffer. */
     const char *const long_words[] = {name, "n2"};
     assert_int_equal(target_parse_link(long_words, 2, &link, &error), -EINVAL);
 }
@@ -66,7 +66,7 @@ static const char *groups_of(const char *const words[], size_t count)
     groups_of((const char *const[]){__VA_ARGS__},                                                  \
               sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *))
 
-static void test_groups_in_one_word_or_several(void **state)
+static void test_groups_parse_from_one_or_more_arguments(void **state)
 {
     (void)state;
     const char *expected = "n1,n2 / n3,n4,n5";
@@ -78,7 +78,7 @@ static void test_groups_in_one_word_or_several(void **state)
     assert_string_equal(GROUPS("a/b/c"), "a / b / c");
 }
 
-static void test_groups_that_are_refused(void **state)
+static void test_empty_or_single_groups_are_refused(void **state)
 {
     (void)state;
     const char *empty = "a group is empty: write n1,n2 / n3,n4,n5";
@@ -91,7 +91,7 @@ static void test_groups_that_are_refused(void **state)
     assert_string_equal(GROUPS("n1 / ,"), empty);
 }
 
-static void test_the_target_of_a_fault(void **state)
+static void test_a_fault_targets_either_a_link_or_a_route(void **state)
 {
     (void)state;
     char place[128];
@@ -136,11 +136,11 @@ static void test_the_target_of_a_fault(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_links_as_people_write_them),
-        cmocka_unit_test(test_links_that_are_refused_say_what_to_write),
-        cmocka_unit_test(test_groups_in_one_word_or_several),
-        cmocka_unit_test(test_groups_that_are_refused),
-        cmocka_unit_test(test_the_target_of_a_fault),
+        cmocka_unit_test(test_every_link_notation_is_parsed),
+        cmocka_unit_test(test_invalid_links_are_refused_with_advice),
+        cmocka_unit_test(test_groups_parse_from_one_or_more_arguments),
+        cmocka_unit_test(test_empty_or_single_groups_are_refused),
+        cmocka_unit_test(test_a_fault_targets_either_a_link_or_a_route),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
