@@ -156,7 +156,7 @@ static int read_partitions(json_t *partitions, struct ruleset *ruleset, struct e
         const struct ruleset_node *alone = ruleset_find_node(ruleset, kube_text(json, "isolate"));
         struct ruleset_partition partition;
         if (alone && members == (alone->kind == RULESET_NODE_MEMBER))
-            continue; /* There is nobody to cut it off from at the moment. */
+            continue; /* There is currently no other member to isolate it from. */
         if (wire_decode_partition(json, ruleset, &partition, error))
             return locate(-EINVAL, "partitions", i, error);
         ruleset_add_partition(ruleset, &partition);

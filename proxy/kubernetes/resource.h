@@ -1,7 +1,7 @@
 /* Interprets the Ruleset custom resource and the hosts' reports in its status, without any I/O.
  *
- * The functions accept any JSON. `pods` is an
- * array, sorted by name, of the results of kube_pod_summary. */
+ * The functions accept any JSON. `pods` is an array, sorted by name, of the results of
+ * kube_pod_summary. */
 #ifndef SEVER_KUBERNETES_RESOURCE_H
 #define SEVER_KUBERNETES_RESOURCE_H
 
@@ -44,14 +44,14 @@ int kube_target_entry(const char *target, json_t *workload, json_t **entry, stru
 /* Checks spec.pods, which is all that is needed to find the pods. Returns 0 or -EINVAL. */
 int kube_check_selectors(json_t *resource, struct error *error);
 
-/* This is what a resource asks for at one moment. */
+/* Holds the desired state of a resource at one moment. */
 struct kube_spec {
     /* The nodes are the pods, the absent nodes that rules name, and the client nodes host, peers
      * and world. They have no addresses. The version is the generation. Partitions and faults keep
      * their for_ns, and always have a set_at_ns. Those that have expired are left out. */
     struct ruleset ruleset;
     json_t *paused, *killed; /* These arrays of names are borrowed from the resource, or NULL. */
-    bool expired;            /* The lease or the duration has ended, so nothing is asked for. */
+    bool expired;            /* The lease or the duration has ended, so no rule is active. */
     int64_t changes_at_ns;   /* The next expiry is at this time, or never if it is INT64_MAX. */
 };
 /* `now_ns` is kube_now_ns. On success, the caller frees spec->ruleset. An error has a place such as

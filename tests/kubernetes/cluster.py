@@ -22,7 +22,7 @@ STATE = Path(os.environ.get('SEVER_CLUSTER_DIR', SOURCE / 'build/kubernetes/clus
 HOSTS = {'h1': '198.51.100.11', 'h2': '198.51.100.12'}
 GROUP = '/apis/sever.internal/v1alpha1'
 SERVER_PORT, SERVICE_PORT, CHATTER_PORT = 7000, 80, 7001
-PATIENCE_S = 90
+TIMEOUT_S = 90
 LIBC = ctypes.CDLL(None, use_errno=True)
 
 Chatter = collections.namedtuple('Chatter', 'started rounds datagrams connections')
@@ -37,7 +37,7 @@ def is_in_test_cluster():
         return False
 
 
-def until(condition, what, seconds=PATIENCE_S, interval=0.1):
+def until(condition, what, seconds=TIMEOUT_S, interval=0.1):
     """Returns the first true result of a function."""
     deadline = time.monotonic() + seconds
     while not (result := condition()):
@@ -144,7 +144,7 @@ class Pod:
         result.bind(('', port))
         return result
 
-    def ask(self, seconds=0.5):
+    def query(self, seconds=0.5):
         """Returns the counters of the pod's chatter, or None if it does not answer."""
         with socket.socket(type=socket.SOCK_DGRAM) as client, contextlib.suppress(TimeoutError):
             client.settimeout(seconds)
@@ -152,7 +152,7 @@ class Pod:
             return Chatter(*map(int, client.recv(200).split()))
 
     def is_paused(self):
-        """Tells whether any of the pod's programs is stopped by a signal or by ptrace."""
+        """Returns whether any of the pod's programs is stopped by a signal or by ptrace."""
         with contextlib.suppress(OSError):
             return any(Path(f'/proc/{pid}/stat').read_text().rpartition(') ')[2][0] in 'tT'
                        for pid in processes(self.uid))
@@ -228,17 +228,17 @@ class Namespace:
                                     'metadata': {'name': 'test'}, 'spec': spec})
 
     def set_rules(self, **spec):
-        """Does the same, and waits until the rules are in force on both hosts."""
+        """Writes the Ruleset, and waits until its rules are active on both hosts."""
         self.write_rules(**spec)
         return self.await_rules()
 
     def await_rules(self, name='test'):
-        def in_force():
+        def all_adopted():
             reports = self.reports(name)
             assert not any(report['problem'] for report in reports), reports
             return all(pod['state'] == 'adopted' for report in reports
                        for pod in report['pods']) and reports
-        return until(in_force, 'all pods are adopted')
+        return until(all_adopted, 'all pods are adopted')
 
     def reports(self, name='test'):
         """Asks both hosts for new reports of the current generation, and returns them."""

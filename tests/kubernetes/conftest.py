@@ -44,7 +44,7 @@ class Trio(cluster.Namespace):
                 self.a, server, (self.services[server.name], cluster.SERVICE_PORT))
         self.await_connectivity()
 
-    def await_connectivity(self, seconds=cluster.PATIENCE_S):
+    def await_connectivity(self, seconds=cluster.TIMEOUT_S):
         cluster.until(lambda: all(map(traffic.is_connected, self.paths.values())),
                       'all pods are connected', seconds)
 

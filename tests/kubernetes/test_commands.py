@@ -1,11 +1,11 @@
-"""`severctl --kube` controls all hosts together, within the limits of its user's rights."""
+"""`severctl --kube` controls all hosts together, within its user's permissions."""
 import json
 
 from cluster import BUILD, run, until
 from traffic import COUNT, arrivals, direct, is_connected, is_cut
 
 
-def test_a_split_is_in_force_when_the_command_returns_and_ends_by_itself(trio):
+def test_a_split_is_active_when_the_command_returns_and_then_expires(trio):
     trio.severctl('adopt', 'app=test')
     trio.severctl('split', 'a', '/', 'b,c', '--for', '8s')
     assert all(map(is_cut, trio.paths.values()))
@@ -52,7 +52,7 @@ def test_a_resource_cannot_make_severd_listen(trio):
           'both hosts refuse the key')
 
 
-def test_the_daemonset_has_no_more_rights_than_the_manual_says(api):
+def test_the_daemonset_has_only_the_documented_privileges(api):
     daemonset = api('GET', '/apis/apps/v1/namespaces/sever-system/daemonsets/severd')
     pod = daemonset['spec']['template']['spec']
     [container] = pod['containers']

@@ -100,7 +100,7 @@ def test_raftkv_survives_a_kill_and_a_pause(raftkv):
 
 @pytest.mark.parametrize('step, word', [('clock: {node: db-0, offset: +1s}', 'clock'),
                                         ('power-off: db-0', 'disk')], ids=['clock', 'disk'])
-def test_what_cannot_work_is_refused_before_the_run(raftkv, step, word):
+def test_clock_and_disk_faults_are_refused_before_the_run(raftkv, step, word):
     def events():
         return raftkv.api('GET', f'{raftkv.path}/events?fieldSelector=involvedObject.kind%3DJob')
     before = events()['items']

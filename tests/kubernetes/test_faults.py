@@ -81,12 +81,12 @@ def test_dns_probes_and_the_world_stay_connected_unless_they_are_named(each_trio
     assert is_cut(traffic.direct(a, b))
     for pod in a, b:  # The name server is on a's host.
         assert traffic.resolves_names(pod)
-        probes = pod.ask(10).connections
-        until(lambda: pod.ask(10).connections >= probes + 2, 'more probes have arrived')
+        probes = pod.query(10).connections
+        until(lambda: pod.query(10).connections >= probes + 2, 'more probes have arrived')
         assert is_ready(each_trio.get_pod(pod.name))
 
     each_trio.set_rules(partitions=cut('b<->world', 'c<->host'))
-    assert not traffic.resolves_names(b, 0.5) and not b.ask()
+    assert not traffic.resolves_names(b, 0.5) and not b.query()
     assert arrivals(each_trio.paths['other-host-service']) == (COUNT, COUNT)
     until(lambda: not is_ready(each_trio.get_pod('c')), 'the probes of c fail')
     assert is_ready(each_trio.get_pod('b'))

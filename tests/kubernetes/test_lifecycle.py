@@ -28,7 +28,7 @@ def inject(trio, **spec):
 
 def await_no_faults(trio, seconds=15):
     trio.await_connectivity(seconds)
-    until(lambda: trio.a.ask() and trio.b.ask() and trio.c.ask(), 'all programs run', seconds)
+    until(lambda: trio.a.query() and trio.b.query() and trio.c.query(), 'all programs run', seconds)
 
 
 def drain(receiver):
@@ -77,7 +77,7 @@ def test_a_replaced_pod_stays_cut(each_trio):
                 with sending([b, c], [service, (next_address(trio, host), CHATTER_PORT)]):
                     trio.create_pod('new', host, targets)
                     new = trio.pod('new')
-                    counters = until(lambda: (now := new.ask()) and now.rounds > 100 and now,
+                    counters = until(lambda: (now := new.query()) and now.rounds > 100 and now,
                                      'the new pod has sent for a while')
                 leaked.append((drain(b) + drain(c), counters.datagrams))
                 sent += counters.rounds * len(targets)
@@ -87,30 +87,30 @@ def test_a_replaced_pod_stays_cut(each_trio):
 
             trio.set_rules()  # Without the cut, the same method does see traffic.
             with sending([b, c], [(new.address, CHATTER_PORT)]):
-                until(lambda: drain(b) and drain(c) and new.ask(10).datagrams, 'traffic flows')
+                until(lambda: drain(b) and drain(c) and new.query(10).datagrams, 'traffic flows')
         finally:
             trio.delete_pod('new')
 
 
 def test_pause_stops_the_program_and_resumes_it(trio):
-    before = trio.b.ask(10)
+    before = trio.b.query(10)
     trio.set_rules(paused=['b'])
-    assert not trio.b.ask() and trio.c.ask(10)
+    assert not trio.b.query() and trio.c.query(10)
     trio.set_rules()
-    assert trio.b.ask(10).started == before.started
+    assert trio.b.query(10).started == before.started
 
 
 def test_a_killed_pod_stays_down_and_keeps_its_cut(trio):
     def restarts():
         return trio.get_pod('c')['status']['containerStatuses'][0]['restartCount']
-    before, count = trio.c.ask(10), restarts()
+    before, count = trio.c.query(10), restarts()
     trio.set_rules(partitions=ISOLATE_A, killed=['c'])
-    assert not trio.c.ask()
+    assert not trio.c.query()
     deadline = time.monotonic() + 5  # kubelet restarts a container at once the first time.
     while time.monotonic() < deadline:
-        assert not trio.c.ask()
+        assert not trio.c.query()
     trio.set_rules(partitions=ISOLATE_A)
-    assert until(trio.c.ask, 'c runs again').started > before.started
+    assert until(trio.c.query, 'c runs again').started > before.started
     until(lambda: restarts() > count, 'kubelet reports the restart')
     assert_a_is_isolated(trio)
     assert trio.lapses() == 0
@@ -185,7 +185,7 @@ def test_killing_the_severds_ends_all_faults_until_they_restart(trio):
     assert trio.b.is_paused()
 
 
-def test_killing_the_child_severds_counts_as_a_lapse(trio):
+def test_killing_the_child_severds_is_reported_as_a_fail_open_interval(trio):
     until(lambda: not severds(supervisors=False), 'the children of earlier tests have exited')
     trio.set_rules(partitions=ISOLATE_A)
     kill_severds(supervisors=False)

@@ -16,7 +16,7 @@
 #include "proxy/base/wait.h"
 #include "proxy/wire/client.h"
 
-#define PATIENCE_NS (5 * NS_PER_S)
+#define TIMEOUT_NS (5 * NS_PER_S)
 
 static int start(struct child *child)
 {
@@ -52,11 +52,11 @@ static void *perform(void *context)
 {
     struct child_call *call = context;
     struct wire_client *client = NULL;
-    wait_input(call->child->ready, -1, monotonic_now_ns() + PATIENCE_NS);
+    wait_input(call->child->ready, -1, monotonic_now_ns() + TIMEOUT_NS);
     int code = wire_client_create(call->child->url, "kubernetes", &client, &call->error);
     for (size_t i = 0; !code && i < json_array_size(call->requests); i++) {
         json_t *request = json_array_get(call->requests, i), *response = NULL;
-        wire_client_set_timeout(client, PATIENCE_NS);
+        wire_client_set_timeout(client, TIMEOUT_NS);
         code = wire_client_request(client, json_text_at(request, "method"),
                                    json_text_at(request, "path"), json_object_get(request, "body"),
                                    &response, &call->error);
@@ -108,7 +108,7 @@ void child_drive(struct child *child, struct plan *plan, uint64_t now_ns)
     if (plan->child == PLAN_CHILD_STOPPING && child->pid && !child->exited) {
         bool overdue = plan->failure[0] || (child->kill_ns && now_ns >= child->kill_ns);
         kill(child->pid, overdue ? SIGKILL : SIGTERM);
-        child->kill_ns = child->kill_ns ?: now_ns + PATIENCE_NS;
+        child->kill_ns = child->kill_ns ?: now_ns + TIMEOUT_NS;
     }
     for (enum plan_channel channel = 0; channel < PLAN_CHANNELS; channel++) {
         struct child_call *call = &child->calls[channel];

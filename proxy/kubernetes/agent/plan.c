@@ -10,9 +10,10 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
-#define SEARCH_NS (2 * NS_PER_S)     /* A running pod without processes has failed after this. */
-#define HOLD_NS (5 * NS_PER_S)       /* A new pod waits at most this long for its rules. */
-#define VIGILANCE_NS (60 * NS_PER_S) /* A pod that takes longer to start is examined less often. */
+#define SEARCH_NS (2 * NS_PER_S) /* A running pod without processes has failed after this. */
+#define HOLD_NS (5 * NS_PER_S)   /* A new pod waits at most this long for its rules. */
+#define FAST_POLLING_NS                                                                            \
+    (60 * NS_PER_S) /* A pod that takes longer to start is examined less often. */
 
 enum { SAMPLES_PER_S = 5 };
 
@@ -92,7 +93,7 @@ static void choose_hold(struct plan *plan, struct plan_pod *pod, uint64_t now_ns
                 : killed || waiting || plan_lists(kube_at(spec, "paused"), pod->name) ? HOLD_PAUSE
                                                                                       : HOLD_NONE;
     pod->urgent = pod->hold != HOLD_NONE || pod->terminating ||
-                  (!pod->settled && now_ns < pod->since_ns + VIGILANCE_NS);
+                  (!pod->settled && now_ns < pod->since_ns + FAST_POLLING_NS);
 }
 
 /* Returns whether the current generation has taken effect, as far as it can. */
@@ -159,7 +160,8 @@ static json_t *request_pod(struct plan *plan, uint64_t now_ns)
             return request("DELETE", json_sprintf("/v1/adopted/%s", pod->name), NULL);
         }
     }
-    for (int others = 0; others < 2; others++) /* A new pod is in a race with its program. */
+    /* New pods go first, because their programs are about to start. */
+    for (int others = 0; others < 2; others++)
         for (size_t i = 0; i < plan->pod_count && plan->applied == plan->ruleset; i++) {
             struct plan_pod *pod = &plan->pods[i];
             if (!pod->selected || !pod->network || pod->adopted || now_ns < pod->retry_ns ||

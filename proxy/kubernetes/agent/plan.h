@@ -24,7 +24,7 @@ struct plan_pod {
     bool urgent;
     char name[RULESET_NAME_MAX], uid[RULESET_NAME_MAX];
     bool selected;             /* A pod that is not selected stays until the child releases it. */
-    bool running, terminating; /* The API server says so. */
+    bool running, terminating; /* These come from the API server. */
     bool affected;             /* An active partition or fault applies to it. */
     bool newcomer;             /* Its program has not been allowed to start yet. */
     bool excused;              /* It may have been running before the Ruleset selected it. */

@@ -18,7 +18,8 @@ static bool is_terminating(json_t *pod)
     return kube_at(pod, "pod.metadata.deletionTimestamp");
 }
 
-/* Returns whether the pods that are running now are free of blame for running without rules. */
+/* Continues the report of an earlier severd on this host, and returns whether it was active. If so,
+ * the pods that are already running are not reported as having started without rules. */
 static bool resume(struct plan *plan, json_t *resource)
 {
     json_t *report = report_of(resource, plan->host);
@@ -159,8 +160,8 @@ static void add_addresses(struct ruleset_node *node, json_t *addresses, json_t *
 }
 
 /* A pod's host knows its addresses sooner than the API server does, and knows when it has lost
- * them. An address that two pods claim has been reused, so the host's word counts first, and a
- * terminating pod comes last. */
+ * them. If two pods claim an address, it has been reused. The host's report then takes precedence,
+ * and a terminating pod comes last. */
 static void assign_addresses(struct plan *plan, json_t *pods, struct ruleset *ruleset)
 {
     json_t *used = json_object(), *known = json_array();
@@ -204,7 +205,8 @@ static void find_absent(struct plan *plan, json_t *pods, const struct kube_spec 
 
 static void encode_ruleset(struct plan *plan, struct ruleset *ruleset)
 {
-    for (size_t i = 0; i < plan->pod_count; i++) { /* The child insists on the nodes that it has. */
+    /* The child refuses a ruleset that lacks one of its adopted nodes. */
+    for (size_t i = 0; i < plan->pod_count; i++) {
         struct ruleset_node node = {0};
         memcpy(node.name, plan->pods[i].name, sizeof(node.name));
         if (!ruleset_find_node(ruleset, node.name))
@@ -226,7 +228,7 @@ void plan_read(struct plan *plan, const struct plan_input *input)
 {
     struct kube_spec spec = {.changes_at_ns = INT64_MAX};
     if (!plan->resource && resume(plan, input->resource))
-        plan->inherited = false; /* That lapse stands for all pods. */
+        plan->inherited = false; /* The restart has been reported once for all pods. */
     plan_replace(&plan->resource, json_incref(input->resource));
     json_t *pods = choose_spec(plan, input, &spec);
     json_t *selectors = kube_at(plan->proposed ?: plan->valid, "resource.spec.pods");

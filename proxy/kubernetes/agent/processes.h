@@ -17,7 +17,7 @@ struct pod_view {
     pid_t network;  /* This process has the pod's network namespace. It is 0 if there is none. */
     bool program;   /* The program of a container has started, and has not exited. */
     enum hold hold; /* This hold has taken full effect. */
-    int error;      /* This errno explains why the requested hold has not. */
+    int error;      /* the errno with which the requested hold failed, or 0 */
 };
 
 struct processes;

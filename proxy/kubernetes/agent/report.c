@@ -62,7 +62,7 @@ static json_t *list_by(json_t *index, const char *key)
     return items;
 }
 
-/* Adds the growth of each counter, and omits zeros. A counter that has shrunk began again. */
+/* Adds the growth of each counter, and omits zeros. A counter that has decreased was reset. */
 static void accumulate(json_t *totals, json_t *now, json_t *before)
 {
     const char *key;

@@ -131,7 +131,7 @@ static bool is_at_least(json_t *resource, json_t *stored)
                kube_number(stored, "metadata.generation");
 }
 
-/* `old_refresh` is NULL, or the annotation that the watch must have left behind. */
+/* Unless `old_refresh` is NULL, also waits until the refresh annotation differs from it. */
 static int await(struct gateway *gateway, json_t *stored, json_t *pods, const char *old_refresh,
                  struct error *error)
 {
@@ -197,9 +197,9 @@ int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct
     if ((code == -EINVAL || code == -EEXIST) &&
         kube_request(gateway->client, "GET", path, NULL, &fresh, NULL) == 0 &&
         !is_at_least(old, fresh)) {
-        json_t *nobody = json_array();
-        gateway_await(gateway, fresh, nobody, NULL);
-        json_decref(nobody);
+        json_t *no_pods = json_array();
+        gateway_await(gateway, fresh, no_pods, NULL);
+        json_decref(no_pods);
         code = error_set(error, -ESTALE, "another client has changed the Ruleset: try again");
     }
     json_decref(fresh);

@@ -51,7 +51,7 @@ void gateway_show(struct gateway *gateway, struct ruleset *ruleset);
 /* Waits until the watches have caught up with `stored`, which the API server has returned, and the
  * hosts of `pods` have reported. With NULL, those are the hosts of the selected pods. */
 int gateway_await(struct gateway *gateway, json_t *stored, json_t *pods, struct error *error);
-/* Replaces the spec, or creates the resource. Returns -ESTALE if somebody else was faster. */
+/* Replaces the spec, or creates the resource. Returns -ESTALE if another client wrote first. */
 int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct error *error);
 /* Returns a new spec that has these rules, and is otherwise like the current one. */
 json_t *gateway_encode(const struct gateway *gateway, const struct ruleset *next, const char *by);

@@ -92,7 +92,7 @@ static void nodes_are_the_pods_and_the_names_in_rules(void **state)
                      0);
 }
 
-static void rules_end_at_a_time_that_does_not_depend_on_the_reader(void **state)
+static void rules_expire_at_absolute_times(void **state)
 {
     const char *text = RESOURCE(
         "",
@@ -112,7 +112,7 @@ static void rules_end_at_a_time_that_does_not_depend_on_the_reader(void **state)
     assert_false(spec.expired);
 }
 
-static void a_lease_or_a_duration_ends_everything(void **state)
+static void an_expired_lease_or_duration_removes_all_rules(void **state)
 {
 #define RULES "'paused': ['a'], 'killed': ['b'], 'partitions': [{'name': 'p', 'isolate': 'a'}]"
     const char *const texts[] = {
@@ -129,7 +129,7 @@ static void a_lease_or_a_duration_ends_everything(void **state)
     }
 }
 
-static void an_invalid_resource_is_refused_with_a_place(void **state)
+static void an_invalid_resource_is_refused_with_a_location(void **state)
 {
     static const char *const cases[][2] = {
         {RESOURCE("", "'routes': []", ""), "spec.routes"},
@@ -227,9 +227,9 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(nodes_are_the_pods_and_the_names_in_rules),
-        TEST(rules_end_at_a_time_that_does_not_depend_on_the_reader),
-        TEST(a_lease_or_a_duration_ends_everything),
-        TEST(an_invalid_resource_is_refused_with_a_place),
+        TEST(rules_expire_at_absolute_times),
+        TEST(an_expired_lease_or_duration_removes_all_rules),
+        TEST(an_invalid_resource_is_refused_with_a_location),
         TEST(every_host_of_a_pod_must_report),
         TEST(counters_are_summed_over_all_hosts),
     };

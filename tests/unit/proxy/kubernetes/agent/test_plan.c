@@ -386,7 +386,7 @@ static void a_lease_ends_without_the_api_server(void **state)
     expect_lapses(1, "expired before it was renewed");
 }
 
-static void a_restart_is_a_lapse_and_keeps_counters_and_deadlines(void **state)
+static void a_restart_is_reported_and_keeps_counters_and_deadlines(void **state)
 {
     (void)state;
     start(CUT_FOR_30_S);
@@ -404,7 +404,7 @@ static void a_restart_is_a_lapse_and_keeps_counters_and_deadlines(void **state)
     assert_int_equal(cuts(), 0);
 }
 
-static void a_restart_without_rules_is_no_lapse(void **state)
+static void a_restart_without_rules_is_not_reported(void **state)
 {
     (void)state;
     start("");
@@ -413,7 +413,7 @@ static void a_restart_without_rules_is_no_lapse(void **state)
     expect_lapses(0, "");
 }
 
-static void a_pod_that_arrived_while_severd_was_down_is_a_lapse(void **state)
+static void a_pod_that_started_while_severd_was_down_is_reported(void **state)
 {
     (void)state;
     plan.inherited = true;
@@ -422,7 +422,7 @@ static void a_pod_that_arrived_while_severd_was_down_is_a_lapse(void **state)
     expect_lapses(1, "pod a started before its rules were active");
 }
 
-static void a_failed_child_is_a_lapse_and_is_replaced(void **state)
+static void a_failed_child_is_reported_and_replaced(void **state)
 {
     (void)state;
     start(CUT);
@@ -652,10 +652,10 @@ int main(void)
         TEST(a_change_that_the_child_rejects_has_no_effect),
         TEST(too_many_pods_are_refused),
         TEST(a_lease_ends_without_the_api_server),
-        TEST(a_restart_is_a_lapse_and_keeps_counters_and_deadlines),
-        TEST(a_restart_without_rules_is_no_lapse),
-        TEST(a_pod_that_arrived_while_severd_was_down_is_a_lapse),
-        TEST(a_failed_child_is_a_lapse_and_is_replaced),
+        TEST(a_restart_is_reported_and_keeps_counters_and_deadlines),
+        TEST(a_restart_without_rules_is_not_reported),
+        TEST(a_pod_that_started_while_severd_was_down_is_reported),
+        TEST(a_failed_child_is_reported_and_replaced),
         TEST(a_new_pod_waits_until_the_other_hosts_know_it),
         TEST(a_new_pod_does_not_wait_forever_for_a_dead_host),
         TEST(a_new_pod_without_rules_does_not_wait),

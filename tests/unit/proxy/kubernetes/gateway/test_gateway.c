@@ -6,9 +6,9 @@
 
 #define RULESETS "/apis/" KUBE_API_VERSION "/namespaces/shop/rulesets"
 
-static struct gateway *start(uint64_t lease_ns, uint64_t patience_ns)
+static struct gateway *start(uint64_t lease_ns, uint64_t timeout_ns)
 {
-    const struct gateway_options options = {mock_socket, "shop", "run", lease_ns, patience_ns};
+    const struct gateway_options options = {mock_socket, "shop", "run", lease_ns, timeout_ns};
     struct gateway *gateway = NULL;
     assert_int_equal(gateway_start(&options, &gateway, &error), 0);
     return gateway;
@@ -72,7 +72,7 @@ static int64_t count_lapses(const struct gateway *gateway)
     return lapses;
 }
 
-static void a_change_by_another_client_is_a_lapse_of_a_run(void **state)
+static void a_change_by_another_client_is_reported_during_a_lease(void **state)
 {
     (void)state;
     assert_int_equal(send_json("PATCH", RULESETS "/run", "{\"spec\": {\"paused\": null}}"), 0);
@@ -94,7 +94,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pause_succeeds_only_when_the_host_has_reported_it),
         cmocka_unit_test(a_lease_is_renewed_without_a_new_generation),
-        cmocka_unit_test(a_change_by_another_client_is_a_lapse_of_a_run),
+        cmocka_unit_test(a_change_by_another_client_is_reported_during_a_lease),
     };
     return cmocka_run_group_tests_name("kubernetes gateway", tests, create_resource, stop_mock);
 }
