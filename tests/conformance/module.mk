@@ -1,7 +1,7 @@
 $(eval $(call tests,conformance,,proxy/base proxy/wire,))
 
-# The public client is installed below the build folder; where that is impossible, what npm said is
-# kept instead, and the test that drives it is skipped with those words.
+# The public Node client is installed in the build directory. If that fails, npm's error is saved,
+# and the client's test is skipped with that message.
 CONFORMANCE_NODE := $(BUILD)/conformance/node
 $(CONFORMANCE_NODE)/.tried: $(wildcard tests/conformance/node/*)
 	$(call say,NPM,$(@D))tests/npm-install.sh tests/conformance/node $(@D)

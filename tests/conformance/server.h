@@ -1,4 +1,4 @@
-/* A severd as clients of Toxiproxy start it, and raw requests to it. */
+/* Starts severd with Toxiproxy's options, and sends raw HTTP requests to it. */
 #ifndef SEVER_TESTS_CONFORMANCE_SERVER_H
 #define SEVER_TESTS_CONFORMANCE_SERVER_H
 
@@ -23,24 +23,23 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-enum { SERVER_ARGUMENTS_MAX = 24, SERVER_PATIENCE_S = 60 };
+enum { SERVER_ARGUMENTS_MAX = 24, SERVER_TIMEOUT_S = 60 };
 
 struct server {
     struct child child;
     int port;
     char url[48];
-    struct text log; /* until it was ready */
+    struct text log; /* the log up to the ready message */
 };
 
-/* What one request was answered. */
-struct answer {
+struct response {
     int status;
-    struct text text; /* all of it */
-    const char *body; /* in text */
+    struct text text; /* the whole response, including the headers */
+    const char *body; /* a pointer into `text` */
 };
 
-/* before: what is to become severd ("setpriv", ...), NULL-terminated, or NULL. extra: further
- * arguments, likewise. environment: as child_start has it. */
+/* `before` is a wrapper command such as setpriv, and `extra` has further arguments. Each is NULL or
+ * NULL-terminated. `environment` is passed to child_start. */
 static inline void server_start_by(struct server *server, const char *const before[],
                                    const char *const extra[], const char *const environment[])
 {
@@ -76,7 +75,7 @@ static inline void server_start(struct server *server, const char *const extra[]
     server_start_by(server, NULL, extra, environment);
 }
 
-/* With SIGTERM; it must leave with 0. */
+/* Sends SIGTERM, and expects exit status 0. */
 static inline void server_stop(struct server *server)
 {
     assert_int_equal(kill(server->child.pid, SIGTERM), 0);
@@ -95,12 +94,12 @@ static inline struct sockaddr_in loopback(int port)
 
 static inline void limit_waiting(int fd)
 {
-    struct timeval limit = {.tv_sec = SERVER_PATIENCE_S};
+    struct timeval limit = {.tv_sec = SERVER_TIMEOUT_S};
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
     setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit));
 }
 
-/* A listening socket on a free port. */
+/* Returns a socket that listens on a free loopback port. */
 static inline int listen_anywhere(int backlog, int *port)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -115,7 +114,7 @@ static inline int listen_anywhere(int backlog, int *port)
     return fd;
 }
 
-/* -1 with errno when refused. */
+/* Returns -1 and sets errno if the connection fails. */
 static inline int connect_to(int port)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -149,7 +148,6 @@ static inline void send_text(int fd, const char *bytes, size_t length)
     }
 }
 
-/* Exactly that many bytes. */
 static inline void expect_bytes(int fd, const char *wanted, size_t length)
 {
     char got[256];
@@ -162,10 +160,10 @@ static inline void expect_bytes(int fd, const char *wanted, size_t length)
 
 /* --- requests --- */
 
-/* headers: complete lines, or "" for none. body: NULL for none. The answer's text is the caller's.
- */
-static inline void server_ask(const struct server *server, const char *method, const char *path,
-                              const char *headers, const char *body, struct answer *answer)
+/* `headers` has complete lines or is "", and `body` may be NULL. The caller frees the response's
+ * text. */
+static inline void server_request(const struct server *server, const char *method, const char *path,
+                                  const char *headers, const char *body, struct response *response)
 {
     struct text request = {0};
     char buffer[4096];
@@ -179,45 +177,45 @@ static inline void server_ask(const struct server *server, const char *method, c
     text_append(&request, "\r\n%s", body ? body : "");
     send_text(fd, text_get(&request), request.length);
     text_free(&request);
-    text_clear(&answer->text);
+    text_clear(&response->text);
     while ((got = recv(fd, buffer, sizeof(buffer), 0)) > 0)
-        text_append_bytes(&answer->text, buffer, (size_t)got);
+        text_append_bytes(&response->text, buffer, (size_t)got);
     if (got < 0)
         fail_msg("%s %s: %s", method, path, strerror(errno));
     close(fd);
-    if (sscanf(text_get(&answer->text), "HTTP/1.1 %d", &answer->status) != 1)
+    if (sscanf(text_get(&response->text), "HTTP/1.1 %d", &response->status) != 1)
         fail_msg("%s %s: no answer", method, path);
-    answer->body = strstr(text_get(&answer->text), "\r\n\r\n");
-    assert_non_null(answer->body);
-    answer->body += 4;
+    response->body = strstr(text_get(&response->text), "\r\n\r\n");
+    assert_non_null(response->body);
+    response->body += 4;
 }
 
-/* A request that is answered with this status. */
-static inline void server_tell(const struct server *server, const char *method, const char *path,
-                               const char *body, int status)
+/* Sends a request, and expects this status. */
+static inline void server_expect(const struct server *server, const char *method, const char *path,
+                                 const char *body, int status)
 {
-    struct answer answer = {0};
-    server_ask(server, method, path, "", body, &answer);
-    if (answer.status != status)
-        fail_msg("%s %s: %s", method, path, text_get(&answer.text));
-    text_free(&answer.text);
+    struct response response = {0};
+    server_request(server, method, path, "", body, &response);
+    if (response.status != status)
+        fail_msg("%s %s: %s", method, path, text_get(&response.text));
+    text_free(&response.text);
 }
 
-/* A proxy on a free port in front of that port; returns the one it listens on. */
+/* Creates a proxy for the upstream port, and returns the port on which it listens. */
 static inline int server_add_proxy(const struct server *server, const char *name, int upstream)
 {
-    struct answer answer = {0};
+    struct response response = {0};
     char body[256];
     snprintf(body, sizeof(body),
              "{\"name\":\"%s\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"127.0.0.1:%d\"}", name,
              upstream);
-    server_ask(server, "POST", "/proxies", "", body, &answer);
-    if (answer.status != 201)
-        fail_msg("%s", text_get(&answer.text));
-    const char *listen = strstr(answer.body, "\"listen\":\"127.0.0.1:");
+    server_request(server, "POST", "/proxies", "", body, &response);
+    if (response.status != 201)
+        fail_msg("%s", text_get(&response.text));
+    const char *listen = strstr(response.body, "\"listen\":\"127.0.0.1:");
     assert_non_null(listen);
     int port = (int)strtol(listen + strlen("\"listen\":\"127.0.0.1:"), NULL, 10);
-    text_free(&answer.text);
+    text_free(&response.text);
     return port;
 }
 

@@ -1,14 +1,14 @@
-/* The public Node client, unchanged, against severd: node/drive.js says what is tried. */
+/* Runs the unmodified public Node client against severd. The steps are in node/drive.js. */
 #include "tests/conformance/server.h"
 
 #include <limits.h>
 
-/* Where the client was installed; *skipped says why it was not, "" when it was. */
-static void find_client(char *folder, size_t size, char *skipped, size_t skipped_size)
+/* Finds the client's directory. If its installation failed, `skipped` gets the reason. */
+static void find_client(char *directory, size_t size, char *skipped, size_t skipped_size)
 {
     char path[PATH_MAX];
-    files_find_built("conformance/node", folder, size);
-    snprintf(path, sizeof(path), "%s/skipped", folder);
+    files_find_built("conformance/node", directory, size);
+    snprintf(path, sizeof(path), "%s/skipped", directory);
     FILE *file = fopen(path, "r");
     skipped[0] = '\0';
     if (!file)
@@ -18,14 +18,14 @@ static void find_client(char *folder, size_t size, char *skipped, size_t skipped
     fclose(file);
 }
 
-/* Whoever runs the tests has a registry of his own choice. */
+/* The tests must use whichever npm registry the user has configured. */
 static void the_lock_file_names_no_registry(void **state)
 {
     (void)state;
-    char folder[PATH_MAX], path[PATH_MAX + 32], skipped[256], line[4096];
+    char directory[PATH_MAX], path[PATH_MAX + 32], skipped[256], line[4096];
     size_t packages = 0;
-    find_client(folder, sizeof(folder), skipped, sizeof(skipped));
-    snprintf(path, sizeof(path), "%s/package-lock.json", folder);
+    find_client(directory, sizeof(directory), skipped, sizeof(skipped));
+    snprintf(path, sizeof(path), "%s/package-lock.json", directory);
     FILE *file = fopen(path, "r");
     assert_non_null(file);
     while (fgets(line, sizeof(line), file)) {
@@ -36,22 +36,22 @@ static void the_lock_file_names_no_registry(void **state)
     assert_compare(packages, >, 0);
 }
 
-static void all_that_the_client_offers(void **state)
+static void every_node_client_operation_works(void **state)
 {
     (void)state;
     struct server server;
     struct text output = {0};
-    char folder[PATH_MAX], script[PATH_MAX + 32], skipped[256];
-    find_client(folder, sizeof(folder), skipped, sizeof(skipped));
+    char directory[PATH_MAX], script[PATH_MAX + 32], skipped[256];
+    find_client(directory, sizeof(directory), skipped, sizeof(skipped));
     if (skipped[0]) {
         printf("skipped, the public client could not be installed: %s\n", skipped);
         skip();
     }
-    snprintf(script, sizeof(script), "%s/drive.js", folder);
+    snprintf(script, sizeof(script), "%s/drive.js", directory);
     server_start(&server, NULL, NULL);
     const char *const argv[] = {"node", script, server.url, NULL};
     int code = child_run(argv, NULL, NULL, &output);
-    if (code != 0 || !strstr(text_get(&output), "all held\n"))
+    if (code != 0 || !strstr(text_get(&output), "all passed\n"))
         fail_msg("exit %d\n%s", code, text_get(&output));
     text_free(&output);
     server_stop(&server);
@@ -61,7 +61,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_lock_file_names_no_registry),
-        cmocka_unit_test(all_that_the_client_offers),
+        cmocka_unit_test(every_node_client_operation_works),
     };
     return cmocka_run_group_tests_name("node client", tests, NULL, NULL);
 }

@@ -1,15 +1,16 @@
-/* severd in a container whose seccomp profile is older than Linux 5.1, and answers EPERM to every
- * system call that came later. The C library makes some of them, such as clone3 for a thread. */
+/* Runs severd under a seccomp profile from before Linux 5.1, which fails every newer system call
+ * with EPERM. The C library uses some of those, such as clone3 for threads. */
 #include "tests/conformance/server.h"
 
 #include "tests/lib/kernel.h"
 
-enum { FIRST_NEW_CALL = 424, LAST_NEW_CALL = 470 }; /* on every architecture */
+/* These numbers are the same on every architecture. */
+enum { FIRST_NEW_CALL = 424, LAST_NEW_CALL = 470 };
 
-static void a_proxy_relays(void **state)
+static void a_proxy_works_under_an_old_seccomp_profile(void **state)
 {
     struct server server;
-    struct answer answer = {0};
+    struct response response = {0};
     char proxy[128];
     (void)state;
     for (unsigned call = FIRST_NEW_CALL; call <= LAST_NEW_CALL; call++)
@@ -18,19 +19,20 @@ static void a_proxy_relays(void **state)
     snprintf(proxy, sizeof(proxy),
              "{\"name\":\"api\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"localhost:%d\"}",
              server.port);
-    server_ask(&server, "POST", "/proxies", "", proxy, &answer);
-    assert_int_equal(answer.status, 201);
-    const char *listen = strstr(answer.body, "127.0.0.1:");
+    server_request(&server, "POST", "/proxies", "", proxy, &response);
+    assert_int_equal(response.status, 201);
+    const char *listen = strstr(response.body, "127.0.0.1:");
     assert_non_null(listen);
     struct server front = {.port = (int)strtol(strchr(listen, ':') + 1, NULL, 10)};
-    server_ask(&front, "GET", "/version", "", NULL, &answer);
-    assert_int_equal(answer.status, 200);
-    text_free(&answer.text);
+    server_request(&front, "GET", "/version", "", NULL, &response);
+    assert_int_equal(response.status, 200);
+    text_free(&response.text);
     server_stop(&server);
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_proxy_relays)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_proxy_works_under_an_old_seccomp_profile)};
     return cmocka_run_group_tests_name("conformance/old_profile", tests, NULL, NULL);
 }

@@ -1,12 +1,12 @@
-/* Proxies are the same wherever they come from: the API, /populate, a configuration file, and what
- * GET /proxies showed of others. */
+/* Checks that proxies behave the same whether they come from the API, /populate, a configuration
+ * file or a saved response to GET /proxies. */
 #include "tests/conformance/server.h"
 
 #include <netinet/tcp.h>
 
 static char path[64];
 static struct server server;
-static struct answer answer;
+static struct response response;
 
 static int set_up(void **state)
 {
@@ -19,7 +19,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    text_free(&answer.text);
+    text_free(&response.text);
     child_kill(&server.child);
     text_free(&server.log);
     return unlink(path);
@@ -39,21 +39,19 @@ static void start(const char *option)
     server_start(&server, extra, NULL);
 }
 
-/* Where the proxy listens. */
 static int port_of(const char *name)
 {
     char wanted[80];
-    server_ask(&server, "GET", "/proxies", "", NULL, &answer);
+    server_request(&server, "GET", "/proxies", "", NULL, &response);
     snprintf(wanted, sizeof(wanted), "\"name\":\"%s\",\"listen\":\"127.0.0.1:", name);
-    const char *found = strstr(answer.body, wanted);
+    const char *found = strstr(response.body, wanted);
     if (!found)
-        fail_msg("no %s in %s", name, answer.body);
+        fail_msg("no %s in %s", name, response.body);
     return (int)strtol(found + strlen(wanted), NULL, 10);
 }
 
-/* A client of a proxy whose upstream is not there: it connects, and hears the end of the stream,
- * not a reset. */
-static void the_upstream_may_be_missing(void **state)
+/* If the upstream is down, the client connects and then gets FIN instead of RST. */
+static void an_unreachable_upstream_closes_the_client_cleanly(void **state)
 {
     (void)state;
     static const char *const names[] = {"file", "api", "populated"};
@@ -72,7 +70,7 @@ static void the_upstream_may_be_missing(void **state)
             write_configuration(body);
             start(NULL);
         } else {
-            server_tell(&server, "POST", i == 1 ? "/proxies" : "/populate", body, 201);
+            server_expect(&server, "POST", i == 1 ? "/proxies" : "/populate", body, 201);
         }
     }
     for (size_t i = 0; i < 3; i++) {
@@ -89,7 +87,7 @@ static void the_upstream_may_be_missing(void **state)
     server_stop(&server);
 }
 
-static void what_is_shown_is_taken(void **state)
+static void a_saved_proxy_list_loads_as_a_configuration(void **state)
 {
     (void)state;
     struct text shown = {0};
@@ -97,32 +95,32 @@ static void what_is_shown_is_taken(void **state)
         "[{\"name\": \"web\", \"listen\": \"localhost:0\", \"upstream\": \"a:80\"}, "
         "{\"name\": \"db\", \"upstream\": \"db:3306\", \"enabled\": false}]");
     start(NULL);
-    server_tell(&server, "POST", "/proxies/web/toxics",
-                "{\"type\": \"latency\", \"toxicity\": 0.2, \"attributes\": {\"latency\": 5}}",
-                200);
-    server_tell(
-        &server, "POST", "/v1/faults", /* says more than a toxic can */
+    server_expect(&server, "POST", "/proxies/web/toxics",
+                  "{\"type\": \"latency\", \"toxicity\": 0.2, \"attributes\": {\"latency\": 5}}",
+                  200);
+    server_expect(
+        &server, "POST", "/v1/faults", /* No toxic can express this fault. */
         "{\"type\": \"latency\", \"name\": \"far\", \"route\": \"web\", \"delay_ns\": 5000, "
         "\"jitter_ns\": 300, \"distribution\": \"normal\"}",
         201);
-    server_tell(&server, "POST", "/v1/faults",
-                "{\"type\": \"corrupt\", \"name\": \"bad\", \"route\": \"web\", \"direction\": "
-                "\"upstream\", \"probability\": 0.01}",
-                201);
-    server_ask(&server, "GET", "/proxies", "", NULL, &answer);
-    text_append(&shown, "%s", answer.body);
+    server_expect(&server, "POST", "/v1/faults",
+                  "{\"type\": \"corrupt\", \"name\": \"bad\", \"route\": \"web\", \"direction\": "
+                  "\"upstream\", \"probability\": 0.01}",
+                  201);
+    server_request(&server, "GET", "/proxies", "", NULL, &response);
+    text_append(&shown, "%s", response.body);
     server_stop(&server);
     write_configuration(text_get(&shown));
     start(NULL);
-    server_ask(&server, "GET", "/proxies", "", NULL, &answer);
-    assert_string_equal(answer.body, text_get(&shown));
-    assert_non_null(strstr(answer.body, "\"distribution\":\"normal\""));
+    server_request(&server, "GET", "/proxies", "", NULL, &response);
+    assert_string_equal(response.body, text_get(&shown));
+    assert_non_null(strstr(response.body, "\"distribution\":\"normal\""));
     assert_null(strstr(text_get(&server.log), "ignoring"));
     server_stop(&server);
     text_free(&shown);
 }
 
-static void unknown_keys_get_a_warning_with_their_place(void **state)
+static void unknown_keys_get_a_warning_with_their_location(void **state)
 {
     (void)state;
     static const char *const expected[] = {
@@ -152,24 +150,24 @@ static void unknown_keys_get_a_warning_with_their_place(void **state)
     for (const char *at = log; (at = strstr(at, "ignoring")) != NULL; at++)
         warnings++;
     assert_int_equal(warnings, count);
-    server_ask(&server, "GET", "/proxies/typos/toxics/latency_downstream", "", NULL, &answer);
-    assert_non_null(strstr(answer.body, "{\"latency\":0,\"jitter\":7}"));
+    server_request(&server, "GET", "/proxies/typos/toxics/latency_downstream", "", NULL, &response);
+    assert_non_null(strstr(response.body, "{\"latency\":0,\"jitter\":7}"));
     server_stop(&server);
 }
 
 static void expect_toxic(const char *method, const char *where, const char *body,
                          const char *expected)
 {
-    server_ask(&server, method, where, "", body, &answer);
-    if (answer.status != 200 || !strstr(answer.body, expected))
-        fail_msg("%s %s: %s", method, body, text_get(&answer.text));
+    server_request(&server, method, where, "", body, &response);
+    if (response.status != 200 || !strstr(response.body, expected))
+        fail_msg("%s %s: %s", method, body, text_get(&response.text));
 }
 
-/* Waits until what the client has sent is there, or was sent again. */
-static bool is_sent_again(int client, int served)
+/* Waits until the client's data has arrived or was retransmitted. */
+static bool was_retransmitted(int client, int served)
 {
     struct pollfd arrival = {.fd = served, .events = POLLIN};
-    for (int waited_ms = 0; waited_ms < SERVER_PATIENCE_S * 1000; waited_ms++) {
+    for (int waited_ms = 0; waited_ms < SERVER_TIMEOUT_S * 1000; waited_ms++) {
         bool there = poll(&arrival, 1, 1) == 1;
         struct tcp_info info = {0};
         socklen_t length = sizeof(info);
@@ -181,19 +179,19 @@ static bool is_sent_again(int client, int served)
     return false;
 }
 
-/* Segments are lost, and TCP sends them again: what arrives is what was sent. The toxic goes with
- * the first loss, for TCP's waits double for as long as chance likes. */
-static void packet_loss(void **state)
+/* TCP retransmits lost segments, so the data arrives intact. The toxic is removed after the first
+ * loss, because repeated losses would keep doubling the retransmission timeout. */
+static void packet_loss_causes_retransmissions(void **state)
 {
     (void)state;
     int port, upstream = listen_anywhere(1, &port);
     write_configuration("[]");
     start(NULL);
-    server_ask(&server, "GET", "/v1/status", "", NULL, &answer);
-    if (!strstr(answer.body, "\"loss\":{\"tcp\":true")) {
+    server_request(&server, "GET", "/v1/status", "", NULL, &response);
+    if (!strstr(response.body, "\"loss\":{\"tcp\":true")) {
         server_stop(&server);
         close(upstream);
-        skip(); /* the next test has what is said then */
+        skip(); /* The next test covers this case. */
     }
     int client = connect_to(server_add_proxy(&server, "p", port)), served = accept_from(upstream);
     expect_toxic(
@@ -206,16 +204,17 @@ static void packet_loss(void **state)
     char sent[16];
     size_t length;
     for (int i = 0;; i++) {
-        assert_compare(i, <, 200); /* all get through once in 10^25 runs */
+        assert_compare(i, <, 200); /* The chance of no loss in 200 requests is 10^-25. */
         length = (size_t)snprintf(sent, sizeof(sent), "request %d", i);
         send_text(client, sent, length);
-        if (is_sent_again(client, served))
+        if (was_retransmitted(client, served))
             break;
         expect_bytes(served, sent, length);
     }
-    server_ask(&server, "GET", "/v1/faults", "", NULL, &answer);
-    assert_non_null(strstr(answer.body, "\"type\":\"loss\""));
-    server_ask(&server, "DELETE", "/proxies/p/toxics/packet_loss_upstream", "", NULL, &answer);
+    server_request(&server, "GET", "/v1/faults", "", NULL, &response);
+    assert_non_null(strstr(response.body, "\"type\":\"loss\""));
+    server_request(&server, "DELETE", "/proxies/p/toxics/packet_loss_upstream", "", NULL,
+                   &response);
     expect_bytes(served, sent, length);
     close(client);
     close(served);
@@ -223,7 +222,7 @@ static void packet_loss(void **state)
     server_stop(&server);
 }
 
-static void packet_loss_that_is_impossible(void **state)
+static void packet_loss_is_refused_without_socket_filters(void **state)
 {
     (void)state;
     static const char toxic[] = "{\"type\":\"packet_loss\",\"attributes\":{\"loss_rate\":0.1}}";
@@ -232,9 +231,9 @@ static void packet_loss_that_is_impossible(void **state)
     write_configuration(
         "[{\"name\":\"p\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"127.0.0.1:1\"}]");
     start("--stall-only");
-    server_ask(&server, "POST", "/proxies/p/toxics", "", toxic, &answer);
-    assert_int_equal(answer.status, 400);
-    assert_non_null(strstr(answer.body, "CAP_NET_ADMIN"));
+    server_request(&server, "POST", "/proxies/p/toxics", "", toxic, &response);
+    assert_int_equal(response.status, 400);
+    assert_non_null(strstr(response.body, "CAP_NET_ADMIN"));
     server_stop(&server);
     snprintf(configuration, sizeof(configuration),
              "[{\"name\":\"p\",\"upstream\":\"127.0.0.1:1\",\"toxics\":[%s]}]", toxic);
@@ -246,28 +245,28 @@ static void packet_loss_that_is_impossible(void **state)
     text_free(&output);
 }
 
-static void an_upstream_is_no_url(void **state)
+static void a_url_is_refused_as_an_upstream(void **state)
 {
     (void)state;
     write_configuration("[]");
     start(NULL);
-    server_ask(&server, "POST", "/proxies", "", "{\"name\":\"a\",\"upstream\":\"http://web:80/x\"}",
-               &answer);
-    assert_int_equal(answer.status, 400);
+    server_request(&server, "POST", "/proxies", "",
+                   "{\"name\":\"a\",\"upstream\":\"http://web:80/x\"}", &response);
+    assert_int_equal(response.status, 400);
     assert_non_null(
-        strstr(answer.body, "'http://web:80/x' is a URL: write host:port, here 'web:80'"));
+        strstr(response.body, "'http://web:80/x' is a URL: write host:port, here 'web:80'"));
     server_stop(&server);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_upstream_may_be_missing),
-        cmocka_unit_test(what_is_shown_is_taken),
-        cmocka_unit_test(unknown_keys_get_a_warning_with_their_place),
-        cmocka_unit_test(packet_loss),
-        cmocka_unit_test(packet_loss_that_is_impossible),
-        cmocka_unit_test(an_upstream_is_no_url),
+        cmocka_unit_test(an_unreachable_upstream_closes_the_client_cleanly),
+        cmocka_unit_test(a_saved_proxy_list_loads_as_a_configuration),
+        cmocka_unit_test(unknown_keys_get_a_warning_with_their_location),
+        cmocka_unit_test(packet_loss_causes_retransmissions),
+        cmocka_unit_test(packet_loss_is_refused_without_socket_filters),
+        cmocka_unit_test(a_url_is_refused_as_an_upstream),
     };
     return cmocka_run_group_tests_name("conformance/configuration", tests, set_up, tear_down);
 }

@@ -1,10 +1,10 @@
-/* What the server that clients know does wrong (its own issues say so), shown right here: one test
- * each, with real connections. */
+/* Checks with real connections that severd does not have the defects that are reported in
+ * Toxiproxy's issue tracker. */
 #include <pthread.h>
 
 #include "tests/conformance/server.h"
 
-enum { PROMPT_S = 5 }; /* an answer that nobody keeps waiting, on a busy machine */
+enum { PROMPT_S = 5 }; /* An unblocked request finishes within this time, even on a busy machine. */
 
 static struct server server;
 static int upstream, upstream_port;
@@ -26,17 +26,17 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* A request that is answered with this status, and soon. */
-static void tell_promptly(const char *method, const char *path, const char *body, int status)
+/* Sends a request, and expects this status within PROMPT_S. */
+static void expect_promptly(const char *method, const char *path, const char *body, int status)
 {
     uint64_t begin_ns = monotonic_now_ns();
-    server_tell(&server, method, path, body, status);
+    server_expect(&server, method, path, body, status);
     uint64_t took_ns = monotonic_now_ns() - begin_ns;
     if (took_ns > PROMPT_S * NS_PER_S)
         fail_msg("%s %s took %llu ms", method, path, (unsigned long long)(took_ns / NS_PER_MS));
 }
 
-/* What comes next: 1 for a byte, 0 for the end, else -errno. */
+/* Returns 1 for a byte, 0 at the end of the stream, or a negative errno. */
 static int receive_byte(int fd)
 {
     char byte;
@@ -51,19 +51,19 @@ static void reset(int fd)
     close(fd);
 }
 
-/* --- a seed repeats --- */
+/* --- reproducible seeds --- */
 
 enum { DRAWS = 40 };
 
-/* Which of the connections a toxic of toxicity 0.5 hits, in a new server, as a bit each. */
+/* Starts a server, and returns a bit mask of the connections that a toxicity of 0.5 selects. */
 static uint64_t draw_with_seed(const char *seed)
 {
     const char *const extra[] = {"-seed", seed, NULL};
     uint64_t hits = 0;
     server_start(&server, extra, NULL);
     int port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/proxies/a/toxics",
-                "{\"type\":\"limit_data\",\"stream\":\"upstream\",\"toxicity\":0.5}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics",
+                  "{\"type\":\"limit_data\",\"stream\":\"upstream\",\"toxicity\":0.5}", 200);
     for (int i = 0; i < DRAWS; i++) {
         int client = connect_to(port), behind = accept_from(upstream);
         send_text(client, "x", 1);
@@ -76,7 +76,7 @@ static uint64_t draw_with_seed(const char *seed)
     return hits;
 }
 
-static void a_seed_repeats_exactly(void **state)
+static void the_same_seed_selects_the_same_connections(void **state)
 {
     (void)state;
     server_stop(&server);
@@ -89,9 +89,9 @@ static void a_seed_repeats_exactly(void **state)
     server.child.pid = 0;
 }
 
-/* --- nobody waits for another --- */
+/* --- stalled connections --- */
 
-/* Sends until nothing goes any more. */
+/* Sends until all buffers are full. */
 static void fill(int fd)
 {
     static const char bytes[65536];
@@ -101,61 +101,61 @@ static void fill(int fd)
             fail_msg("send: %s", strerror(errno));
 }
 
-static void a_reader_that_stalls_freezes_nobody(void **state)
+static void a_stalled_reader_does_not_block_the_api(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
     int client = connect_to(port), behind = accept_from(upstream);
-    server_tell(&server, "POST", "/proxies/a/toxics",
-                "{\"type\":\"latency\",\"attributes\":{\"latency\":10}}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics",
+                  "{\"type\":\"latency\",\"attributes\":{\"latency\":10}}", 200);
     fill(behind);
-    tell_promptly("POST", "/proxies/a/toxics",
-                  "{\"type\":\"bandwidth\",\"attributes\":{\"rate\":5}}", 200);
-    tell_promptly("PATCH", "/proxies/a/toxics/latency_downstream",
-                  "{\"attributes\":{\"latency\":20}}", 200);
-    tell_promptly("GET", "/proxies", NULL, 200);
-    tell_promptly("DELETE", "/proxies/a/toxics/latency_downstream", NULL, 204);
-    tell_promptly("POST", "/reset", NULL, 204);
-    tell_promptly("DELETE", "/proxies/a", NULL, 204);
+    expect_promptly("POST", "/proxies/a/toxics",
+                    "{\"type\":\"bandwidth\",\"attributes\":{\"rate\":5}}", 200);
+    expect_promptly("PATCH", "/proxies/a/toxics/latency_downstream",
+                    "{\"attributes\":{\"latency\":20}}", 200);
+    expect_promptly("GET", "/proxies", NULL, 200);
+    expect_promptly("DELETE", "/proxies/a/toxics/latency_downstream", NULL, 204);
+    expect_promptly("POST", "/reset", NULL, 204);
+    expect_promptly("DELETE", "/proxies/a", NULL, 204);
     close(client);
     close(behind);
 }
 
-/* A port that answers no more connection: its queue is full. The descriptors keep it so. */
-struct deaf {
+/* This listener ignores new connections, because the sockets in `waiting` fill its backlog. */
+struct full_listener {
     int listener, port, waiting[8];
     size_t count;
 };
 
-static void deafen(struct deaf *deaf)
+static void fill_backlog(struct full_listener *full_listener)
 {
-    *deaf = (struct deaf){0};
-    deaf->listener = listen_anywhere(0, &deaf->port);
-    struct sockaddr_in address = loopback(deaf->port);
-    for (; deaf->count < 8; deaf->count++) {
+    *full_listener = (struct full_listener){0};
+    full_listener->listener = listen_anywhere(0, &full_listener->port);
+    struct sockaddr_in address = loopback(full_listener->port);
+    for (; full_listener->count < 8; full_listener->count++) {
         int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         struct pollfd wait = {.fd = fd, .events = POLLOUT};
-        deaf->waiting[deaf->count] = fd;
+        full_listener->waiting[full_listener->count] = fd;
         if (connect(fd, (struct sockaddr *)&address, sizeof(address)) && errno != EINPROGRESS)
             fail_msg("connect: %s", strerror(errno));
         if (poll(&wait, 1, 100) == 0) {
-            deaf->count++;
+            full_listener->count++;
             return;
         }
     }
     fail_msg("the queue never filled");
 }
 
-static void hear_again(struct deaf *deaf)
+static void close_full_listener(struct full_listener *full_listener)
 {
-    for (size_t i = 0; i < deaf->count; i++)
-        close(deaf->waiting[i]);
-    close(deaf->listener);
+    for (size_t i = 0; i < full_listener->count; i++)
+        close(full_listener->waiting[i]);
+    close(full_listener->listener);
 }
 
-/* The upstream's end of the connection that says something. Those before it were still waiting to
- * be accepted when their route got this upstream. */
-static int accept_who_speaks(void)
+/* Accepts upstream connections until one has data. The earlier ones were still in the proxy's
+ * backlog when its upstream changed. */
+static int accept_with_data(void)
 {
     for (;;) {
         int fd = accept_from(upstream);
@@ -166,12 +166,12 @@ static int accept_who_speaks(void)
     }
 }
 
-static void a_dial_that_hangs_stops_nobody(void **state)
+static void a_hanging_connect_blocks_neither_proxies_nor_the_api(void **state)
 {
     (void)state;
-    struct deaf deaf;
-    deafen(&deaf);
-    int stuck_port = server_add_proxy(&server, "stuck", deaf.port);
+    struct full_listener full_listener;
+    fill_backlog(&full_listener);
+    int stuck_port = server_add_proxy(&server, "stuck", full_listener.port);
     int port = server_add_proxy(&server, "a", upstream_port);
     int first = connect_to(stuck_port), second = connect_to(stuck_port);
     assert_compare(first, >=, 0);
@@ -179,27 +179,27 @@ static void a_dial_that_hangs_stops_nobody(void **state)
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(client, "hello", 5);
     expect_bytes(behind, "hello", 5);
-    /* the same proxy goes on, too: with another upstream it serves at once */
-    tell_promptly("GET", "/proxies", NULL, 200);
-    tell_promptly("POST", "/proxies/stuck/toxics", "{\"type\":\"latency\"}", 200);
+    /* The stuck proxy can still be changed, and serves its new upstream immediately. */
+    expect_promptly("GET", "/proxies", NULL, 200);
+    expect_promptly("POST", "/proxies/stuck/toxics", "{\"type\":\"latency\"}", 200);
     char body[64];
     snprintf(body, sizeof(body), "{\"upstream\":\"127.0.0.1:%d\"}", upstream_port);
-    tell_promptly("PATCH", "/proxies/stuck", body, 200);
+    expect_promptly("PATCH", "/proxies/stuck", body, 200);
     int third = connect_to(stuck_port);
     send_text(third, "hello", 5);
-    int behind_third = accept_who_speaks();
+    int behind_third = accept_with_data();
     expect_bytes(behind_third, "hello", 5);
-    tell_promptly("DELETE", "/proxies/stuck", NULL, 204);
-    tell_promptly("POST", "/reset", NULL, 204);
+    expect_promptly("DELETE", "/proxies/stuck", NULL, 204);
+    expect_promptly("POST", "/reset", NULL, 204);
     int fds[] = {first, second, third, behind_third, client, behind};
     for (size_t i = 0; i < sizeof(fds) / sizeof(fds[0]); i++)
         close(fds[i]);
-    hear_again(&deaf);
+    close_full_listener(&full_listener);
 }
 
-/* --- no attribute is fatal --- */
+/* --- extreme attributes --- */
 
-static void no_attribute_ends_the_server(void **state)
+static void extreme_attributes_do_not_crash_the_server(void **state)
 {
     (void)state;
     static const struct {
@@ -234,24 +234,24 @@ static void no_attribute_ends_the_server(void **state)
     };
     int port = server_add_proxy(&server, "a", upstream_port);
     for (size_t i = 0; i < sizeof(toxics) / sizeof(toxics[0]); i++) {
-        server_tell(&server, "POST", "/proxies/a/toxics", toxics[i].body, toxics[i].status);
+        server_expect(&server, "POST", "/proxies/a/toxics", toxics[i].body, toxics[i].status);
         int client = connect_to(port), behind = accept_from(upstream);
         send(behind, "through it", 10, MSG_NOSIGNAL);
         send(client, "and back", 8, MSG_NOSIGNAL);
         shutdown(behind, SHUT_WR);
         if (toxics[i].status == 200)
-            server_tell(&server, "DELETE", "/proxies/a/toxics/t", NULL, 204);
-        server_tell(&server, "GET", "/proxies/a/toxics", NULL, 200);
+            server_expect(&server, "DELETE", "/proxies/a/toxics/t", NULL, 204);
+        server_expect(&server, "GET", "/proxies/a/toxics", NULL, 200);
         close(client);
         close(behind);
     }
 }
 
-static void a_slicer_without_sizes_lets_all_pass(void **state)
+static void a_slicer_without_sizes_forwards_all_data(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"slicer\"}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics", "{\"type\":\"slicer\"}", 200);
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(behind, "whole", 5);
     expect_bytes(client, "whole", 5);
@@ -259,14 +259,14 @@ static void a_slicer_without_sizes_lets_all_pass(void **state)
     close(behind);
 }
 
-/* --- the ends of a stream --- */
+/* --- closing connections --- */
 
-static void half_a_close_is_half_a_close(void **state)
+static void a_half_close_is_forwarded(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/proxies/a/toxics",
-                "{\"type\":\"latency\",\"attributes\":{\"latency\":5}}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics",
+                  "{\"type\":\"latency\",\"attributes\":{\"latency\":5}}", 200);
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(client, "question", 8);
     shutdown(client, SHUT_WR);
@@ -279,7 +279,7 @@ static void half_a_close_is_half_a_close(void **state)
     close(client);
 }
 
-static void a_reset_is_a_reset(void **state)
+static void a_reset_is_forwarded_in_both_directions(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
@@ -302,7 +302,7 @@ static void reset_peer_waits_for_the_response(void **state)
     int port = server_add_proxy(&server, "a", upstream_port);
     int idle = connect_to(port), behind_idle = accept_from(upstream);
     int pooled = connect_to(port), behind_pooled = accept_from(upstream);
-    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"reset_peer\"}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics", "{\"type\":\"reset_peer\"}", 200);
     int fresh = connect_to(port), behind_fresh = accept_from(upstream);
     int clients[] = {pooled, fresh}, servers[] = {behind_pooled, behind_fresh};
     for (int i = 0; i < 2; i++) {
@@ -314,7 +314,7 @@ static void reset_peer_waits_for_the_response(void **state)
         close(clients[i]);
         close(servers[i]);
     }
-    server_tell(&server, "DELETE", "/proxies/a/toxics/reset_peer_downstream", NULL, 204);
+    server_expect(&server, "DELETE", "/proxies/a/toxics/reset_peer_downstream", NULL, 204);
     send_text(behind_idle, "x", 1);
     expect_bytes(idle, "x", 1);
     close(idle);
@@ -325,7 +325,7 @@ static void a_timeout_ends_when_the_sender_closes(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"timeout\"}", 200);
+    server_expect(&server, "POST", "/proxies/a/toxics", "{\"type\":\"timeout\"}", 200);
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(behind, "lost", 4);
     close(behind);
@@ -333,13 +333,12 @@ static void a_timeout_ends_when_the_sender_closes(void **state)
     close(client);
 }
 
-/* A toxicity of 0 is one that never acts. */
-static void reset_peer_spares_whom_it_does_not_hit(void **state)
+static void reset_peer_with_zero_toxicity_has_no_effect(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/proxies/a/toxics", "{\"type\":\"reset_peer\",\"toxicity\":0}",
-                200);
+    server_expect(&server, "POST", "/proxies/a/toxics", "{\"type\":\"reset_peer\",\"toxicity\":0}",
+                  200);
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(behind, "hello", 5);
     expect_bytes(client, "hello", 5);
@@ -348,9 +347,9 @@ static void reset_peer_spares_whom_it_does_not_hit(void **state)
     close(client);
 }
 
-/* --- whether anybody is there --- */
+/* --- unreachable upstreams --- */
 
-/* What a connect that does not block ends with, as most clients' do: *fd, or -errno. */
+/* Connects without blocking, as most clients do. Sets *fd, and returns 0 or a negative errno. */
 static int connect_without_blocking(int port, int *fd)
 {
     struct sockaddr_in address = loopback(port);
@@ -360,12 +359,12 @@ static int connect_without_blocking(int port, int *fd)
     struct pollfd wait = {.fd = *fd, .events = POLLOUT};
     if (connect(*fd, (struct sockaddr *)&address, sizeof(address)) && errno != EINPROGRESS)
         return -errno;
-    assert_int_equal(poll(&wait, 1, SERVER_PATIENCE_S * 1000), 1);
+    assert_int_equal(poll(&wait, 1, SERVER_TIMEOUT_S * 1000), 1);
     assert_int_equal(getsockopt(*fd, SOL_SOCKET, SO_ERROR, &error, &length), 0);
     return -error;
 }
 
-/* A port that refuses, and that nobody else gets meanwhile: bound, and no listener. */
+/* Binds a port without listening, so that it refuses connections and stays reserved. */
 static int hold_port(int *port)
 {
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -377,8 +376,8 @@ static int hold_port(int *port)
     return fd;
 }
 
-/* Clients take a connect for the sign that the proxy is up, whatever is behind it. */
-static void an_upstream_that_is_down_fails_no_connect(void **state)
+/* Clients treat a successful connect as proof that the proxy is up, regardless of its upstream. */
+static void connect_succeeds_while_the_upstream_is_down(void **state)
 {
     enum { TIMES = 200 };
     (void)state;
@@ -388,38 +387,37 @@ static void an_upstream_that_is_down_fails_no_connect(void **state)
         struct pollfd wait = {.events = POLLIN};
         assert_int_equal(connect_without_blocking(port, &fd), 0);
         wait.fd = fd;
-        assert_int_equal(poll(&wait, 1, SERVER_PATIENCE_S * 1000), 1);
+        assert_int_equal(poll(&wait, 1, SERVER_TIMEOUT_S * 1000), 1);
         assert_int_equal(receive_byte(fd), 0);
         close(fd);
     }
     close(down);
 }
 
-/* Who wants a connect to fail asks for it. */
-static void a_connect_can_be_refused(void **state)
+static void a_reject_fault_refuses_connections(void **state)
 {
     (void)state;
     int fd, port = server_add_proxy(&server, "a", upstream_port);
-    server_tell(&server, "POST", "/v1/faults",
-                "{\"name\":\"f\",\"type\":\"reject\",\"probability\":1,\"route\":\"a\"}", 201);
+    server_expect(&server, "POST", "/v1/faults",
+                  "{\"name\":\"f\",\"type\":\"reject\",\"probability\":1,\"route\":\"a\"}", 201);
     assert_int_equal(connect_without_blocking(port, &fd), -ECONNREFUSED);
     close(fd);
-    server_tell(&server, "DELETE", "/v1/faults/f", NULL, 204);
+    server_expect(&server, "DELETE", "/v1/faults/f", NULL, 204);
     assert_int_equal(connect_without_blocking(port, &fd), 0);
     close(accept_from(upstream));
     close(fd);
 }
 
-/* --- a delay stays what it is --- */
+/* --- latency under load --- */
 
 enum { MESSAGES = 20000, MESSAGE_BYTES = 1024, MESSAGE_INTERVAL_NS = 50000 };
 #ifdef __SANITIZE_THREAD__
-enum { LATE_S = 5 }; /* it makes a busy machine's hiccups seconds */
+enum { LATE_S = 5 }; /* ThreadSanitizer can stretch a busy machine's stalls to seconds. */
 #else
 enum { LATE_S = 1 };
 #endif
 
-/* 20,000 a second; each begins with the time at which it is sent. */
+/* Sends 20,000 messages per second, each starting with its send time. */
 static void *send_messages(void *context)
 {
     const int *fd = context;
@@ -436,15 +434,15 @@ static void *send_messages(void *context)
     return NULL;
 }
 
-/* What waits for its time is no reason to read no more: 20 MB do. Half of it may be late by more
- * than LATE_S, for the machine may be busy. */
-static void a_second_stays_a_second_under_load(void **state)
+/* severd must keep reading while 20 MB are being delayed. The machine may be busy, so up to half of
+ * the messages may be more than LATE_S late. */
+static void latency_stays_constant_under_load(void **state)
 {
     (void)state;
     int port = server_add_proxy(&server, "a", upstream_port), late = 0;
-    server_tell(&server, "POST", "/proxies/a/toxics",
-                "{\"type\":\"latency\",\"stream\":\"upstream\",\"attributes\":{\"latency\":1000}}",
-                200);
+    server_expect(
+        &server, "POST", "/proxies/a/toxics",
+        "{\"type\":\"latency\",\"stream\":\"upstream\",\"attributes\":{\"latency\":1000}}", 200);
     int client = connect_to(port), behind = accept_from(upstream);
     pthread_t sender;
     assert_int_equal(pthread_create(&sender, NULL, send_messages, &client), 0);
@@ -468,19 +466,19 @@ static void a_second_stays_a_second_under_load(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(a_seed_repeats_exactly),
-        TEST(a_reader_that_stalls_freezes_nobody),
-        TEST(a_dial_that_hangs_stops_nobody),
-        TEST(no_attribute_ends_the_server),
-        TEST(a_slicer_without_sizes_lets_all_pass),
-        TEST(half_a_close_is_half_a_close),
-        TEST(a_reset_is_a_reset),
+        TEST(the_same_seed_selects_the_same_connections),
+        TEST(a_stalled_reader_does_not_block_the_api),
+        TEST(a_hanging_connect_blocks_neither_proxies_nor_the_api),
+        TEST(extreme_attributes_do_not_crash_the_server),
+        TEST(a_slicer_without_sizes_forwards_all_data),
+        TEST(a_half_close_is_forwarded),
+        TEST(a_reset_is_forwarded_in_both_directions),
         TEST(reset_peer_waits_for_the_response),
         TEST(a_timeout_ends_when_the_sender_closes),
-        TEST(reset_peer_spares_whom_it_does_not_hit),
-        TEST(an_upstream_that_is_down_fails_no_connect),
-        TEST(a_connect_can_be_refused),
-        TEST(a_second_stays_a_second_under_load),
+        TEST(reset_peer_with_zero_toxicity_has_no_effect),
+        TEST(connect_succeeds_while_the_upstream_is_down),
+        TEST(a_reject_fault_refuses_connections),
+        TEST(latency_stays_constant_under_load),
     };
     return cmocka_run_group_tests_name("toxiproxy defects", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* Each route of the Toxiproxy API, each of its errors and defaults: what is asked and what is
- * answered, word by word. In what is wanted, "@" stands for any text without quotes. */
+/* Checks the exact responses, errors and defaults of each endpoint of the Toxiproxy API. In an
+ * expected response, "@" matches any text without quotes. */
 #include "tests/conformance/server.h"
 
 static struct server server;
@@ -37,29 +37,30 @@ static bool matches(const char *text, const char *wanted)
 struct step {
     const char *method, *path, *body;
     int status;
-    const char *answer; /* NULL: not looked at */
+    const char *response; /* the expected body, or NULL to accept any */
 };
 
 static void run(const struct step *steps, size_t count)
 {
-    struct answer answer = {0};
+    struct response response = {0};
     for (size_t i = 0; i < count; i++) {
         const struct step *step = &steps[i];
-        server_ask(&server, step->method, step->path, "", step->body, &answer);
-        if (answer.status != step->status || (step->answer && !matches(answer.body, step->answer)))
+        server_request(&server, step->method, step->path, "", step->body, &response);
+        if (response.status != step->status ||
+            (step->response && !matches(response.body, step->response)))
             fail_msg("step %zu, %s %s %s\nwanted %d %s\nanswer %s", i, step->method, step->path,
-                     step->body ? step->body : "", step->status, step->answer,
-                     text_get(&answer.text));
+                     step->body ? step->body : "", step->status, step->response,
+                     text_get(&response.text));
     }
-    text_free(&answer.text);
+    text_free(&response.text);
 }
 
 #define RUN(steps) run(steps, sizeof(steps) / sizeof((steps)[0]))
 
-/* "error": the message alone. */
+/* Expands to the status and body of an error response. */
 #define REFUSED(status, message) status, "{\"error\":\"" message "\",\"status\":" #status "}\n"
 
-static void version_and_nothing_yet(void **state)
+static void a_new_server_has_a_version_and_no_proxies(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -73,7 +74,7 @@ static void version_and_nothing_yet(void **state)
     RUN(steps);
 }
 
-static void unknown_paths_and_methods(void **state)
+static void unknown_paths_and_methods_are_refused(void **state)
 {
     (void)state;
     static const char missing[] = "404 page not found\n";
@@ -101,21 +102,21 @@ static void unknown_paths_and_methods(void **state)
         {"GET", "/proxies?x=y", NULL, 200, "{}"},
     };
     RUN(steps);
-    struct answer answer = {0};
-    server_ask(&server, "GET", "//proxies//x/", "", NULL, &answer);
-    assert_non_null(strstr(text_get(&answer.text), "\r\nLocation: /proxies/x/\r\n"));
-    server_ask(&server, "PUT", "/proxies", "", "{}", &answer);
-    assert_null(strstr(text_get(&answer.text), "Allow:"));
-    text_free(&answer.text);
+    struct response response = {0};
+    server_request(&server, "GET", "//proxies//x/", "", NULL, &response);
+    assert_non_null(strstr(text_get(&response.text), "\r\nLocation: /proxies/x/\r\n"));
+    server_request(&server, "PUT", "/proxies", "", "{}", &response);
+    assert_null(strstr(text_get(&response.text), "Allow:"));
+    text_free(&response.text);
 }
 
-static void what_headers_say(void **state)
+static void responses_have_toxiproxys_headers(void **state)
 {
     (void)state;
     static const struct {
         const char *method, *path, *body, *headers;
         int status;
-        const char *type; /* NULL: none */
+        const char *type; /* the expected Content-Type, or NULL for none */
         bool id;
     } cases[] = {
         {"GET", "/proxies", NULL, "", 200, "application/json", true},
@@ -139,18 +140,18 @@ static void what_headers_say(void **state)
         {"GET", "/proxies", NULL, "Origin: http://evil.example\r\n", 403,
          "text/plain; charset=utf-8", false},
     };
-    struct answer answer = {0};
+    struct response response = {0};
     char ids[sizeof(cases) / sizeof(cases[0])][21] = {""};
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         char wanted[96];
-        server_ask(&server, cases[i].method, cases[i].path, cases[i].headers, cases[i].body,
-                   &answer);
-        const char *text = text_get(&answer.text);
+        server_request(&server, cases[i].method, cases[i].path, cases[i].headers, cases[i].body,
+                       &response);
+        const char *text = text_get(&response.text);
         const char *id = strstr(text, "\r\nX-Toxiproxy-Request-Id: ");
         snprintf(wanted, sizeof(wanted), "\r\nContent-Type: %s\r\n",
                  cases[i].type ? cases[i].type : "");
         bool typed = strstr(text, cases[i].type ? wanted : "\r\nContent-Type:") != NULL;
-        if (answer.status != cases[i].status || typed != (cases[i].type != NULL) ||
+        if (response.status != cases[i].status || typed != (cases[i].type != NULL) ||
             (id != NULL) != cases[i].id)
             fail_msg("case %zu: %s", i, text);
         if (!id)
@@ -161,14 +162,14 @@ static void what_headers_say(void **state)
         for (size_t j = 0; j < i; j++)
             assert_string_not_equal(ids[i], ids[j]);
     }
-    server_ask(&server, "GET", "/version", "User-Agent: Mozilla/5.0\r\n", NULL, &answer);
-    assert_string_equal(answer.body, "User agent not allowed\n");
-    server_ask(&server, "GET", "/proxies/x", "", NULL, &answer);
-    assert_non_null(strstr(text_get(&answer.text), "\r\nX-Content-Type-Options: nosniff\r\n"));
-    text_free(&answer.text);
+    server_request(&server, "GET", "/version", "User-Agent: Mozilla/5.0\r\n", NULL, &response);
+    assert_string_equal(response.body, "User agent not allowed\n");
+    server_request(&server, "GET", "/proxies/x", "", NULL, &response);
+    assert_non_null(strstr(text_get(&response.text), "\r\nX-Content-Type-Options: nosniff\r\n"));
+    text_free(&response.text);
 }
 
-static void creating_a_proxy(void **state)
+static void a_new_proxy_is_validated_and_created(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -232,7 +233,7 @@ static void creating_a_proxy(void **state)
     close(fd);
 }
 
-static void names(void **state)
+static void proxy_names_are_validated_and_percent_decoded(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -256,7 +257,7 @@ static void names(void **state)
     RUN(steps);
 }
 
-static void reading_and_removing_a_proxy(void **state)
+static void a_proxy_can_be_read_and_removed(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -273,12 +274,12 @@ static void reading_and_removing_a_proxy(void **state)
         {"DELETE", "/proxies/a", NULL, 204, ""},
         {"GET", "/proxies", NULL, 200, "{}"},
         {"POST", "/proxies", "{\"name\":\"a\",\"upstream\":\"h:1\"}", 201, NULL},
-        {"GET", "/proxies/a/toxics", NULL, 200, "[]"}, /* they went with it */
+        {"GET", "/proxies/a/toxics", NULL, 200, "[]"}, /* The toxics were deleted with the proxy. */
     };
     RUN(steps);
 }
 
-static void updating_a_proxy(void **state)
+static void a_proxy_is_updated_atomically(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -297,7 +298,7 @@ static void updating_a_proxy(void **state)
          REFUSED(500, "listen tcp: address bogus: missing port in address")},
         {"POST", "/proxies/a", "{\"listen\":\"192.0.2.1:5\",\"enabled\":true}",
          REFUSED(500, "listen tcp 192.0.2.1:5: bind: cannot assign requested address")},
-        /* nothing of a change that failed is left */
+        /* The failed updates have changed nothing. */
         {"GET", "/proxies/a", NULL, 200,
          "{\"name\":\"a\",\"listen\":\"127.0.0.1:@\",\"upstream\":\"other:2\",\"enabled\":false,"
          "\"toxics\":[]}"},
@@ -308,10 +309,10 @@ static void updating_a_proxy(void **state)
     RUN(steps);
 }
 
-/* Of a proxy's answer. */
-static int port_of(const struct answer *answer)
+/* Returns the listening port from a response that describes a proxy. */
+static int port_of(const struct response *response)
 {
-    const char *listen = strstr(answer->body, "\"listen\":\"");
+    const char *listen = strstr(response->body, "\"listen\":\"");
     assert_non_null(listen);
     const char *end = strchr(listen + strlen("\"listen\":\""), '"');
     while (end[-1] != ':')
@@ -322,28 +323,27 @@ static int port_of(const struct answer *answer)
 static void a_proxy_keeps_its_port(void **state)
 {
     (void)state;
-    struct answer answer = {0};
+    struct response response = {0};
     char body[128];
     int port = server_add_proxy(&server, "a", 1);
-    server_ask(&server, "PATCH", "/proxies/a", "", "{\"enabled\":false}", &answer);
-    assert_int_equal(port_of(&answer), port);
+    server_request(&server, "PATCH", "/proxies/a", "", "{\"enabled\":false}", &response);
+    assert_int_equal(port_of(&response), port);
     assert_int_equal(connect_to(port), -1);
     assert_int_equal(errno, ECONNREFUSED);
-    server_ask(&server, "PATCH", "/proxies/a", "", "{\"enabled\":true}", &answer);
-    assert_int_equal(port_of(&answer), port);
-    /* the same port of all addresses, which its own socket is in the way of */
+    server_request(&server, "PATCH", "/proxies/a", "", "{\"enabled\":true}", &response);
+    assert_int_equal(port_of(&response), port);
+    /* The wildcard address with the same port conflicts with the proxy's own socket. */
     snprintf(body, sizeof(body), "{\"listen\":\":%d\"}", port);
-    server_ask(&server, "POST", "/proxies/a", "", body, &answer);
-    assert_int_equal(answer.status, 200);
-    assert_int_equal(port_of(&answer), port);
+    server_request(&server, "POST", "/proxies/a", "", body, &response);
+    assert_int_equal(response.status, 200);
+    assert_int_equal(port_of(&response), port);
     int fd = connect_to(port);
-    assert_compare(fd, >=, 0); /* IPv6's any address, reached by IPv4 */
+    assert_compare(fd, >=, 0); /* The IPv6 wildcard address also accepts IPv4. */
     close(fd);
-    text_free(&answer.text);
+    text_free(&response.text);
 }
 
-/* A change of listen that resolves to what it was touches no connection. */
-static void the_same_address_is_no_change(void **state)
+static void an_equivalent_listen_address_keeps_connections(void **state)
 {
     (void)state;
     int upstream_port, upstream = listen_anywhere(8, &upstream_port);
@@ -352,15 +352,15 @@ static void the_same_address_is_no_change(void **state)
     char body[128];
     snprintf(body, sizeof(body), "{\"listen\":\"localhost:%d\",\"upstream\":\"127.0.0.1:%d\"}",
              port, upstream_port);
-    server_tell(&server, "POST", "/proxies/a", body, 200);
+    server_expect(&server, "POST", "/proxies/a", body, 200);
     snprintf(body, sizeof(body),
              "[{\"name\":\"a\",\"listen\":\"localhost:%d\",\"upstream\":\"127.0.0.1:%d\"}]", port,
              upstream_port);
-    server_tell(&server, "POST", "/populate", body, 201);
+    server_expect(&server, "POST", "/populate", body, 201);
     send_text(client, "hello", 5);
     expect_bytes(behind, "hello", 5);
-    /* another upstream ends it, the port stays */
-    server_tell(&server, "POST", "/proxies/a", "{\"upstream\":\"127.0.0.1:1\"}", 200);
+    /* A new upstream closes the connection, but the proxy keeps its port. */
+    server_expect(&server, "POST", "/proxies/a", "{\"upstream\":\"127.0.0.1:1\"}", 200);
     char byte;
     assert_compare(recv(client, &byte, 1, 0), <=, 0);
     int fd = connect_to(port);
@@ -371,8 +371,8 @@ static void the_same_address_is_no_change(void **state)
     close(upstream);
 }
 
-/* The port of another host is somebody else's: the update fails, and nobody notices. */
-static void an_update_that_fails_ends_no_connection(void **state)
+/* Another socket holds the same port on the new address, so the update fails. */
+static void a_failed_update_keeps_connections(void **state)
 {
     (void)state;
     int upstream_port, upstream = listen_anywhere(8, &upstream_port);
@@ -385,7 +385,7 @@ static void an_update_that_fails_ends_no_connection(void **state)
     assert_int_equal(bind(other, (struct sockaddr *)&taken, sizeof(taken)), 0);
     assert_int_equal(listen(other, 1), 0);
     snprintf(body, sizeof(body), "{\"listen\":\"127.0.0.2:%d\"}", port);
-    server_tell(&server, "POST", "/proxies/a", body, 500);
+    server_expect(&server, "POST", "/proxies/a", body, 500);
     send_text(client, "hello", 5);
     expect_bytes(behind, "hello", 5);
     close(other);
@@ -394,7 +394,7 @@ static void an_update_that_fails_ends_no_connection(void **state)
     close(upstream);
 }
 
-static void creating_toxics(void **state)
+static void a_new_toxic_is_validated_and_created(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -451,8 +451,7 @@ static void creating_toxics(void **state)
     RUN(steps);
 }
 
-/* Type, all attributes, and what is shown of them. */
-static void every_type_of_toxic(void **state)
+static void every_toxic_type_has_its_attributes_and_defaults(void **state)
 {
     (void)state;
     static const struct {
@@ -500,7 +499,7 @@ static void every_type_of_toxic(void **state)
     }
 }
 
-static void toxicities(void **state)
+static void toxicity_is_clamped_and_printed_exactly(void **state)
 {
     (void)state;
     static const struct {
@@ -524,7 +523,7 @@ static void toxicities(void **state)
     }
 }
 
-static void reading_changing_and_removing_a_toxic(void **state)
+static void a_toxic_can_be_read_changed_and_removed(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -544,7 +543,7 @@ static void reading_changing_and_removing_a_toxic(void **state)
          REFUSED(400, "bad request body: latency: @")},
         {"POST", "/proxies/a/toxics/t", "{\"attributes\":{\"latency\":-1}}",
          REFUSED(400, "latency must be between 0 and 3600000, not -1")},
-        /* attributes are merged key by key; name, type and stream stay */
+        /* Attributes are merged by key. The name, type and stream do not change. */
         {"POST", "/proxies/a/toxics/t",
          "{\"name\":\"u\",\"type\":\"noop\",\"stream\":\"upstream\",\"attributes\":{\"jitter\":7}}",
          200,
@@ -562,7 +561,7 @@ static void reading_changing_and_removing_a_toxic(void **state)
     RUN(steps);
 }
 
-static void populating(void **state)
+static void populate_creates_keeps_and_replaces_proxies(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -585,19 +584,19 @@ static void populating(void **state)
          "\"enabled\":true,\"toxics\":[]},{\"name\":\"a\",\"listen\":\"localhost:3399\","
          "\"upstream\":\"h:2\",\"enabled\":false,\"toxics\":[]}]}"},
         {"POST", "/proxies/a/toxics", "{\"type\":\"noop\"}", 200, NULL},
-        /* the same address and upstream: untouched, whatever enabled says */
+        /* A proxy with the same addresses is kept as it is, even if `enabled` differs. */
         {"POST", "/populate",
          "[{\"name\":\"a\",\"upstream\":\"h:2\",\"listen\":\"127.0.0.1:3399\",\"enabled\":true}]",
          201,
          "{\"proxies\":[{\"name\":\"a\",\"listen\":\"localhost:3399\",\"upstream\":\"h:2\","
          "\"enabled\":false,\"toxics\":[{\"attributes\":{},\"name\":\"noop_downstream\",@\"@\":"
          "\"@\",\"stream\":\"downstream\",\"toxicity\":1}]}]}"},
-        /* another upstream: a fresh one */
+        /* A different upstream replaces the proxy. */
         {"POST", "/populate",
          "[{\"name\":\"a\",\"upstream\":\"h:3\",\"listen\":\"localhost:0\",\"enabled\":true}]", 201,
          "{\"proxies\":[{\"name\":\"a\",\"listen\":\"127.0.0.1:@\",\"upstream\":\"h:3\","
          "\"enabled\":true,\"toxics\":[]}]}"},
-        /* a failure ends it, and what was done before stays */
+        /* The request stops at the first failure, and keeps the earlier proxies. */
         {"POST", "/populate",
          "[{\"name\":\"c\",\"upstream\":\"h:1\",\"listen\":\"localhost:0\"},"
          "{\"name\":\"d\",\"upstream\":\"h:1\",\"listen\":\"192.0.2.1:5\"},"
@@ -613,7 +612,7 @@ static void populating(void **state)
     RUN(steps);
 }
 
-static void resetting(void **state)
+static void reset_enables_proxies_and_removes_toxics(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -644,7 +643,8 @@ static void resetting(void **state)
         {"POST", "/proxies", body, 201, NULL},
         {"POST", "/proxies/a/toxics", "{\"type\":\"noop\"}", 200, NULL},
         {"POST", "/reset", NULL, 500, wanted},
-        {"GET", "/proxies/a/toxics/noop_downstream", NULL, 200, NULL}, /* all or nothing */
+        /* The failed reset has removed no toxic. */
+        {"GET", "/proxies/a/toxics/noop_downstream", NULL, 200, NULL},
     };
     RUN(refused);
     close(taken);
@@ -652,8 +652,7 @@ static void resetting(void **state)
     RUN(done);
 }
 
-/* Both APIs show one ruleset. */
-static void faults_of_the_native_api(void **state)
+static void both_apis_show_the_same_routes_and_faults(void **state)
 {
     (void)state;
     static const struct step steps[] = {
@@ -699,23 +698,23 @@ static void faults_of_the_native_api(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(version_and_nothing_yet),
-        TEST(unknown_paths_and_methods),
-        TEST(what_headers_say),
-        TEST(creating_a_proxy),
-        TEST(names),
-        TEST(reading_and_removing_a_proxy),
-        TEST(updating_a_proxy),
+        TEST(a_new_server_has_a_version_and_no_proxies),
+        TEST(unknown_paths_and_methods_are_refused),
+        TEST(responses_have_toxiproxys_headers),
+        TEST(a_new_proxy_is_validated_and_created),
+        TEST(proxy_names_are_validated_and_percent_decoded),
+        TEST(a_proxy_can_be_read_and_removed),
+        TEST(a_proxy_is_updated_atomically),
         TEST(a_proxy_keeps_its_port),
-        TEST(the_same_address_is_no_change),
-        TEST(an_update_that_fails_ends_no_connection),
-        TEST(creating_toxics),
-        TEST(every_type_of_toxic),
-        TEST(toxicities),
-        TEST(reading_changing_and_removing_a_toxic),
-        TEST(populating),
-        TEST(resetting),
-        TEST(faults_of_the_native_api),
+        TEST(an_equivalent_listen_address_keeps_connections),
+        TEST(a_failed_update_keeps_connections),
+        TEST(a_new_toxic_is_validated_and_created),
+        TEST(every_toxic_type_has_its_attributes_and_defaults),
+        TEST(toxicity_is_clamped_and_printed_exactly),
+        TEST(a_toxic_can_be_read_changed_and_removed),
+        TEST(populate_creates_keeps_and_replaces_proxies),
+        TEST(reset_enables_proxies_and_removes_toxics),
+        TEST(both_apis_show_the_same_routes_and_faults),
     };
     return cmocka_run_group_tests_name("toxiproxy routes", tests, NULL, NULL);
 }

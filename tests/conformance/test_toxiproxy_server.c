@@ -1,11 +1,12 @@
-/* severd as the program that it replaces: options, configuration file, who may ask, metrics. */
+/* Tests severd as a replacement for toxiproxy-server, with its options, configuration file, access
+ * control and metrics. */
 #include "tests/conformance/server.h"
 
 #include <math.h>
 
 static char directory[64];
 static struct server server;
-static struct answer answer;
+static struct response response;
 
 static int set_up(void **state)
 {
@@ -17,7 +18,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    text_free(&answer.text);
+    text_free(&response.text);
     child_kill(&server.child);
     text_free(&server.log);
     return rmdir(directory);
@@ -32,18 +33,18 @@ static void write_file(const char *name, const char *content, char *path, size_t
     fclose(file);
 }
 
-static void ask(const char *method, const char *path, const char *headers)
+static void send_request(const char *method, const char *path, const char *headers)
 {
-    server_ask(&server, method, path, headers, NULL, &answer);
+    server_request(&server, method, path, headers, NULL, &response);
 }
 
-#define assert_answer(part)                                                                        \
+#define assert_response_has(part)                                                                  \
     do {                                                                                           \
-        if (!strstr(text_get(&answer.text), part))                                                 \
-            fail_msg("no %s in %s", part, text_get(&answer.text));                                 \
+        if (!strstr(text_get(&response.text), part))                                               \
+            fail_msg("no %s in %s", part, text_get(&response.text));                               \
     } while (0)
 
-static void version_under_either_name(void **state)
+static void the_version_depends_on_the_program_name(void **state)
 {
     (void)state;
     char program[PATH_MAX], link[PATH_MAX];
@@ -64,7 +65,7 @@ static void version_under_either_name(void **state)
     assert_int_equal(unlink(link), 0);
 }
 
-static void a_configuration_file(void **state)
+static void a_configuration_file_creates_proxies_and_toxics(void **state)
 {
     (void)state;
     char path[PATH_MAX];
@@ -78,15 +79,15 @@ static void a_configuration_file(void **state)
     const char *const extra[] = {"-config", path, NULL};
     server_start(&server, extra, NULL);
     assert_int_equal(unlink(path), 0);
-    ask("GET", "/proxies", "");
-    assert_answer("{\"db\":{\"name\":\"db\",\"listen\":\"localhost:3310\",\"upstream\":\"db:3306\","
-                  "\"enabled\":false,\"toxics\":[{\"attributes\":{\"latency\":5,\"jitter\":0},");
-    assert_answer("\"web\":{\"name\":\"web\",\"listen\":\"127.0.0.1:");
+    send_request("GET", "/proxies", "");
+    assert_response_has(
+        "{\"db\":{\"name\":\"db\",\"listen\":\"localhost:3310\",\"upstream\":\"db:3306\","
+        "\"enabled\":false,\"toxics\":[{\"attributes\":{\"latency\":5,\"jitter\":0},");
+    assert_response_has("\"web\":{\"name\":\"web\",\"listen\":\"127.0.0.1:");
     server_stop(&server);
 }
 
-/* What can't be served is told at the start, and ends it. */
-static void a_start_that_fails(void **state)
+static void startup_errors_name_their_location_and_cause(void **state)
 {
     (void)state;
     int port, taken = listen_anywhere(1, &port);
@@ -126,7 +127,7 @@ static void a_start_that_fails(void **state)
     close(taken);
 }
 
-/* Bearer, or what a client makes of http://x:TOKEN@host, which `basic` is in base64. */
+/* Checks bearer authentication, and basic authentication if `basic` has credentials in base64. */
 static void check_token(const char *token, const char *basic)
 {
     static const char *const paths[] = {"/proxies", "/version", "/metrics", "/v1/status",
@@ -137,33 +138,33 @@ static void check_token(const char *token, const char *basic)
     snprintf(wrong, sizeof(wrong), "Authorization: Bearer %sx\r\n", token);
     for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
         int fine = i == 4 ? 404 : 200;
-        ask("GET", paths[i], "");
-        assert_int_equal(answer.status, 401);
-        assert_answer("\r\nWWW-Authenticate: Basic");
-        assert_answer("SEVER_TOKEN");
-        ask("GET", paths[i], wrong);
-        assert_int_equal(answer.status, 401);
-        ask("GET", paths[i], "Authorization: Basic eDp3cm9uZw==\r\n");
-        assert_int_equal(answer.status, 401);
-        ask("GET", paths[i], "Authorization: Basic ***\r\n");
-        assert_int_equal(answer.status, 401);
-        ask("GET", paths[i], bearer);
-        assert_int_equal(answer.status, fine);
-        ask("GET", paths[i], lower);
-        assert_int_equal(answer.status, fine);
+        send_request("GET", paths[i], "");
+        assert_int_equal(response.status, 401);
+        assert_response_has("\r\nWWW-Authenticate: Basic");
+        assert_response_has("SEVER_TOKEN");
+        send_request("GET", paths[i], wrong);
+        assert_int_equal(response.status, 401);
+        send_request("GET", paths[i], "Authorization: Basic eDp3cm9uZw==\r\n");
+        assert_int_equal(response.status, 401);
+        send_request("GET", paths[i], "Authorization: Basic ***\r\n");
+        assert_int_equal(response.status, 401);
+        send_request("GET", paths[i], bearer);
+        assert_int_equal(response.status, fine);
+        send_request("GET", paths[i], lower);
+        assert_int_equal(response.status, fine);
         if (!basic)
             continue;
         snprintf(header, sizeof(header), "Authorization: Basic %s\r\n", basic);
-        ask("GET", paths[i], header);
-        assert_int_equal(answer.status, fine);
+        send_request("GET", paths[i], header);
+        assert_int_equal(response.status, fine);
     }
-    /* a page of another origin is refused all the same */
+    /* A cross-origin request is refused even with the token. */
     snprintf(header, sizeof(header), "%sOrigin: http://evil.example\r\n", bearer);
-    ask("GET", "/proxies", header);
-    assert_int_equal(answer.status, 403);
+    send_request("GET", "/proxies", header);
+    assert_int_equal(response.status, 403);
 }
 
-/* What severctl says with this SEVER_TOKEN ("SEVER_TOKEN" alone: with none). */
+/* Runs `severctl status` with this environment entry. A bare "SEVER_TOKEN" unsets the variable. */
 static int run_severctl(const char *token, struct text *output)
 {
     char program[PATH_MAX];
@@ -174,7 +175,7 @@ static int run_severctl(const char *token, struct text *output)
     return child_run(argv, environment, NULL, output);
 }
 
-static void severctl_carries_the_token(void **state)
+static void severctl_sends_the_token(void **state)
 {
     (void)state;
     static const char *const environment[] = {"SEVER_TOKEN=s3cret", NULL};
@@ -193,7 +194,7 @@ static void severctl_carries_the_token(void **state)
     server_stop(&server);
 }
 
-static void a_token_of_ones_own(void **state)
+static void the_token_comes_from_the_environment_or_a_file(void **state)
 {
     (void)state;
     char path[PATH_MAX];
@@ -206,26 +207,25 @@ static void a_token_of_ones_own(void **state)
     const char *const extra[] = {"-host=0.0.0.0", "--token-file", path, NULL};
     server_start(&server, extra, environment);
     assert_int_equal(unlink(path), 0);
-    check_token("from-file", "OmZyb20tZmlsZQ"); /* without padding, and without a user */
+    check_token("from-file", "OmZyb20tZmlsZQ"); /* This has no padding and no user name. */
     server_stop(&server);
 }
 
-static void a_token_is_made_when_the_network_reaches_in(void **state)
+static void a_token_is_generated_for_a_public_listener(void **state)
 {
     (void)state;
     static const char *const extra[] = {"-host=0.0.0.0", NULL};
     char token[64];
     server_start(&server, extra, NULL);
-    const char *told = strstr(text_get(&server.log), "the one of this run: ");
-    assert_non_null(told);
-    told += strlen("the one of this run: ");
-    snprintf(token, sizeof(token), "%.*s", (int)strcspn(told, " "), told);
+    const char *logged = strstr(text_get(&server.log), "the one of this run: ");
+    assert_non_null(logged);
+    logged += strlen("the one of this run: ");
+    snprintf(token, sizeof(token), "%.*s", (int)strcspn(logged, " "), logged);
     assert_int_equal(strlen(token), 32);
     check_token(token, NULL);
     server_stop(&server);
 }
 
-/* Sends the Host given alone. */
 static int status_for_host(const char *host)
 {
     char request[256], got[512] = "";
@@ -240,7 +240,7 @@ static int status_for_host(const char *host)
     return status;
 }
 
-static void whose_host_is_served(void **state)
+static void a_loopback_listener_requires_a_loopback_host_header(void **state)
 {
     (void)state;
     static const char *const open[] = {"-host=0.0.0.0", "--no-token", NULL};
@@ -248,8 +248,8 @@ static void whose_host_is_served(void **state)
     server_start(&server, open, NULL);
     assert_null(strstr(text_get(&server.log), "token"));
     assert_int_equal(status_for_host("toxiproxy:8474"), 200);
-    ask("GET", "/proxies", "Origin: http://evil.example\r\n");
-    assert_int_equal(answer.status, 403);
+    send_request("GET", "/proxies", "Origin: http://evil.example\r\n");
+    assert_int_equal(response.status, 403);
     server_stop(&server);
     server_start(&server, loopback_only, NULL);
     assert_int_equal(status_for_host("toxiproxy:8474"), 403);
@@ -257,14 +257,14 @@ static void whose_host_is_served(void **state)
     server_stop(&server);
 }
 
-/* The value of a metric, given with its labels up to the blank; NAN when it is not told. */
+/* Returns the value of a metric, whose name includes its labels, or NAN if it is absent. */
 static double find_metric(const char *name)
 {
     char wanted[256];
-    ask("GET", "/metrics", "");
-    assert_int_equal(answer.status, 200);
+    send_request("GET", "/metrics", "");
+    assert_int_equal(response.status, 200);
     snprintf(wanted, sizeof(wanted), "\n%s ", name);
-    const char *line = strstr(answer.body, wanted);
+    const char *line = strstr(response.body, wanted);
     return line ? strtod(line + strlen(wanted), NULL) : NAN;
 }
 
@@ -272,20 +272,20 @@ static double metric(const char *name)
 {
     double value = find_metric(name);
     if (isnan(value))
-        fail_msg("no %s in %s", name, answer.body);
+        fail_msg("no %s in %s", name, response.body);
     return value;
 }
 
-/* Until it is told and at least that much. */
+/* Waits until the metric exists and has at least this value. */
 static void await_metric(const char *name, double value)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + SERVER_PATIENCE_S * NS_PER_S;
+    uint64_t deadline_ns = monotonic_now_ns() + SERVER_TIMEOUT_S * NS_PER_S;
     while (!(find_metric(name) >= value))
         if (monotonic_now_ns() > deadline_ns)
             fail_msg("%s is %f, not %f", name, find_metric(name), value);
 }
 
-static void metrics_move_while_connections_live(void **state)
+static void metrics_update_while_connections_are_open(void **state)
 {
     (void)state;
     static const char *const extra[] = {"-proxy-metrics", "-runtime-metrics", NULL};
@@ -327,25 +327,25 @@ static void metrics_move_while_connections_live(void **state)
     server_stop(&server);
 }
 
-static void metrics_of_faults_and_links(void **state)
+static void metrics_count_faults_and_links(void **state)
 {
     (void)state;
     int upstream_port, upstream = listen_anywhere(8, &upstream_port);
     server_start(&server, NULL, NULL);
-    server_tell(&server, "POST", "/v1/nodes", "{\"name\":\"n1\"}", 201);
-    server_tell(&server, "POST", "/v1/nodes", "{\"name\":\"n2\"}", 201);
+    server_expect(&server, "POST", "/v1/nodes", "{\"name\":\"n1\"}", 201);
+    server_expect(&server, "POST", "/v1/nodes", "{\"name\":\"n2\"}", 201);
     char body[256];
     snprintf(body, sizeof(body),
              "{\"name\":\"n2\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"127.0.0.1:%d\","
              "\"from\":\"n1\",\"to\":\"n2\"}",
              upstream_port);
-    server_ask(&server, "POST", "/v1/routes", "", body, &answer);
-    assert_int_equal(answer.status, 201);
-    const char *listening = strstr(answer.body, "\"listening\":\"127.0.0.1:");
+    server_request(&server, "POST", "/v1/routes", "", body, &response);
+    assert_int_equal(response.status, 201);
+    const char *listening = strstr(response.body, "\"listening\":\"127.0.0.1:");
     assert_non_null(listening);
     int port = (int)strtol(listening + strlen("\"listening\":\"127.0.0.1:"), NULL, 10);
-    server_tell(&server, "POST", "/proxies/n2/toxics",
-                "{\"type\":\"latency\",\"attributes\":{\"latency\":1}}", 200);
+    server_expect(&server, "POST", "/proxies/n2/toxics",
+                  "{\"type\":\"latency\",\"attributes\":{\"latency\":1}}", 200);
     int client = connect_to(port), behind = accept_from(upstream);
     send_text(behind, "hi", 2);
     expect_bytes(client, "hi", 2);
@@ -358,8 +358,8 @@ static void metrics_of_faults_and_links(void **state)
     assert_compare(metric("sever_ruleset_version"), ==, 5);
     assert_compare(metric("sever_timer_lateness_seconds_count"), >=, 1);
     assert_compare(metric("sever_timer_lateness_seconds_sum"), >, 0);
-    assert_null(strstr(answer.body, "toxiproxy_proxy_"));
-    assert_null(strstr(answer.body, "process_"));
+    assert_null(strstr(response.body, "toxiproxy_proxy_"));
+    assert_null(strstr(response.body, "process_"));
     close(client);
     close(behind);
     close(upstream);
@@ -371,11 +371,15 @@ static void metrics_of_faults_and_links(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(version_under_either_name),   TEST(a_configuration_file),
-        TEST(a_start_that_fails),          TEST(a_token_of_ones_own),
-        TEST(severctl_carries_the_token),  TEST(a_token_is_made_when_the_network_reaches_in),
-        TEST(whose_host_is_served),        TEST(metrics_move_while_connections_live),
-        TEST(metrics_of_faults_and_links),
+        TEST(the_version_depends_on_the_program_name),
+        TEST(a_configuration_file_creates_proxies_and_toxics),
+        TEST(startup_errors_name_their_location_and_cause),
+        TEST(the_token_comes_from_the_environment_or_a_file),
+        TEST(severctl_sends_the_token),
+        TEST(a_token_is_generated_for_a_public_listener),
+        TEST(a_loopback_listener_requires_a_loopback_host_header),
+        TEST(metrics_update_while_connections_are_open),
+        TEST(metrics_count_faults_and_links),
     };
     return cmocka_run_group_tests_name("toxiproxy server", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* severd on a kernel without IPv6: a seccomp filter refuses such sockets with EAFNOSUPPORT. Every
- * address of the machine, which is IPv6's where there is one, is IPv4's alone then. */
+/* Simulates a kernel without IPv6 with a seccomp filter that returns EAFNOSUPPORT. The wildcard
+ * address must then be 0.0.0.0 instead of [::]. */
 #include "tests/conformance/server.h"
 
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 static char directory[64];
 static struct server server;
-static struct answer answer;
+static struct response response;
 
 static int refuse_ipv6(void)
 {
@@ -40,26 +40,26 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    text_free(&answer.text);
+    text_free(&response.text);
     child_kill(&server.child);
     text_free(&server.log);
     return rmdir(directory);
 }
 
-/* Somebody takes connections at the address in the answer, behind "listen" of the proxy named. */
+/* Checks that the named proxy of the last response accepts connections on 0.0.0.0. */
 static void check_listening(const char *name)
 {
     char wanted[128];
     snprintf(wanted, sizeof(wanted), "\"name\":\"%s\",\"listen\":\"0.0.0.0:", name);
-    const char *found = strstr(text_get(&answer.text), wanted);
+    const char *found = strstr(text_get(&response.text), wanted);
     if (!found)
-        fail_msg("no %s in %s", wanted, text_get(&answer.text));
+        fail_msg("no %s in %s", wanted, text_get(&response.text));
     int fd = connect_to((int)strtol(found + strlen(wanted), NULL, 10));
     assert_compare(fd, >=, 0);
     close(fd);
 }
 
-static void every_address_is_ipv4s(void **state)
+static void the_wildcard_address_falls_back_to_ipv4(void **state)
 {
     (void)state;
     char path[128];
@@ -72,15 +72,15 @@ static void every_address_is_ipv4s(void **state)
     server_start(&server, extra, NULL);
     assert_int_equal(unlink(path), 0);
     assert_non_null(strstr(server.url, "http://0.0.0.0:"));
-    server_ask(&server, "GET", "/proxies", "", NULL, &answer);
+    server_request(&server, "GET", "/proxies", "", NULL, &response);
     check_listening("file");
-    server_ask(&server, "POST", "/proxies", "",
-               "{\"name\":\"one\",\"listen\":\":0\",\"upstream\":\"127.0.0.1:1\"}", &answer);
+    server_request(&server, "POST", "/proxies", "",
+                   "{\"name\":\"one\",\"listen\":\":0\",\"upstream\":\"127.0.0.1:1\"}", &response);
     check_listening("one");
-    server_ask(&server, "POST", "/populate", "",
-               "[{\"name\":\"two\",\"listen\":\":0\",\"upstream\":\"127.0.0.1:1\"},"
-               "{\"name\":\"three\",\"upstream\":\"127.0.0.1:1\"}]",
-               &answer);
+    server_request(&server, "POST", "/populate", "",
+                   "[{\"name\":\"two\",\"listen\":\":0\",\"upstream\":\"127.0.0.1:1\"},"
+                   "{\"name\":\"three\",\"upstream\":\"127.0.0.1:1\"}]",
+                   &response);
     check_listening("two");
     check_listening("three");
     server_stop(&server);
@@ -88,6 +88,6 @@ static void every_address_is_ipv4s(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_address_is_ipv4s)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_wildcard_address_falls_back_to_ipv4)};
     return cmocka_run_group_tests_name("conformance/without_ipv6", tests, set_up, tear_down);
 }

@@ -10,7 +10,7 @@ enum { ROOT = 0, OWNER = 65533, OTHER = 65532, NOBODY = 65534 };
 
 static char directory[64];
 static struct server server;
-static struct answer answer;
+static struct response answer;
 
 static int set_up(void **state)
 {
@@ -65,7 +65,7 @@ static int ask_as(uid_t user, const char *method, const char *path, const char *
                   const char *body)
 {
     assert_int_equal(seteuid(user), 0);
-    server_ask(&server, method, path, headers, body, &answer);
+    server_request(&server, method, path, headers, body, &answer);
     assert_int_equal(seteuid(0), 0);
     return answer.status;
 }

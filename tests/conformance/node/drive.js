@@ -1,5 +1,5 @@
-// Drives all that the public Node client offers, against the server at argv[2], with traffic through
-// the proxies. Prints one line for each thing that held, and ends with 1 at the first that does not.
+// Exercises the whole API of the public Node client against the server at argv[2], with real traffic.
+// Prints a line for each step that passes, and exits with status 1 at the first failure.
 "use strict";
 
 const assert = require("assert");
@@ -9,7 +9,7 @@ const { Toxiproxy, Proxy, Toxic } = require("toxiproxy-node-client");
 const toxiproxy = new Toxiproxy(process.argv[2]);
 let upstream, upstreamPort;
 
-// Answers each connection with what it gets, and half-closes after it.
+// Starts an echo server, which half-closes a connection when the client does.
 function startEcho() {
     return new Promise((resolve) => {
         upstream = net.createServer({ allowHalfOpen: true }, (socket) => {
@@ -23,7 +23,7 @@ function startEcho() {
     });
 }
 
-// Sends the bytes, half-closes, and resolves to what came back until the end, and how long it took.
+// Sends the bytes and half-closes. Resolves to the response's size, any error and the elapsed time.
 function exchange(proxy, bytes) {
     return new Promise((resolve) => {
         const begin = process.hrtime.bigint();
@@ -43,7 +43,7 @@ function exchange(proxy, bytes) {
     });
 }
 
-// A connection that stays, and what happens to it.
+// Opens a connection. Its promise `ended` resolves to the error code, or to null after a clean close.
 function open(proxy) {
     return new Promise((resolve, reject) => {
         const socket = net.connect(port(proxy), "127.0.0.1");
@@ -121,7 +121,7 @@ const steps = {
         await refusal(proxy.remove(), 404);
     },
 
-    async "disabling ends what is open"() {
+    async "disabling a proxy closes its connections"() {
         const proxy = await create("open");
         const connection = await open(proxy);
         await proxy.update({ enabled: false });
@@ -180,13 +180,13 @@ const steps = {
                 },
             );
         });
-        let fastest = Infinity; // of some, on a busy machine
+        let fastest = Infinity; // The machine may be busy, so take the fastest of several attempts.
         for (let i = 0; i < 20 && fastest >= 200; i++) fastest = Math.min(fastest, (await exchange(proxy, "ping")).ms);
         assert.ok(fastest < 200, `${fastest} ms`);
         await proxy.remove();
     },
 
-    async "bandwidth limits, and its removal lets the rest go"() {
+    async "bandwidth limits the rate, and its removal releases queued data"() {
         const proxy = await create("bandwidth");
         await withToxic(proxy, { type: "bandwidth", attributes: { rate: 100 } }, async () => {
             const answer = await exchange(proxy, Buffer.alloc(30000));
@@ -201,7 +201,7 @@ const steps = {
         await proxy.remove();
     },
 
-    async "slow_close holds the end"() {
+    async "slow_close delays the close"() {
         const proxy = await create("slow-close");
         await withToxic(proxy, { type: "slow_close", attributes: { delay: 200 } }, async () => {
             const answer = await exchange(proxy, "x");
@@ -211,7 +211,7 @@ const steps = {
         await proxy.remove();
     },
 
-    async "timeout swallows all and closes"() {
+    async "timeout discards all data and closes the connection"() {
         const proxy = await create("timeout");
         await withToxic(proxy, { type: "timeout", attributes: { timeout: 100 } }, async () => {
             assert.strictEqual((await exchange(proxy, "x")).bytes, 0);
@@ -219,13 +219,13 @@ const steps = {
         const toxic = await proxy.addToxic({ type: "timeout", stream: "upstream", attributes: { timeout: 0 } });
         const connection = await open(proxy);
         connection.socket.write("x");
-        await toxic.remove(); // which closes what it was on
+        await toxic.remove(); // This closes the connections that the toxic affected.
         await connection.ended;
         assert.strictEqual((await exchange(proxy, "x")).bytes, 1);
         await proxy.remove();
     },
 
-    async "slicer cuts, and nothing is lost"() {
+    async "slicer splits the data without losing any"() {
         const proxy = await create("slicer");
         await withToxic(
             proxy,
@@ -240,7 +240,7 @@ const steps = {
         await proxy.remove();
     },
 
-    async "limit_data closes after so many bytes"() {
+    async "limit_data closes at the byte limit"() {
         const proxy = await create("limit");
         await withToxic(proxy, { type: "limit_data", attributes: { bytes: 10 } }, async () => {
             assert.strictEqual((await exchange(proxy, Buffer.alloc(1000))).bytes, 10);
@@ -260,7 +260,7 @@ const steps = {
         await proxy.remove();
     },
 
-    async "reset enables all and removes every toxic"() {
+    async "reset enables every proxy and removes every toxic"() {
         const proxy = await create("again");
         await proxy.addToxic({ type: "timeout", attributes: { timeout: 0 } });
         await proxy.update({ enabled: false });
@@ -283,10 +283,10 @@ async function main() {
             console.log(`FAILED ${name}: ${error.stack || error.message}`);
             process.exit(1);
         }
-        console.log(`held ${name}`);
+        console.log(`passed ${name}`);
     }
     upstream.close();
-    console.log("all held");
+    console.log("all passed");
     process.exit(0);
 }
 
