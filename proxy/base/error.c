@@ -11,6 +11,7 @@ void error_fill(struct error *error, int code, const char *place, const char *fo
     va_list args;
     va_start(args, format);
     error->code = code;
+    error->route_number = 0;
     error->details_at = 0;
     snprintf(error->place, sizeof(error->place), "%s", place);
     vsnprintf(error->message, sizeof(error->message), format, args);

@@ -12,7 +12,8 @@ struct error {
     int code;                        /* negative errno, 0 when there is no error */
     char place[ERROR_PLACE_MAX];     /* a file:line:column, a JSON path, an option, or "" */
     char message[ERROR_MESSAGE_MAX]; /* one sentence for the user, without a newline */
-    size_t details_at; /* The details begin at this offset of the message. It is 0 without any. */
+    size_t details_at;   /* The details begin at this offset of the message. It is 0 without any. */
+    size_t route_number; /* the ruleset's route that caused the error, counted from 1, or 0 */
 };
 
 /* Fills *error (which may be NULL) and yields `code`, so that callers can write `return

@@ -106,15 +106,14 @@ static int load_ruleset(struct daemon *daemon, struct error *error)
 }
 
 /* Adds the name of the responsible file to the location of an error in the combined ruleset. */
-static void blame_files(const struct daemon *daemon, struct error *error)
+static void name_source_file(const struct daemon *daemon, struct error *error)
 {
     const struct options *options = &daemon->options;
-    size_t index;
-    bool proxy = sscanf(error->place, "routes[%zu]", &index) == 1 && index >= daemon->file_routes;
+    bool proxy = error->route_number > daemon->file_routes;
     if (options->config && (proxy || !options->ruleset)) {
         if (proxy)
             snprintf(error->place, sizeof(error->place), "proxy %zu",
-                     index - daemon->file_routes + 1);
+                     error->route_number - daemon->file_routes);
         text_file_name(error, options->config);
     } else if (options->ruleset) {
         text_file_name(error, options->ruleset);
@@ -216,7 +215,7 @@ static int run(struct daemon *daemon, struct error *error)
                                       .clock_library = daemon->clock_library};
     result = choose_token(daemon, error);
     if (!result && (result = backend_create(&backend, &daemon->ruleset, &daemon->backend, error)))
-        blame_files(daemon, error);
+        name_source_file(daemon, error);
     if (result) {
         for (size_t i = 0; i < options->listen_count; i++)
             close(daemon->fds[i]);

@@ -188,10 +188,10 @@ static bool entry_inherit(struct entry *entry, const struct listening *list, siz
 
 static void fail_at(struct error *error, size_t index, const char *field)
 {
-    char place[ERROR_PLACE_MAX];
-    snprintf(place, sizeof(place), "routes[%zu].%s", index, field);
-    if (error)
-        snprintf(error->place, sizeof(error->place), "%s", place);
+    if (!error)
+        return;
+    snprintf(error->place, sizeof(error->place), "routes[%zu].%s", index, field);
+    error->route_number = index + 1;
 }
 
 /* Parses the upstream address, or copies it from `old` if the text is unchanged. */

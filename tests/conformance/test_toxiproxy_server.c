@@ -102,6 +102,8 @@ static void startup_errors_name_their_location_and_cause(void **state)
         const char *option, *content, *output, *reason;
     } cases[] = {
         {"-config", busy, "proxies.json: proxy 2: ", wanted},
+        {"-config", "[{\"name\": \"-a\", \"upstream\": \"h:1\"}]",
+         "proxies.json: proxy 1: ", "a name must be"},
         {"-config", "[{\"name\": \"a\"}]", "proxies.json: ", "upstream at proxy 1"},
         {"-config", "[", "proxies.json: ", "unexpected EOF"},
         {"-config", NULL, "proxies.json: ", "No such file"},

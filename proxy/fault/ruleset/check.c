@@ -555,8 +555,11 @@ static int check_all(struct checker *checker)
         code = create_tables(checker);
     for (size_t i = 0; code == 0 && i < ruleset->node_count; i++)
         code = check_node(checker, &ruleset->nodes[i], i);
-    for (size_t i = 0; code == 0 && i < ruleset->route_count; i++)
+    for (size_t i = 0; code == 0 && i < ruleset->route_count; i++) {
         code = check_route(checker, &ruleset->routes[i], i);
+        if (code < 0 && checker->error)
+            checker->error->route_number = i + 1;
+    }
     for (size_t i = 0; code == 0 && i < ruleset->partition_count; i++)
         code = check_partition(checker, &ruleset->partitions[i], i);
     for (size_t i = 0; code == 0 && i < ruleset->table_count; i++)
