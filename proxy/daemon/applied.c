@@ -184,11 +184,12 @@ static unsigned can_act(const struct ruleset_fault *fault,
     if (can == PACKETS)
         *why = "it acts on IP packets, which routes do not carry";
     else if (!(can & STREAMS))
-        *why = "a stream would be corrupted by it";
+        *why = "this fault would corrupt a stream";
     else if (!(can & UDP))
-        *why = "it is for streams";
+        *why = "this fault acts only on streams";
     if ((can & STREAMS) && ruleset_fault_needs_packets(fault)) {
-        *why = fault->match[0] ? "a match is for datagrams" : "tcp routes cannot send ICMP errors";
+        *why = fault->match[0] ? "a match filter selects only packets and datagrams"
+                               : "tcp routes cannot send ICMP errors";
         return can & (UDP | PACKETS);
     }
     if (fault->open_now && fault_type_of(fault->type)->of_connections && !resets_open(fault)) {
@@ -216,22 +217,22 @@ static const char *note_on(const struct ruleset_fault *fault, unsigned acts,
                            const struct applied_mechanisms *mechanisms)
 {
     if (fault->type == RULESET_LOSS && (acts & STREAMS) == HALF)
-        return "at a route's unix socket nothing is lost";
+        return "nothing is lost on the side that uses a unix socket";
     if (fault->type == RULESET_LOSS && (acts & STREAMS))
-        return keeps_state(fault) ? "on tcp routes: random loss of the same mean, kernel filters "
-                                    "keep no state"
-                                  : "on tcp routes: segments, which TCP sends again";
+        return keeps_state(fault) ? "on tcp routes the loss is random with the same mean, because "
+                                    "socket filters keep no state"
+                                  : "on tcp routes it drops segments, which TCP retransmits";
     if (fault->type == RULESET_LATENCY && fault->latency.reorder && (acts & STREAMS))
-        return "on tcp routes order is kept";
+        return "on tcp routes the data is not reordered";
     if (fault_type_of(fault->type)->stream_note && (acts & STREAMS))
         return fault_type_of(fault->type)->stream_note;
     if (fault->type == RULESET_REJECT && (acts & UDP) && mechanisms->icmp_unreachable &&
         fault->reject.with != RULESET_REPLY_REFUSED)
-        return "on udp routes: dropped, and answered with that ICMP error";
+        return "on udp routes it drops datagrams and replies with the chosen ICMP error";
     if (fault->type == RULESET_REJECT && (acts & UDP))
         return mechanisms->icmp_unreachable
-                   ? "on udp routes: dropped, and answered with ICMP port unreachable"
-                   : "on udp routes: dropped without an ICMP answer";
+                   ? "on udp routes it drops datagrams and replies with ICMP port unreachable"
+                   : "on udp routes it drops datagrams without an ICMP reply";
     if (fault->type == RULESET_RESET_PEER && (acts & PACKETS))
         return "an idle connection is reset when it sends its next packet";
     if (fault->type == RULESET_IDLE_TIMEOUT && (acts & STREAMS) && !mechanisms->segment_filters)
@@ -299,7 +300,7 @@ const char *applied_describe_cut(const struct ruleset *ruleset,
                                  const struct applied_mechanisms *mechanisms, char *buffer)
 {
     static const char filter[] =
-        "filter: the kernel answers no segment and no SYN; nothing queued is lost";
+        "filter: the kernel drops all segments, including SYNs; queued data is kept";
     char routes[REFUSALS_TEXT_MAX];
     if (!mechanisms->segment_filters)
         return "stall: severd stops reading and writing; nothing is lost";

@@ -28,7 +28,7 @@ struct applied_lab {
     const void *context;
 };
 
-enum { APPLIED_TEXT_MAX = 384 };
+enum { APPLIED_TEXT_MAX = 448 };
 
 /* Writes "all routes", "the lab", "all routes and the lab", "the route", "udp routes only: ..." or
  * "nothing: ...", possibly with a note after a semicolon. For a link, the text depends on its

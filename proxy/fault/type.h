@@ -54,7 +54,7 @@ struct fault_type {
     const char *(*check)(const struct ruleset_fault *fault, const char **key);
     /* Returns how long the fault has no effect after it is set. */
     uint64_t (*quiet_ns)(const struct ruleset_fault *fault);
-    const char *stream_note; /* "on tcp routes: ...", if it behaves differently there */
+    const char *stream_note; /* "on tcp routes ...", if it behaves differently there */
     struct fault_verb verb;
     const struct stage_operations *stage; /* the per-unit operations, or NULL */
 };

@@ -110,7 +110,7 @@ const struct fault_type fault_type_flap = {
     .takes_whole = fault_type_always /* All segments of a GSO packet see the same state. */,
     .check = check,
     .quiet_ns = up_at_first_ns,
-    .stream_note = "on tcp routes: held while it is down, as by a cut that stalls",
+    .stream_note = "on tcp routes the data is held while the link is down",
     PARAMETERS(parameters),
     .verb = {.word = "flap",
              .arguments = "LINK UP DOWN",

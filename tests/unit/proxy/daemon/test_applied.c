@@ -98,11 +98,11 @@ static void a_link_fault_depends_on_the_routes_that_carry_the_link(void **state)
     add_route("u", RULESET_UDP, "n1", "n3");
     expect(A(RULESET_SLICER), "n1->n2", "all routes");
     expect(A(RULESET_SLICER), "n2->n1", "all routes"); /* This link carries the responses. */
-    expect(A(RULESET_SLICER), "n1->n3", "nothing: it is for streams");
-    expect(A(RULESET_DUPLICATE), "n9->n2", "nothing: a stream would be corrupted by it");
+    expect(A(RULESET_SLICER), "n1->n3", "nothing: this fault acts only on streams");
+    expect(A(RULESET_DUPLICATE), "n9->n2", "nothing: this fault would corrupt a stream");
     expect(A(RULESET_DUPLICATE), "n3->n1", "all routes");
-    expect(A(RULESET_DUPLICATE), "n1->*", "udp routes only: a stream would be corrupted by it");
-    expect(A(RULESET_SLICER), "*<->*", "tcp routes only: it is for streams");
+    expect(A(RULESET_DUPLICATE), "n1->*", "udp routes only: this fault would corrupt a stream");
+    expect(A(RULESET_SLICER), "*<->*", "tcp routes only: this fault acts only on streams");
     expect(A(RULESET_LATENCY), "n1->n4", "nothing: no route carries this link");
     /* Only n1 connects to n3. */
     expect(A(RULESET_LATENCY), "n4->n3", "nothing: no route carries this link");
@@ -129,16 +129,18 @@ static void loss_on_tcp_needs_filters(void **state)
            "udp routes only: loss on tcp routes needs socket filters: see severctl doctor");
     expect(fault, "t", "nothing: loss on tcp routes needs socket filters: see severctl doctor");
     mechanisms.segment_filters = true;
-    expect(fault, "n1->n2", "all routes; on tcp routes: segments, which TCP sends again");
+    expect(fault, "n1->n2", "all routes; on tcp routes it drops segments, which TCP retransmits");
     expect(fault, "u", "the route");
     fault.loss.correlation_ppb = 1;
     expect(fault, "t",
-           "the route; on tcp routes: random loss of the same mean, kernel filters keep no state");
+           "the route; on tcp routes the loss is random with the same mean, because socket filters "
+           "keep no state");
     expect(fault, "u", "the route");
     fault.loss.model = RULESET_LOSS_EVERY;
     fault.loss.correlation_ppb = 0;
     expect(fault, "n1->n2",
-           "all routes; on tcp routes: random loss of the same mean, kernel filters keep no state");
+           "all routes; on tcp routes the loss is random with the same mean, because socket "
+           "filters keep no state");
 }
 
 static void unix_sockets_have_no_segments(void **state)
@@ -153,14 +155,14 @@ static void unix_sockets_have_no_segments(void **state)
     expect(fault, "n1->n2", "nothing: a unix socket has no segments to lose");
     expect(A(RULESET_SLICER), "both", "the route");
     snprintf(ruleset.routes[0].listen, RULESET_ADDRESS_MAX, "127.0.0.1:1");
-    expect(fault, "both", "the route; at a route's unix socket nothing is lost");
+    expect(fault, "both", "the route; nothing is lost on the side that uses a unix socket");
     snprintf(ruleset.routes[0].listen, RULESET_ADDRESS_MAX, "unix:/a");
     add_route("t", RULESET_TCP, "", "n2");
     add_route("u", RULESET_UDP, "", "n2");
     expect(fault, "n1->n2",
-           "tcp and udp routes only: a unix socket has no segments to lose; on tcp routes: "
-           "segments, which TCP sends again");
-    expect(A(RULESET_SLICER), "n1->n2", "tcp routes only: it is for streams");
+           "tcp and udp routes only: a unix socket has no segments to lose; on tcp routes it drops "
+           "segments, which TCP retransmits");
+    expect(A(RULESET_SLICER), "n1->n2", "tcp routes only: this fault acts only on streams");
 }
 
 static void a_fault_with_a_match_skips_tcp_routes(void **state)
@@ -168,9 +170,9 @@ static void a_fault_with_a_match_skips_tcp_routes(void **state)
     (void)state;
     struct ruleset_fault fault = {.type = RULESET_LATENCY, .match = "udp port 53"};
     add_route("t", RULESET_TCP, "", "n2");
-    expect(fault, "n1->n2", "nothing: a match is for datagrams");
+    expect(fault, "n1->n2", "nothing: a match filter selects only packets and datagrams");
     add_route("u", RULESET_UDP, "", "n2");
-    expect(fault, "n1->n2", "udp routes only: a match is for datagrams");
+    expect(fault, "n1->n2", "udp routes only: a match filter selects only packets and datagrams");
 }
 
 static void protocol_specific_behaviour_gets_a_note(void **state)
@@ -179,16 +181,17 @@ static void protocol_specific_behaviour_gets_a_note(void **state)
     struct ruleset_fault latency = {.type = RULESET_LATENCY, .latency = {.reorder = true}};
     add_route("t", RULESET_TCP, "", "n2");
     expect(A(RULESET_REJECT), "n1->n2", "all routes");
-    expect(latency, "t", "the route; on tcp routes order is kept");
+    expect(latency, "t", "the route; on tcp routes the data is not reordered");
     expect(A(RULESET_FLAP), "t",
-           "the route; on tcp routes: held while it is down, as by a cut that stalls");
+           "the route; on tcp routes the data is held while the link is down");
     add_route("u", RULESET_UDP, "", "n2");
     expect(latency, "u", "the route");
     expect(A(RULESET_FLAP), "u", "the route");
-    expect(A(RULESET_REJECT), "u", "the route; on udp routes: dropped without an ICMP answer");
+    expect(A(RULESET_REJECT), "u",
+           "the route; on udp routes it drops datagrams without an ICMP reply");
     mechanisms.icmp_unreachable = true;
     expect(A(RULESET_REJECT), "n1->n2",
-           "all routes; on udp routes: dropped, and answered with ICMP port unreachable");
+           "all routes; on udp routes it drops datagrams and replies with ICMP port unreachable");
 }
 
 static enum applied_place is_in_lab(const void *context, const char *node)
@@ -212,7 +215,7 @@ static void packet_faults_apply_between_lab_nodes(void **state)
     expect(A(RULESET_LATENCY), "L1->L2", "the lab");
     expect(A(RULESET_LOSS), "L1<->L2", "the lab");
     expect(A(RULESET_TRUNCATE), "*->L2", "the lab");
-    expect(A(RULESET_SLICER), "L1->L2", "nothing: it is for streams");
+    expect(A(RULESET_SLICER), "L1->L2", "nothing: this fault acts only on streams");
     expect(A(RULESET_LATENCY), "L1->n1",
            "nothing: no route carries this link, and it is not in the lab");
     expect(A(RULESET_RESET_PEER), "L1->L2",
@@ -222,12 +225,12 @@ static void packet_faults_apply_between_lab_nodes(void **state)
     add_route("t", RULESET_TCP, "n1", "n2");
     expect(A(RULESET_LATENCY), "n1->n2", "all routes");
     expect(A(RULESET_LATENCY), "*->*", "all routes and the lab");
-    expect(A(RULESET_DUPLICATE), "*->*", "the lab only: a stream would be corrupted by it");
-    expect(A(RULESET_SLICER), "*->*", "tcp routes only: it is for streams");
-    expect(limited, "*->*", "the lab only: a match is for datagrams");
+    expect(A(RULESET_DUPLICATE), "*->*", "the lab only: this fault would corrupt a stream");
+    expect(A(RULESET_SLICER), "*->*", "tcp routes only: this fault acts only on streams");
+    expect(limited, "*->*", "the lab only: a match filter selects only packets and datagrams");
     add_route("u", RULESET_UDP, "n1", "n2");
     expect(A(RULESET_TRUNCATE), "*->*",
-           "udp routes and the lab only: a stream would be corrupted by it");
+           "udp routes and the lab only: this fault would corrupt a stream");
     expect(A(RULESET_LATENCY), "t", "the route");
 }
 
@@ -244,16 +247,17 @@ static void routes_with_refused_filters_are_named(void **state)
     mechanisms = (struct applied_mechanisms){.segment_filters = true, .refusals = &refusals};
     add_route("t", RULESET_TCP, "", "n2");
     add_route("u", RULESET_TCP, "", "n3");
-    expect(A(RULESET_LOSS), "u", "the route; on tcp routes: segments, which TCP sends again");
-    expect(
-        A(RULESET_LOSS), "n1->n2",
-        "all routes; on tcp routes: segments, which TCP sends again; nothing is lost on t, whose "
-        "filter the kernel refuses (net.core.optmem_max is too small for it)");
+    expect(A(RULESET_LOSS), "u",
+           "the route; on tcp routes it drops segments, which TCP retransmits");
+    expect(A(RULESET_LOSS), "n1->n2",
+           "all routes; on tcp routes it drops segments, which TCP retransmits; nothing is lost on "
+           "t, whose "
+           "filter the kernel refuses (net.core.optmem_max is too small for it)");
     expect(A(RULESET_LATENCY), "n1->n2", "all routes");
     assert_string_equal(applied_describe_cut(&ruleset, &mechanisms, text),
                         "stall on t, whose filter the kernel refuses (net.core.optmem_max is too "
-                        "small for it); elsewhere filter: the kernel answers no "
-                        "segment and no SYN; nothing queued is lost");
+                        "small for it); elsewhere filter: the kernel drops all segments, including "
+                        "SYNs; queued data is kept");
     refusals.context = "tu";
     applied_describe_cut(&ruleset, &mechanisms, text);
     assert_memory_equal(text, "stall on t and 1 other, whose", 29);
@@ -283,13 +287,13 @@ static void packet_faults_outside_a_lab_need_an_adopted_node(void **state)
     expect(A(RULESET_DUPLICATE), "B1->*", "adopted nodes");
     expect(A(RULESET_LATENCY), "B1->B2", nothing);
     expect(A(RULESET_LATENCY), "A1<->L1", nothing);
-    expect(A(RULESET_SLICER), "A1->A2", "nothing: it is for streams");
+    expect(A(RULESET_SLICER), "A1->A2", "nothing: this fault acts only on streams");
     expect(A(RULESET_LATENCY), "*->*", "the lab and adopted nodes");
     expect((struct ruleset_fault){.type = RULESET_LATENCY, .spared_ppb = 1}, "A1->A2",
            "adopted nodes");
     add_route("t", RULESET_TCP, "A1", "A2");
     expect(A(RULESET_LATENCY), "A1->A2", "all routes and adopted nodes");
-    expect(A(RULESET_DUPLICATE), "A1->A2", "adopted nodes only: a stream would be corrupted by it");
+    expect(A(RULESET_DUPLICATE), "A1->A2", "adopted nodes only: this fault would corrupt a stream");
 }
 
 int main(void)
