@@ -127,8 +127,8 @@ int kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
     if (arguments->url)
         return session_usage(session, "--url and --kube cannot be combined");
     if (arguments->host_timeout &&
-        (units_parse_duration(arguments->host_timeout, &options.patience_ns, NULL) ||
-         !options.patience_ns || options.patience_ns > 120 * NS_PER_S))
+        (units_parse_duration(arguments->host_timeout, &options.timeout_ns, NULL) ||
+         !options.timeout_ns || options.timeout_ns > 120 * NS_PER_S))
         return session_usage(session, "--host-timeout must be a duration of up to 2m, such as 20s");
     if (find_cluster(kubernetes, arguments, error))
         return SESSION_UNREACHABLE;
@@ -143,7 +143,7 @@ int kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
                                  : SESSION_UNREACHABLE;
     if (wire_client_create(gateway_url(kubernetes->gateway), "severctl", &session->client, error))
         return SESSION_UNREACHABLE;
-    wire_client_set_timeout(session->client, options.patience_ns + 60 * NS_PER_S);
+    wire_client_set_timeout(session->client, options.timeout_ns + 60 * NS_PER_S);
     session->kubernetes = true;
     return SESSION_DONE;
 }

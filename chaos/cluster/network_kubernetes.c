@@ -29,7 +29,7 @@ static int connect_gateway(struct real_cluster *cluster, const struct cluster_se
     const struct gateway_options options = {.namespace = setup->namespace,
                                             .name = setup->ruleset,
                                             .lease_ns = LEASE_NS,
-                                            .patience_ns = HOST_PATIENCE_NS};
+                                            .timeout_ns = HOST_PATIENCE_NS};
     int code = gateway_start(&options, &cluster->pods->gateway, error);
     if (code == 0)
         code = wire_client_create(gateway_url(cluster->pods->gateway), "sever", &cluster->client,

@@ -135,7 +135,7 @@ static bool is_at_least(json_t *resource, json_t *stored)
 static int await(struct gateway *gateway, json_t *stored, json_t *pods, const char *old_refresh,
                  struct error *error)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + gateway->options.patience_ns;
+    uint64_t deadline_ns = monotonic_now_ns() + gateway->options.timeout_ns;
     bool existed = gateway->resource != NULL;
     for (;; gateway_wait(gateway, -1, deadline_ns)) {
         struct error why = {0};
@@ -372,7 +372,7 @@ int gateway_start(const struct gateway_options *options, struct gateway **gatewa
                              .callers = PTHREAD_MUTEX_INITIALIZER,
                              .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                              .socket_fd = -1};
-    made->options.patience_ns = options->patience_ns ?: 5 * NS_PER_S;
+    made->options.timeout_ns = options->timeout_ns ?: 5 * NS_PER_S;
     sem_init(&made->done, 0, 0);
     int code = kube_client_create(options->socket, &made->client, error);
     code = code ?: read_resource(made, error) ?: open_api(made, error);

@@ -16,9 +16,9 @@
 struct gateway_options {
     const char *socket; /* This is passed to kube_client_create. */
     const char *namespace;
-    const char *name;     /* This is the Ruleset's name. It need not exist yet. */
-    uint64_t lease_ns;    /* Unless this is 0, the gateway holds a lease of this length. */
-    uint64_t patience_ns; /* The hosts have this long to report. The default is 5 s. */
+    const char *name;    /* This is the Ruleset's name. It need not exist yet. */
+    uint64_t lease_ns;   /* Unless this is 0, the gateway holds a lease of this length. */
+    uint64_t timeout_ns; /* The hosts have this long to report. The default is 5 s. */
 };
 
 struct gateway;
