@@ -294,6 +294,12 @@ void checker_transactions(struct checker *checker)
         check_result_set(finding, finding->cause, "%s", text_get(&finding->reason));
 }
 
+bool check_needs_periods(const struct experiment_expectation *expectation)
+{
+    return expectation_type_of(expectation->kind)->survives_abort == EXPECTATION_NO ||
+           expectation->phase != EXPERIMENT_PHASE_ALL;
+}
+
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,
                     struct check_result *finding)
@@ -302,9 +308,8 @@ void check_evaluate(const struct experiment_expectation *expectation, const stru
     struct checker checker = checker_begin(expectation, run->history, run->timeline);
     checker.workload = run->workload;
     checker.settings = settings;
-    bool needs_periods = expectation_type_of(expectation->kind)->survives_abort == EXPECTATION_NO ||
-                         expectation->phase != EXPERIMENT_PHASE_ALL;
-    if (state != CHECK_RUN_ABORTED || !needs_periods)
+
+    if (state != CHECK_RUN_ABORTED || !check_needs_periods(expectation))
         checker_run(checker, finding);
     if (state == CHECK_RUN_COMPLETE)
         check_coverage(expectation, run, finding);

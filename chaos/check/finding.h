@@ -35,6 +35,8 @@ enum check_run_state {
     CHECK_RUN_ONGOING,  /* A pass means that there has been no violation so far. */
     CHECK_RUN_ABORTED, /* The timeline is unknown, so only the history, crashes, roles and logs can fail. */
 };
+/* Returns whether an aborted run leaves the expectation unchecked. */
+bool check_needs_periods(const struct experiment_expectation *expectation);
 /* Checks one expectation of a run, and overwrites *finding. */
 void check_evaluate(const struct experiment_expectation *expectation, const struct check_run *run,
                     enum check_run_state state, const struct check_settings *settings,

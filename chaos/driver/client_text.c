@@ -454,7 +454,7 @@ int driver_check_client(const struct history *history, struct error *error)
         if (f != HISTORY_CAS && same[f] && *same[f]) /* that may never find what it expects */
             return error_set(error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s",
                              request_of(f), same[f],
-                             strstr(same[f], "timed out")
+                             strstr(same[f], HISTORY_TIMED_OUT) /* libcurl has these words too. */
                                  ? ": increase the workload's 'timeout', for example to 10s"
                                  : "");
     return 0;

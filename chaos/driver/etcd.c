@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
 
 #define STATUS_PATH "/v3/maintenance/status"
@@ -218,7 +219,7 @@ static int ask(struct etcd_client *self, const char *path, const struct text *bo
         driver_interpret_etcd(operation, status, text_get(&self->answer), self->answer.length);
         return 0;
     }
-    const char *reason = code == -ETIMEDOUT      ? (sent ? "timed out" : "connect timed out")
+    const char *reason = code == -ETIMEDOUT ? (sent ? HISTORY_TIMED_OUT : HISTORY_CONNECT_TIMED_OUT)
                          : code == -ECONNREFUSED ? "connection refused"
                          : code == -ECONNRESET   ? "connection closed"
                                                  : strerror(-code);

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
 
@@ -262,7 +263,7 @@ static const char *reason_of(const struct postgres_client *self, int code, const
                    : PQresultErrorMessage(result);
     switch (code) {
     case -ETIMEDOUT:
-        return "timed out";
+        return HISTORY_TIMED_OUT;
     case -ECANCELED:
         return "given up";
     case -ECONNREFUSED:

@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "chaos/history/history.h"
 #include "proxy/base/wait.h"
 
 enum { READ_SIZE = 16 * 1024 };
@@ -141,7 +142,7 @@ int resp_send(struct resp_connection *connection, const struct text *command, ui
     case 0:
         return 0;
     case -ETIMEDOUT:
-        return error_set(error, code, "timed out");
+        return error_set(error, code, HISTORY_TIMED_OUT);
     case -EPROTO:
         return error_set(error, code, "malformed reply");
     case -ECONNRESET:

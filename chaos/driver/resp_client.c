@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/history/history.h"
 #include "chaos/workload/exchange.h"
 
 void *resp_client_open(const struct driver_place *place)
@@ -49,7 +50,7 @@ int resp_client_connect(struct resp_client *self, struct resp_connection *connec
                             self->place.abort_fd, error);
     if (code < 0)
         return error_set(error, code, "%s",
-                         code == -ETIMEDOUT      ? "connect timed out"
+                         code == -ETIMEDOUT      ? HISTORY_CONNECT_TIMED_OUT
                          : code == -ECONNREFUSED ? "connection refused"
                          : code == -ECONNRESET   ? "connection reset"
                                                  : strerror(-code));

@@ -395,3 +395,9 @@ void history_write(const struct history *history, struct text *out)
     if (history->final.read)
         append_final(&history->final, out);
 }
+
+bool history_is_timeout(const char *reason)
+{
+    return strncmp(reason, HISTORY_TIMED_OUT, strlen(HISTORY_TIMED_OUT)) == 0 ||
+           strncmp(reason, HISTORY_CONNECT_TIMED_OUT, strlen(HISTORY_CONNECT_TIMED_OUT)) == 0;
+}

@@ -113,6 +113,12 @@ struct history_operation {
         could_not_start; /* The client's program is missing, or its URL is invalid. Not in the file. */
     char *string;        /* that an ok get found, else NULL. The history's own, once it is added */
 };
+
+/* These values of `reason` are part of the history format, in which they mark a timeout. */
+#define HISTORY_TIMED_OUT "timed out"
+#define HISTORY_CONNECT_TIMED_OUT "connect timed out"
+/* Returns whether the reason begins with one of them. */
+bool history_is_timeout(const char *reason);
 enum { HISTORY_PIECE_MAX = 24 };
 /* The string of a number from 0: "12,". None is the beginning of another, so that strings made of
  * them can be taken apart. */

@@ -10,8 +10,8 @@ bool verdict_is_leader(const struct experiment_cluster *cluster, const char *rol
     return line && strncmp(line, "role:", 5) == 0 && strcmp(line + 5, role) == 0;
 }
 
-struct check_role *verdict_roles(const struct experiment_cluster *cluster,
-                                 const struct report_role_change *changes, size_t count)
+static struct check_role *convert_roles(const struct experiment_cluster *cluster,
+                                        const struct report_role_change *changes, size_t count)
 {
     struct check_role *roles = memory_allocate_zeroed(count + 1, sizeof(*roles));
     for (size_t i = 0; i < count; i++)
@@ -22,8 +22,9 @@ struct check_role *verdict_roles(const struct experiment_cluster *cluster,
     return roles;
 }
 
-struct check_crash *verdict_crashes(const struct nemesis_exit *exits, size_t exit_count,
-                                    size_t *count)
+/* Returns the exits that were not allowed. */
+static struct check_crash *find_crashes(const struct nemesis_exit *exits, size_t exit_count,
+                                        size_t *count)
 {
     struct check_crash *crashes = memory_allocate_zeroed(exit_count + 1, sizeof(*crashes));
     *count = 0;
@@ -34,21 +35,36 @@ struct check_crash *verdict_crashes(const struct nemesis_exit *exits, size_t exi
     return crashes;
 }
 
-struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
-                                       const struct periods *periods,
-                                       const struct check_role *roles, size_t role_count)
+struct verdict_input verdict_input_create(const struct experiment_cluster *cluster,
+                                          const struct observations *observed)
 {
-    return (struct check_timeline){
+    const struct periods *periods = observed->periods;
+    size_t crash_count;
+    struct check_role *roles = convert_roles(cluster, observed->roles, observed->role_count);
+    struct check_crash *crashes = find_crashes(observed->exits, observed->exit_count, &crash_count);
+    struct check_timeline timeline = {
         .periods = periods ? periods->items : NULL,
         .count = periods ? periods->count : 0,
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
         .node_count = cluster->node_count,
         .roles = roles,
-        .role_count = role_count,
-        .start_ns = periods && periods->count ? periods->items[0].begin_ns : 0,
+        .role_count = observed->role_count,
+        .crashes = crashes,
+        .crash_count = crash_count,
+        .command = observed->command,
+        .audit = observed->audit,
+        .invariants = observed->invariants,
+        .start_ns = observed->start_ns,
         .faults = periods ? periods->faults : NULL,
         .fault_count = periods ? periods->fault_count : 0,
         .stalls = periods ? periods->stalls : NULL,
         .stall_count = periods ? periods->stall_count : 0,
     };
+    return (struct verdict_input){timeline, roles, crashes};
+}
+
+void verdict_input_free(struct verdict_input *input)
+{
+    free(input->roles);
+    free(input->crashes);
 }

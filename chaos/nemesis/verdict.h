@@ -3,20 +3,19 @@
 #ifndef SEVER_CHAOS_NEMESIS_VERDICT_H
 #define SEVER_CHAOS_NEMESIS_VERDICT_H
 
-#include "chaos/nemesis/periods.h"
-#include "chaos/nemesis/record.h"
+#include "chaos/nemesis/observations.h"
 
 /* Returns whether a node that reports this role is the leader. */
 bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role);
-/* The caller frees the result. */
-struct check_role *verdict_roles(const struct experiment_cluster *cluster,
-                                 const struct report_role_change *changes, size_t count);
-/* Returns the exits that were not allowed. They borrow from `exits`, and the caller frees them. */
-struct check_crash *verdict_crashes(const struct nemesis_exit *exits, size_t exit_count,
-                                    size_t *count);
-/* The result borrows from all arguments, and has no crashes yet. `periods` may be NULL. */
-struct check_timeline verdict_timeline(const struct experiment_cluster *cluster,
-                                       const struct periods *periods,
-                                       const struct check_role *roles, size_t role_count);
+
+struct verdict_input {
+    struct check_timeline timeline;
+    struct check_role *roles; /* The timeline points to these two arrays. */
+    struct check_crash *crashes;
+};
+/* The result borrows from the cluster, and from what the observations point to. */
+struct verdict_input verdict_input_create(const struct experiment_cluster *cluster,
+                                          const struct observations *observed);
+void verdict_input_free(struct verdict_input *input);
 
 #endif

@@ -61,16 +61,17 @@ int report_write_history(const struct report *report, struct error *error)
 {
     struct text history = {0}, logs = {0};
     int code = 0;
-    if (report->history) {
-        history_write(report->history, &history);
+    if (report->observed.history) {
+        history_write(report->observed.history, &history);
         code = report_write_file(report, "history.jsonl", &history, error);
     }
-    if (report->probes && report->probes != report->history && code == 0) {
+    if (report->observed.probes && report->observed.probes != report->observed.history &&
+        code == 0) {
         text_clear(&history);
-        history_write(report->probes, &history);
+        history_write(report->observed.probes, &history);
         code = report_write_file(report, "probes.jsonl", &history, error);
     }
-    if (report->logs && code == 0) {
+    if (report->observed.logs && code == 0) {
         append_json(report_logs_json(report), JSON_COMPACT, &logs);
         code = report_write_file(report, "logs.json", &logs, error);
     }
@@ -218,7 +219,8 @@ static int write_probes_html(const struct report *report, json_t *journal, struc
     json_array_foreach(json_object_get(json_object_get(journal, "verdict"), "expectations"), i,
                        item) json_object_del(item, "evidence");
     json_object_set_new(json_object_get(journal, "experiment"), "workload", json_string("probes"));
-    int code = html_write(&(struct html_run){journal, report->probes}, NULL, 0, &html, error);
+    int code =
+        html_write(&(struct html_run){journal, report->observed.probes}, NULL, 0, &html, error);
     if (code == 0)
         code = report_write_file(report, "probes.html", &html, error);
     text_free(&html);
@@ -230,8 +232,8 @@ int report_write_html(const struct report *report, struct error *error)
     const struct history none = {0};
     json_t *journal = report_journal_json(report);
     int code = report_make_html(report->directory_fd, report->directory, journal,
-                                report->history ? report->history : &none, error);
-    if (code == 0 && report->probes && report->probes != report->history)
+                                report->observed.history ? report->observed.history : &none, error);
+    if (code == 0 && report->observed.probes && report->observed.probes != report->observed.history)
         code = write_probes_html(report, journal, error);
     json_decref(journal);
     return code;

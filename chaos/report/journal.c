@@ -22,7 +22,7 @@ static json_t *since_start(const struct report *report, uint64_t at_ns)
 {
     if (at_ns == 0)
         return json_null();
-    return json_integer((json_int_t)(at_ns - report->start_ns));
+    return json_integer((json_int_t)(at_ns - report->observed.start_ns));
 }
 
 static json_t *node_name(const struct report *report, size_t node)
@@ -35,7 +35,8 @@ static json_t *encode_expectations(const struct report *report)
     json_t *list = json_array();
     for (size_t i = 0; i < report->experiment->expectation_count; i++) {
         json_t *item = json_object();
-        const struct check_result *result = report->results ? &report->results[i] : NULL;
+        const struct check_result *result =
+            report->verdicts.results ? &report->verdicts.results[i] : NULL;
         json_object_set_new(item, "expectation",
                             clean_string(report->experiment->expectations[i].text));
         json_object_set_new(item, "verdict",
@@ -61,8 +62,8 @@ static json_t *encode_expectations(const struct report *report)
 static json_t *encode_steps(const struct report *report)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < report->record_count; i++) {
-        const struct nemesis_record *record = &report->records[i];
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
         json_t *item = json_object();
         json_object_set_new(item, "step", clean_string(record->step->text));
         json_object_set_new(
@@ -89,12 +90,13 @@ static json_t *encode_steps(const struct report *report)
 static json_t *encode_roles(const struct report *report)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < report->role_count; i++) {
-        const struct report_role_change *change = &report->roles[i];
+    for (size_t i = 0; i < report->observed.role_count; i++) {
+        const struct report_role_change *change = &report->observed.roles[i];
         json_t *item = json_object();
         /* The first roles were seen before the workload began: below zero. */
-        json_object_set_new(item, "time_ns",
-                            json_integer((json_int_t)change->at_ns - (json_int_t)report->start_ns));
+        json_object_set_new(
+            item, "time_ns",
+            json_integer((json_int_t)change->at_ns - (json_int_t)report->observed.start_ns));
         json_object_set_new(item, "node", node_name(report, change->node));
         json_object_set_new(item, "role", clean_string(change->role));
         if (report->experiment->cluster.leader_line)
@@ -111,12 +113,12 @@ static json_t *encode_roles(const struct report *report)
 static json_t *encode_exits(const struct report *report)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < report->exit_count; i++) {
+    for (size_t i = 0; i < report->observed.exit_count; i++) {
         json_t *item = json_object();
-        json_object_set_new(item, "time_ns", since_start(report, report->exits[i].at_ns));
-        json_object_set_new(item, "node", node_name(report, report->exits[i].node));
-        json_object_set_new(item, "what", clean_string(report->exits[i].what));
-        json_object_set_new(item, "excused", json_boolean(report->exits[i].excused));
+        json_object_set_new(item, "time_ns", since_start(report, report->observed.exits[i].at_ns));
+        json_object_set_new(item, "node", node_name(report, report->observed.exits[i].node));
+        json_object_set_new(item, "what", clean_string(report->observed.exits[i].what));
+        json_object_set_new(item, "excused", json_boolean(report->observed.exits[i].excused));
         json_array_append_new(list, item);
     }
     return list;
@@ -127,8 +129,8 @@ static json_t *encode_periods(const struct report *report)
     static const char *const sides[] = {"none", "majority", "minority"};
     static const char *const members[] = {"yes", "uncertain", "no"};
     json_t *list = json_array();
-    for (size_t i = 0; report->periods && i < report->periods->count; i++) {
-        const struct check_period *period = &report->periods->items[i];
+    for (size_t i = 0; report->observed.periods && i < report->observed.periods->count; i++) {
+        const struct check_period *period = &report->observed.periods->items[i];
         json_t *item = json_object(), *nodes = json_object();
         json_object_set_new(item, "begin_ns", since_start(report, period->begin_ns));
         json_object_set_new(item, "end_ns", since_start(report, period->end_ns));
@@ -152,8 +154,8 @@ static json_t *encode_cuts(const struct report *report)
 {
     size_t nodes = report->experiment->cluster.node_count;
     json_t *list = json_array();
-    for (size_t i = 0; report->periods && i < report->periods->cut_count; i++) {
-        const struct periods_cuts *cuts = &report->periods->cuts[i];
+    for (size_t i = 0; report->observed.periods && i < report->observed.periods->cut_count; i++) {
+        const struct periods_cuts *cuts = &report->observed.periods->cuts[i];
         json_t *item = json_object(), *links = json_array();
         for (size_t k = 0; k < nodes * nodes; k++)
             if (cuts->cut[k])
@@ -172,9 +174,10 @@ json_t *report_logs_json(const struct report *report)
     json_t *logs = json_object();
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
         json_t *marks = json_array();
-        for (size_t k = 0; k < report->logs[i].count; k++) {
-            const struct nemesis_log_mark *mark = &report->logs[i].marks[k];
-            if (report->intact_log_bytes[i] && mark->length > report->intact_log_bytes[i])
+        for (size_t k = 0; k < report->observed.logs[i].count; k++) {
+            const struct nemesis_log_mark *mark = &report->observed.logs[i].marks[k];
+            if (report->observed.intact_log_bytes[i] &&
+                mark->length > report->observed.intact_log_bytes[i])
                 break;
             json_array_append_new(marks, json_pack("[o, I]", since_start(report, mark->at_ns),
                                                    (json_int_t)mark->length));
@@ -207,9 +210,9 @@ static void set_simulated(const struct report *report, json_t *verdict)
 
 static json_t *encode_search(const struct report *report)
 {
-    json_t *search = json_pack("{s:I, s:I}", "first_seed", (json_int_t)report->first_seed, "seeds",
-                               (json_int_t)report->searched);
-    json_object_update(search, report->search_details);
+    json_t *search = json_pack("{s:I, s:I}", "first_seed", (json_int_t)report->search.first_seed,
+                               "seeds", (json_int_t)report->search.seeds);
+    json_object_update(search, report->search.details);
     return search;
 }
 
@@ -232,31 +235,36 @@ json_t *report_verdict_json(const struct report *report)
     json_t *verdict = json_object();
     report_append_command(report, &again);
     json_object_set_new(verdict, "name", clean_string(report->experiment->name));
-    json_object_set_new(verdict, "seed", json_integer((json_int_t)report->seed));
+    json_object_set_new(verdict, "seed", json_integer((json_int_t)report->options.seed));
     json_object_set_new(verdict, "verdict",
                         json_string(report_outcome_name(report_decide(report))));
     json_object_set_new(verdict, "expectations", encode_expectations(report));
     json_object_set_new(verdict, "faults_without_effect",
                         json_integer((json_int_t)report_count_unproved(report)));
     json_object_set_new(verdict, "obstacle",
-                        report->run_error[0] ? clean_string(report->run_error) : json_null());
-    if (report->run_error_summary[0])
-        json_object_set_new(verdict, "obstacle_summary", clean_string(report->run_error_summary));
-    json_object_set_new(verdict, "operations",
-                        json_integer(report->history ? (json_int_t)report->history->count : 0));
+                        report->verdicts.run_error[0] ? clean_string(report->verdicts.run_error)
+                                                      : json_null());
+    if (report->verdicts.run_error_summary[0])
+        json_object_set_new(verdict, "obstacle_summary",
+                            clean_string(report->verdicts.run_error_summary));
     json_object_set_new(
-        verdict, "operations_never_begun",
-        json_integer(report->history ? (json_int_t)report->history->missed_count : 0));
+        verdict, "operations",
+        json_integer(report->observed.history ? (json_int_t)report->observed.history->count : 0));
+    json_object_set_new(verdict, "operations_never_begun",
+                        json_integer(report->observed.history
+                                         ? (json_int_t)report->observed.history->missed_count
+                                         : 0));
     json_object_set_new(verdict, "directory",
                         report->directory ? clean_string(report->directory) : json_null());
     json_object_set_new(verdict, "again", clean_string(text_get(&again)));
-    if (report->audit && report->audit->service != CHECK_SERVICE_NOT_AUDITED)
-        json_object_set_new(verdict, "audit", encode_audit(report, report->audit));
-    if (report->warnings.length)
-        json_object_set_new(verdict, "warnings", encode_lines(text_get(&report->warnings)));
-    if (report->simulated)
+    if (report->observed.audit && report->observed.audit->service != CHECK_SERVICE_NOT_AUDITED)
+        json_object_set_new(verdict, "audit", encode_audit(report, report->observed.audit));
+    if (report->verdicts.warnings.length)
+        json_object_set_new(verdict, "warnings",
+                            encode_lines(text_get(&report->verdicts.warnings)));
+    if (report->options.simulated)
         set_simulated(report, verdict);
-    if (report->searched || report->search_details)
+    if (report->search.seeds || report->search.details)
         json_object_set_new(verdict, "searched", encode_search(report));
     text_free(&again);
     return verdict;
@@ -269,10 +277,10 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(versions, "sever", json_string(SEVER_VERSION));
     json_object_set_new(versions, "severd", severd ? json_incref(severd) : json_null());
     json_object_set_new(experiment, "name", clean_string(report->experiment->name));
-    json_object_set_new(experiment, "file", clean_string(report->file));
+    json_object_set_new(experiment, "file", clean_string(report->options.file));
     json_t *nodes = json_array(), *arguments = json_array();
-    for (size_t i = 0; i < report->extra_count; i++)
-        json_array_append_new(arguments, clean_string(report->extra_arguments[i]));
+    for (size_t i = 0; i < report->options.extra_count; i++)
+        json_array_append_new(arguments, clean_string(report->options.extra_arguments[i]));
     json_object_set_new(experiment, "arguments", arguments);
     for (size_t i = 0; i < report->experiment->cluster.node_count; i++)
         json_array_append_new(nodes, node_name(report, i));
@@ -284,11 +292,12 @@ json_t *report_journal_json(const struct report *report)
     if (report->experiment->workload.retry.first_ns)
         json_object_set_new(experiment, "retries", json_true());
     json_object_set_new(journal, "experiment", experiment);
-    json_object_set_new(journal, "seed", json_integer((json_int_t)report->seed));
+    json_object_set_new(journal, "seed", json_integer((json_int_t)report->options.seed));
     json_object_set_new(journal, "versions", versions);
-    json_object_set_new(journal, "started_at_ns", json_integer(report->started_wall_ns));
+    json_object_set_new(journal, "started_at_ns", json_integer(report->observed.started_wall_ns));
     /* What history.jsonl calls the time of 0 here. */
-    json_object_set_new(journal, "history_origin_ns", json_integer((json_int_t)report->start_ns));
+    json_object_set_new(journal, "history_origin_ns",
+                        json_integer((json_int_t)report->observed.start_ns));
     json_object_set_new(journal, "mechanisms",
                         json_incref(json_object_get(report->severd_status, "mechanisms")
                                         ? json_object_get(report->severd_status, "mechanisms")
@@ -298,10 +307,13 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(journal, "exits", encode_exits(report));
     json_object_set_new(journal, "periods", encode_periods(report));
     json_object_set_new(journal, "cuts", encode_cuts(report));
-    json_object_set_new(journal, "explanation", clean_string(text_get(&report->explanation)));
+    json_object_set_new(journal, "explanation",
+                        clean_string(text_get(&report->verdicts.explanation)));
     json_object_set_new(
         journal, "reason",
-        clean_string(report->reason_at ? text_get(&report->explanation) + report->reason_at : ""));
+        clean_string(report->verdicts.reason_at
+                         ? text_get(&report->verdicts.explanation) + report->verdicts.reason_at
+                         : ""));
     json_object_set_new(journal, "verdict", report_verdict_json(report));
     return journal;
 }

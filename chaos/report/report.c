@@ -20,44 +20,50 @@ const char *report_outcome_name(enum report_outcome outcome)
     return names[outcome];
 }
 
+void report_verdicts_free(struct report_verdicts *verdicts)
+{
+    for (size_t i = 0; i < verdicts->result_count; i++)
+        check_result_free(&verdicts->results[i]);
+    free(verdicts->results);
+    text_free(&verdicts->explanation);
+    text_free(&verdicts->warnings);
+}
+
 void report_free(struct report *report)
 {
     json_decref(report->severd_status);
-    json_decref(report->search_details);
-    text_free(&report->search_summary);
-    free(report->roles);
-    for (size_t i = 0; i < report->result_count; i++)
-        check_result_free(&report->results[i]);
-    free(report->results);
-    text_free(&report->explanation);
-    text_free(&report->clients);
-    text_free(&report->warnings);
-    text_free(&report->power_doubt);
+    json_decref(report->search.details);
+    text_free(&report->search.summary);
+    free(report->observed.roles);
+    report_verdicts_free(&report->verdicts);
+    text_free(&report->observed.clients);
+    text_free(&report->observed.power_doubt);
     *report = (struct report){0};
 }
 
 void report_set_run_error(struct report *report, const struct error *error)
 {
-    if (report->run_error[0])
+    if (report->verdicts.run_error[0])
         return;
     struct error brief = error_without_details(error);
-    error_text(error, report->run_error, sizeof(report->run_error));
+    error_text(error, report->verdicts.run_error, sizeof(report->verdicts.run_error));
     if (error->details_at)
-        error_text(&brief, report->run_error_summary, sizeof(report->run_error_summary));
+        error_text(&brief, report->verdicts.run_error_summary,
+                   sizeof(report->verdicts.run_error_summary));
 }
 
 void report_set_broken_test(struct report *report, const struct error *error)
 {
-    report->test_is_broken = true;
+    report->verdicts.test_is_broken = true;
     report_set_run_error(report, error);
 }
 
 size_t report_count_unproved(const struct report *report)
 {
     size_t count = 0;
-    for (size_t i = 0; i < report->record_count; i++)
-        count += report->records[i].proof == NEMESIS_UNPROVED &&
-                 !step_starts_nodes(report->records[i].step->action);
+    for (size_t i = 0; i < report->observed.record_count; i++)
+        count += report->observed.records[i].proof == NEMESIS_UNPROVED &&
+                 !step_starts_nodes(report->observed.records[i].step->action);
     return count;
 }
 
@@ -65,7 +71,7 @@ size_t report_count_unproved(const struct report *report)
  * a node that never responded again, are still not acceptable. */
 bool report_step_obstructs(const struct report *report, const struct nemesis_record *record)
 {
-    const struct periods *periods = report->periods;
+    const struct periods *periods = report->observed.periods;
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
     if (record->proof != NEMESIS_UNPROVED)
         return false;
@@ -82,15 +88,15 @@ bool report_step_obstructs(const struct report *report, const struct nemesis_rec
 
 enum report_outcome report_decide(const struct report *report)
 {
-    enum check_verdict worst = report->results ? CHECK_PASS : CHECK_UNKNOWN;
-    for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++)
-        worst = check_worse(worst, report->results[i].verdict);
+    enum check_verdict worst = report->verdicts.results ? CHECK_PASS : CHECK_UNKNOWN;
+    for (size_t i = 0; report->verdicts.results && i < report->experiment->expectation_count; i++)
+        worst = check_worse(worst, report->verdicts.results[i].verdict);
     if (worst == CHECK_FAIL)
         return REPORT_FAIL;
-    if (report->run_error[0] || !report->results)
+    if (report->verdicts.run_error[0] || !report->verdicts.results)
         return REPORT_CANNOT_RUN;
-    for (size_t i = 0; i < report->record_count; i++)
-        if (report_step_obstructs(report, &report->records[i]))
+    for (size_t i = 0; i < report->observed.record_count; i++)
+        if (report_step_obstructs(report, &report->observed.records[i]))
             return REPORT_CANNOT_RUN;
     return worst == CHECK_PASS ? REPORT_PASS : REPORT_UNKNOWN;
 }
@@ -110,21 +116,21 @@ void report_append_overrides(const struct experiment *experiment, struct text *o
 static void append_command(const struct report *report, const char *verb, struct text *out)
 {
     text_append(out, "sever %s ", verb);
-    report_append_shell_word(out, report->file);
-    text_append(out, " --seed %llu", (unsigned long long)report->seed);
+    report_append_shell_word(out, report->options.file);
+    text_append(out, " --seed %llu", (unsigned long long)report->options.seed);
     report_append_overrides(report->experiment, out);
-    if (report->network_given)
+    if (report->options.network_given)
         text_append(out, " --network %s",
                     experiment_network_name(report->experiment->cluster.network));
-    for (size_t i = 0; i < report->extra_count; i++) {
+    for (size_t i = 0; i < report->options.extra_count; i++) {
         text_append(out, i == 0 ? " -- " : " ");
-        report_append_shell_word(out, report->extra_arguments[i]);
+        report_append_shell_word(out, report->options.extra_arguments[i]);
     }
 }
 
 void report_append_command(const struct report *report, struct text *out)
 {
-    append_command(report, report->simulated ? "sim" : "run", out);
+    append_command(report, report->options.simulated ? "sim" : "run", out);
 }
 
 void report_append_real_command(const struct report *report, struct text *out)
@@ -138,7 +144,7 @@ static void append_counts(const struct report *report, struct text *out)
 {
     struct workload_counts counts = {0};
     size_t watchdogs = 0;
-    const struct history *history = report->history;
+    const struct history *history = report->observed.history;
     if (!history || history->count == 0)
         return;
     for (size_t i = 0; i < history->count; i++) {
@@ -164,18 +170,18 @@ static void append_counts(const struct report *report, struct text *out)
 static void append_probe_counts(const struct report *report, struct text *out)
 {
     size_t ok = 0;
-    if (!report->probes || report->probes == report->history)
+    if (!report->observed.probes || report->observed.probes == report->observed.history)
         return;
-    for (size_t i = 0; i < report->probes->count; i++)
-        ok += report->probes->operations[i].outcome == HISTORY_OK;
-    text_append(out, "%zu probes: %zu ok, %zu failed (see probes.html)\n", report->probes->count,
-                ok, report->probes->count - ok);
+    for (size_t i = 0; i < report->observed.probes->count; i++)
+        ok += report->observed.probes->operations[i].outcome == HISTORY_OK;
+    text_append(out, "%zu probes: %zu ok, %zu failed (see probes.html)\n",
+                report->observed.probes->count, ok, report->observed.probes->count - ok);
 }
 
 static void append_unproved(const struct report *report, struct text *out)
 {
-    for (size_t i = 0; i < report->record_count; i++) {
-        const struct nemesis_record *record = &report->records[i];
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
         if (report_step_obstructs(report, record))
             plain_append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record),
                               record->step->line, record->step->text,
@@ -186,9 +192,9 @@ static void append_unproved(const struct report *report, struct text *out)
 /* One crash can fail several expectations. Their lines are the same after the heading. */
 static bool repeats_log(const struct report *report, size_t index)
 {
-    const char *lines = strchr(text_get(&report->results[index].log), '\n');
+    const char *lines = strchr(text_get(&report->verdicts.results[index].log), '\n');
     for (size_t i = 0; lines && i < index; i++)
-        if (strstr(text_get(&report->results[i].log), lines))
+        if (strstr(text_get(&report->verdicts.results[i].log), lines))
             return true;
     return false;
 }
@@ -196,8 +202,8 @@ static bool repeats_log(const struct report *report, size_t index)
 static void append_harmless(const struct report *report, struct text *out)
 {
     size_t steps = 0, harmless = 0;
-    for (size_t i = 0; i < report->record_count; i++) {
-        const struct nemesis_record *record = &report->records[i];
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
         steps += record->proof != NEMESIS_NOT_NEEDED;
         harmless += record->proof == NEMESIS_UNPROVED && !report_step_obstructs(report, record);
     }
@@ -210,7 +216,7 @@ static void append_harmless(const struct report *report, struct text *out)
 static void append_membership(const struct report *report, struct text *out)
 {
     const struct experiment_cluster *cluster = &report->experiment->cluster;
-    const struct periods *periods = report->periods;
+    const struct periods *periods = report->observed.periods;
     size_t changes = 0;
     if (!cluster->membership.is_described || !periods || periods->count == 0)
         return;
@@ -248,12 +254,12 @@ static void append_search(const struct report *report, enum report_outcome outco
         [REPORT_CANNOT_RUN] = "none fails, but this one could not be run",
         [REPORT_UNKNOWN] = "none fails, but this one is unknown",
     };
-    if (report->searched)
+    if (report->search.seeds)
         plain_append_line(out, "seeds:   %llu tried, starting at %llu: %s",
-                          (unsigned long long)report->searched,
-                          (unsigned long long)report->first_seed,
-                          report->search_result ? report->search_result : found[outcome]);
-    text_append(out, "%s", text_get(&report->search_summary));
+                          (unsigned long long)report->search.seeds,
+                          (unsigned long long)report->search.first_seed,
+                          report->search.result ? report->search.result : found[outcome]);
+    text_append(out, "%s", text_get(&report->search.summary));
 }
 
 static void append_commands(const struct report *report, struct text *out)
@@ -261,7 +267,7 @@ static void append_commands(const struct report *report, struct text *out)
     struct text again = {0}, real = {0};
     report_append_command(report, &again);
     plain_append_line(out, "again:   %s", text_get(&again));
-    if (report->simulated) {
+    if (report->options.simulated) {
         report_append_real_command(report, &real);
         plain_append_line(out, "real:    %s  # without simulation", text_get(&real));
     }
@@ -277,25 +283,27 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_probe_counts(report, out);
     append_harmless(report, out);
     append_membership(report, out);
-    for (size_t i = 0; report->results && i < report->experiment->expectation_count; i++) {
-        const struct check_result *result = &report->results[i];
+    for (size_t i = 0; report->verdicts.results && i < report->experiment->expectation_count; i++) {
+        const struct check_result *result = &report->verdicts.results[i];
         plain_append_line(out, "%s  %s: %s", marks[result->verdict],
                           report->experiment->expectations[i].text, result->summary);
         if (!repeats_log(report, i))
             plain_append(out, text_get(&result->log), result->log.length, PLAIN_LINES);
     }
-    if (report->explanation.length) {
+    if (report->verdicts.explanation.length) {
         text_append(out, "\n");
-        plain_append(out, text_get(&report->explanation), report->explanation.length, PLAIN_LINES);
+        plain_append(out, text_get(&report->verdicts.explanation),
+                     report->verdicts.explanation.length, PLAIN_LINES);
         text_append(out, "\n");
     }
     append_unproved(report, out);
-    if (report->run_error[0])
-        plain_append_line(out, "CANNOT RUN  %s", report->run_error);
+    if (report->verdicts.run_error[0])
+        plain_append_line(out, "CANNOT RUN  %s", report->verdicts.run_error);
     if (outcome != REPORT_PASS)
-        plain_append(out, text_get(&report->clients), report->clients.length, PLAIN_LINES);
+        plain_append(out, text_get(&report->observed.clients), report->observed.clients.length,
+                     PLAIN_LINES);
     plain_append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
-                      (unsigned long long)report->seed);
+                      (unsigned long long)report->options.seed);
     append_search(report, outcome, out);
     if (report->directory)
         plain_append_line(out, "files:   %s", report->directory);
@@ -309,7 +317,9 @@ void report_append_verdict(const struct report *report, struct text *out)
 
 static uint64_t milliseconds(const struct report *report)
 {
-    return report->end_ns > report->start_ns ? (report->end_ns - report->start_ns) / NS_PER_MS : 0;
+    return report->observed.end_ns > report->observed.start_ns
+               ? (report->observed.end_ns - report->observed.start_ns) / NS_PER_MS
+               : 0;
 }
 
 /* What comes of one run takes its time together: each case has its share, and their sum is all. */
@@ -357,14 +367,14 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
 {
     const struct report *report = cases->report;
     const char *name = report->experiment->expectations[at].text;
-    if (!report->results) {
-        append_case(cases, name, CHECK_UNKNOWN, report->run_error, again);
+    if (!report->verdicts.results) {
+        append_case(cases, name, CHECK_UNKNOWN, report->verdicts.run_error, again);
         return;
     }
-    const struct check_result *result = &report->results[at];
+    const struct check_result *result = &report->verdicts.results[at];
     struct text body = {0};
     text_append(&body, "%s%s%s%s", text_get(&result->log),
-                result->explained ? text_get(&report->explanation) : "",
+                result->explained ? text_get(&report->verdicts.explanation) : "",
                 result->explained ? "\n" : "", again);
     append_case(cases, name, result->verdict, result->summary, text_get(&body));
     text_free(&body);
@@ -374,13 +384,13 @@ static void append_expectation(struct cases *cases, size_t at, const char *again
 static void append_other_causes(struct cases *cases)
 {
     const struct report *report = cases->report;
-    const json_t *causes = json_object_get(report->search_details, "causes");
+    const json_t *causes = json_object_get(report->search.details, "causes");
     for (size_t i = 0; report_decide(report) != REPORT_PASS && i < json_array_size(causes); i++) {
         const char *verdict, *cause, *summary;
         json_int_t seed;
         if (json_unpack(json_array_get(causes, i), "{s:s, s:s, s:s, s:[I]}", "verdict", &verdict,
                         "cause", &cause, "summary", &summary, "seeds", &seed) < 0 ||
-            (uint64_t)seed == report->seed)
+            (uint64_t)seed == report->options.seed)
             continue;
         struct text name = {0};
         text_append(&name, "seed %lld: %s", seed, cause);
@@ -397,7 +407,8 @@ static struct cases append_cases(const struct report *report, struct text *out)
     text_append(&again, "again: ");
     report_append_command(report, &again);
     append_unproved(report, &unproved);
-    bool stopped = report->run_error[0] && report->results; /* or each case has it */
+    bool stopped =
+        report->verdicts.run_error[0] && report->verdicts.results; /* or each case has it */
     size_t count = report->experiment->expectation_count;
     struct cases cases = {
         .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};
@@ -407,7 +418,7 @@ static struct cases append_cases(const struct report *report, struct text *out)
         append_case(&cases, "every fault took effect", CHECK_UNKNOWN, "a fault had no effect",
                     text_get(&unproved));
     if (stopped)
-        append_case(&cases, "the run got through", CHECK_UNKNOWN, report->run_error,
+        append_case(&cases, "the run got through", CHECK_UNKNOWN, report->verdicts.run_error,
                     text_get(&again));
     append_other_causes(&cases);
     text_free(&unproved);
@@ -425,9 +436,9 @@ void report_append_junit(const struct report *report, struct text *out)
                 counts.written, counts.failures, counts.errors,
                 (double)milliseconds(report) / 1000);
     text_append(out, "%s", text_get(&cases));
-    if (report->search_summary.length) {
+    if (report->search.summary.length) {
         text_append(out, "  <system-out>");
-        html_append_text(out, text_get(&report->search_summary));
+        html_append_text(out, text_get(&report->search.summary));
         text_append(out, "</system-out>\n");
     }
     text_append(out, "</testsuite>\n");

@@ -11,8 +11,7 @@
 #include "chaos/check/check.h"
 #include "chaos/driver/threads.h"
 #include "chaos/history/history.h"
-#include "chaos/nemesis/periods.h"
-#include "chaos/nemesis/record.h"
+#include "chaos/nemesis/observations.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
@@ -29,55 +28,49 @@ const char *report_outcome_name(enum report_outcome outcome); /* "pass", ... "ca
 
 enum { REPORT_FILE_MAX = 1 << 30 };
 
-struct report { /* all borrowed but what report_free says */
-    const struct experiment *experiment;
-    const char *file;      /* of the experiment, as given */
-    const char *directory; /* as it is printed; NULL if the run writes no files */
-    int directory_fd;      /* The files are created beneath it. */
-    bool has_html;         /* The verdict names report.html only if this is set. */
+/* The options from which the command that repeats the run is made. The strings are borrowed. */
+struct report_options {
+    const char *file;
+    uint64_t seed;
     bool simulated;
-    uint64_t first_seed, searched; /* of a search; `searched` is 0 for a single seed */
-    const char *search_result;  /* the end of the line "seeds:"; NULL derives it from the outcome */
-    struct text search_summary; /* further lines about the search; owned */
-    json_t *search_details;     /* further fields of "searched"; NULL without a search; owned */
-    bool network_given;         /* on the command line, not by the file */
+    bool network_given; /* The command line has overridden the file's network. */
     char *const *extra_arguments;
     size_t extra_count;
-    uint64_t seed;
-    int64_t started_wall_ns;
-    uint64_t start_ns, end_ns; /* of the workload; 0: it did not come to that */
-    json_t *severd_status;     /* may be NULL; owned */
-    const struct nemesis_record *records;
-    size_t record_count;
-    const struct nemesis_exit *exits;
-    size_t exit_count;
-    const struct periods *periods;    /* NULL when the run did not get through */
-    const struct nemesis_log *logs;   /* per node; NULL: nobody looked */
-    const struct text *log_texts;     /* per node, in a simulated run; NULL: the logs are files */
-    struct report_role_change *roles; /* owned */
-    size_t role_count;
-    const struct history *history;
-    /* These are the probes, with their names as keys. Without a workload of Sever's clients, this
-     * is the same as `history`. It is NULL without probes. */
-    const struct history *probes;
-    const struct check_command *command;       /* NULL unless the workload's command has ended */
-    const struct check_audit *audit;           /* NULL unless the run is complete */
-    const struct check_invariants *invariants; /* NULL unless the run is simulated */
-    struct check_result *results; /* per expectation, owned; NULL until they are checked */
+};
+
+/* The conclusions that were drawn from the observations. */
+struct report_verdicts {
+    struct check_result *results; /* Each expectation has one. This is NULL before the check. */
     size_t result_count;
-    struct text explanation; /* of a failure, by a checker that explains; owned */
-    size_t reason_at;        /* If it ends with a reason after a drawing, the reason begins here. */
-    struct text clients;     /* what programs that are no clients of ours said last; owned */
-    struct text warnings;    /* one per line; they don't change the verdict; owned */
-    /* This owned text says why the power losses may not have reached the data. An expectation about
-     * data then passes with a warning, or is unknown if `data_is_elsewhere`. */
-    struct text power_doubt;
-    bool data_is_elsewhere;
-    /* Per node: its log has lost its middle, and only so many bytes kept their offsets; 0: all. */
-    uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
-    bool test_is_broken;          /* A client, a probe or the command does not work. */
-    char run_error[1024];         /* why the run could not be done; "" when it could */
-    char run_error_summary[1024]; /* This is the run error without its details, if it has any. */
+    struct text explanation; /* It explains the first failure that has a counterexample. */
+    size_t reason_at;        /* The explanation's closing reason begins here, unless this is 0. */
+    struct text warnings;    /* Each is one line. They do not change the verdict. */
+    bool test_is_broken;     /* A client, a probe or the command does not work. */
+    char run_error[1024];    /* It says why the run could not be done, or is empty. */
+    char run_error_summary[1024]; /* If the run error has details, this is the part before them. */
+};
+void report_verdicts_free(struct report_verdicts *verdicts);
+
+/* The search for which this run stands. It is zeroed for a single run. */
+struct report_search {
+    uint64_t first_seed, seeds;
+    const char *result;  /* It ends the line "seeds:". If it is NULL, the outcome decides. */
+    struct text summary; /* These lines follow. */
+    json_t *details;     /* These are further fields of "searched". */
+};
+
+/* A report owns its verdicts, its JSON values, each struct text that it contains, and the observed
+ * roles. It borrows everything else. */
+struct report {
+    const struct experiment *experiment;
+    struct report_options options;
+    struct observations observed;
+    struct report_verdicts verdicts;
+    struct report_search search;
+    json_t *severd_status; /* It may be NULL. */
+    const char *directory; /* This name is printed. It is NULL if the run writes no files. */
+    int directory_fd;      /* The files are created beneath it. */
+    bool has_html;         /* The verdict names report.html only if this is set. */
 };
 void report_free(struct report *report);
 

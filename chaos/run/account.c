@@ -82,8 +82,8 @@ static int omit_invariants(struct account *account, struct error *error)
             return error_set_at(error, -EOPNOTSUPP, place,
                                 "only sever sim can check invariants: use it, or write 'invariants "
                                 "hold in simulation' beside an expectation for real nodes");
-        if (!account->report.warnings.length)
-            text_append(&account->report.warnings,
+        if (!account->report.verdicts.warnings.length)
+            text_append(&account->report.verdicts.warnings,
                         "'%s' is not checked, because these nodes are real\n", here->text);
         free(here->text);
         memmove(here, here + 1, (--experiment->expectation_count - i) * sizeof(*here));
@@ -254,15 +254,15 @@ void account_begin(struct account *account)
         warn_of_large_reads(account);
     struct report *report = &account->report;
     report->experiment = &account->experiment;
-    report->file = account->options.file;
+    report->options.file = account->options.file;
     report->directory = account->directory;
     report->directory_fd = account->folder;
-    report->simulated = account->options.simulated;
-    report->network_given = account->options.has_network;
-    report->extra_arguments = account->options.extra;
-    report->extra_count = account->options.extra_count;
-    report->seed = account->experiment.seed;
-    report->started_wall_ns = wall_now_ns();
+    report->options.simulated = account->options.simulated;
+    report->options.network_given = account->options.has_network;
+    report->options.extra_arguments = account->options.extra;
+    report->options.extra_count = account->options.extra_count;
+    report->options.seed = account->experiment.seed;
+    report->observed.started_wall_ns = wall_now_ns();
     if (account->directory)
         reserve_space(account);
 }
@@ -273,7 +273,7 @@ static void print_checking(void *context, double seconds)
 {
     struct account *account = context;
     uint64_t now_ns = account->options.simulated
-                          ? account->report.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
+                          ? account->report.observed.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
     event_log_say(&account->event_log, now_ns, EVENT_LOG_PLAIN,
                   "still checking the history after %.0f s", seconds);
@@ -285,14 +285,14 @@ static void write_before_judging(struct account *account)
     static const char unfinished[] = "interrupted while checking";
     struct report *report = &account->report;
     struct error error = {0};
-    bool through = !report->run_error[0];
+    bool through = !report->verdicts.run_error[0];
     if (through)
-        snprintf(report->run_error, sizeof(report->run_error), "%s", unfinished);
+        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s", unfinished);
     int small = report_write_files(report, text_get(&account->event_log.told), NULL);
     int history = report_write_history(report, &error);
     history = history < 0 ? history : replay_file_write(account, &error);
     if (through)
-        report->run_error[0] = '\0';
+        report->verdicts.run_error[0] = '\0';
     if (history < 0) {
         command_print_error(&error);
         report_set_run_error(&account->report, &error);
@@ -374,7 +374,7 @@ uint64_t account_show_progress(const struct account *account, const char *line, 
 /* They are part of the event log. --quiet omits that, so it gets them on standard error. */
 static void print_warnings(struct account *account)
 {
-    const char *line = text_get(&account->report.warnings);
+    const char *line = text_get(&account->report.verdicts.warnings);
     for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
         int length = (int)(end - line);
         event_log_say(&account->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
@@ -389,12 +389,12 @@ enum report_outcome account_close(struct account *account)
     struct report *report = &account->report;
     bool written = account->directory != NULL;
     print_warnings(account);
-    if (report->history)
+    if (report->observed.history)
         check_clients(report);
-    if (report->history && written)
+    if (report->observed.history && written)
         write_before_judging(account);
     signals_catch(account->defers_signals);
-    if (report->history)
+    if (report->observed.history)
         check_report(report, print_checking, account);
     account->is_checked = true;
     if (written)
@@ -419,17 +419,18 @@ int account_close_without_memory(void *context)
 {
     struct account *account = context;
     struct report report = account->report;
-    report.history = report.probes = NULL;
-    report.periods = NULL;
-    report.logs = NULL;
-    report.record_count = report.role_count = report.exit_count = 0;
+    report.observed.history = report.observed.probes = NULL;
+    report.observed.periods = NULL;
+    report.observed.logs = NULL;
+    report.observed.record_count = report.observed.role_count = report.observed.exit_count = 0;
     report.has_html = false;
     if (!account->is_checked) {
-        report.results = NULL;
-        report.result_count = 0;
-        report.explanation = (struct text){0};
+        report.verdicts.results = NULL;
+        report.verdicts.result_count = 0;
+        report.verdicts.explanation = (struct text){0};
     }
-    snprintf(report.run_error, sizeof(report.run_error), "%s", OUT_OF_MEMORY_MESSAGE);
+    snprintf(report.verdicts.run_error, sizeof(report.verdicts.run_error), "%s",
+             OUT_OF_MEMORY_MESSAGE);
     account_show_progress(account, NULL, 0);
     if (account->directory &&
         !(account->has_verdict_files && report_decide(&report) == REPORT_FAIL)) {
@@ -457,7 +458,7 @@ void account_refuse(const struct account *account, const struct error *error)
 void account_free(struct account *account)
 {
     release_space(account);
-    text_free(&account->report.warnings);
+    text_free(&account->report.verdicts.warnings);
     report_free(&account->report);
     event_log_free(&account->event_log);
     experiment_free(&account->experiment);

@@ -13,15 +13,11 @@
 bool hold_has_failed(const struct report *report)
 {
     struct report trial = *report;
-    trial.explanation = trial.warnings = (struct text){0};
+    trial.verdicts.explanation = trial.verdicts.warnings = (struct text){0};
     check_clients(&trial);
     check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
-    for (size_t i = 0; i < trial.result_count; i++)
-        check_result_free(&trial.results[i]);
-    free(trial.results);
-    text_free(&trial.explanation);
-    text_free(&trial.warnings);
+    report_verdicts_free(&trial.verdicts);
     return failed;
 }
 

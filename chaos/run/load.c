@@ -199,7 +199,7 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         struct history_operation operation = own->operations[i];
         succeeded |= operation.outcome == HISTORY_OK;
         failed = failed ? failed : &own->operations[i];
-        if (operation.invoke_ns < report->start_ns)
+        if (operation.invoke_ns < report->observed.start_ns)
             continue;
         operation.client += (uint32_t)(index * load->experiment->cluster.node_count);
         operation.process = (uint32_t)(operation.process * load->experiment->probe_count + index);
@@ -247,19 +247,19 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         struct history own = {0};
         workload_stop(load->probes[i], abandon, &own);
         load->probes[i] = NULL;
-        struct report bare = {.start_ns = report->start_ns};
+        struct report bare = {.observed.start_ns = report->observed.start_ns};
         collect_probe(load, i, &own, abandon ? &bare : report);
         history_free(&own);
     }
     history_sort(&load->probe_history);
     if (!abandon && probes_need_traffic(experiment))
         check_probes_reach_nodes(load, report);
-    report->history =
+    report->observed.history =
         workload_has_clients(&experiment->workload) ? &load->history : &load->probe_history;
-    report->probes = experiment->probe_count ? &load->probe_history : NULL;
+    report->observed.probes = experiment->probe_count ? &load->probe_history : NULL;
     if (load->broken_command.code)
         report_set_broken_test(report, &load->broken_command);
-    report->command = load->command.ending[0] ? &load->command : NULL;
+    report->observed.command = load->command.ending[0] ? &load->command : NULL;
 }
 
 void load_free(struct load *load)

@@ -57,9 +57,9 @@ static struct log read_log(const struct report *report, size_t node, const char 
     struct log log = {0};
     text_append(&log.name, "%s/%s%slog", report->experiment->cluster.nodes[node],
                 process ? process : "", process ? "." : "");
-    if (report->log_texts)
-        text_append_bytes(&log.content, text_get(&report->log_texts[node]),
-                          report->log_texts[node].length);
+    if (report->observed.log_texts)
+        text_append_bytes(&log.content, text_get(&report->observed.log_texts[node]),
+                          report->observed.log_texts[node].length);
     else
         read_file(report, &log);
     replace_nul_bytes(&log);
@@ -79,8 +79,9 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
     struct log log = read_log(report, node, NULL);
     size_t end = log.content.length;
     /* The length of a real log is noted only once in each tick. */
-    uint64_t until_ns = at_ns + (report->simulated ? 0 : NEMESIS_TICK_NS);
-    const struct nemesis_log *marks = report->logs && !log.gap.length ? &report->logs[node] : NULL;
+    uint64_t until_ns = at_ns + (report->options.simulated ? 0 : NEMESIS_TICK_NS);
+    const struct nemesis_log *marks =
+        report->observed.logs && !log.gap.length ? &report->observed.logs[node] : NULL;
     for (size_t i = marks ? marks->count : 0; i > 1 && marks->marks[i - 1].at_ns > until_ns; i--)
         if (marks->marks[i - 2].length < end)
             end = (size_t)marks->marks[i - 2].length;

@@ -75,13 +75,14 @@ static void evaluate_probe(const struct report *report, size_t probe,
 {
     const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
     struct history own = {0};
-    size_t *indexes = select_probe(report->probes, workload->probe, &own);
+    size_t *indexes = select_probe(report->observed.probes, workload->probe, &own);
     timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
     const struct check_run run = {workload, &own, &timeline};
-    check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
-                   settings, finding);
-    doubt_skipped(report->probes, probe, &own, expectation, &run, finding);
-    if (report->probes != report->history)
+    check_evaluate(expectation, &run,
+                   report->observed.periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
+                   finding);
+    doubt_skipped(report->observed.probes, probe, &own, expectation, &run, finding);
+    if (report->observed.probes != report->observed.history)
         finding->evidence_count = 0;
     for (size_t i = 0; i < finding->evidence_count; i++)
         finding->evidence[i] = indexes[finding->evidence[i]];
@@ -106,7 +107,7 @@ void probes_evaluate(const struct report *report, const struct experiment_expect
     struct text summary = {0};
     *finding = (struct check_result){0};
     check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
-    for (size_t i = 0; report->probes && i < report->experiment->probe_count; i++) {
+    for (size_t i = 0; report->observed.probes && i < report->experiment->probe_count; i++) {
         struct check_result next;
         if (!applies(report->experiment, i, expectation))
             continue;

@@ -15,7 +15,7 @@ int replay_file_write(const struct account *account, struct error *error)
                                       experiment_network_name(replay.cluster.network)};
     char *files = NULL, *programs = realpath(".", NULL);
     struct text text = {0};
-    replay.seed = report->seed;
+    replay.seed = report->options.seed;
     if (account->options.pod) {
         free(programs);
         replay.file_directory = files = memory_copy_text(account->options.pod->file_directory);
@@ -26,11 +26,12 @@ int replay_file_write(const struct account *account, struct error *error)
         replay.file_directory = files ? files : programs;
         replay.program_directory = programs;
     }
-    replay_timeline(report->records, report->record_count, report->start_ns, report->simulated,
-                    &replay);
+    replay_timeline(report->observed.records, report->observed.record_count,
+                    report->observed.start_ns, report->options.simulated, &replay);
     text_append(&text, "# These are the steps of one run, as they happened.\n%s",
-                report->extra_count ? "# To repeat it, give the same arguments after --.\n" : "");
-    bool edits = report->network_given && replay.cluster.network != EXPERIMENT_ADOPT;
+                report->options.extra_count ? "# To repeat it, give the same arguments after --.\n"
+                                            : "");
+    bool edits = report->options.network_given && replay.cluster.network != EXPERIMENT_ADOPT;
     int code =
         experiment_write(account->text, account->length, &replay, &network, edits, &text, error);
     if (code == 0)

@@ -69,7 +69,7 @@ static void on_role(void *context, const struct observer_change *change)
     snprintf(entry.term, sizeof(entry.term), "%s", change->now.term);
     snprintf(entry.leader, sizeof(entry.leader), "%s", change->now.leader);
     pthread_mutex_lock(&run->roles_lock);
-    ARRAY_APPEND(report->roles, report->role_count, entry);
+    ARRAY_APPEND(report->observed.roles, report->observed.role_count, entry);
     pthread_mutex_unlock(&run->roles_lock);
     print_role(&run->printer, change->before.role, &entry);
 }
@@ -303,7 +303,7 @@ static int bring_up(struct run *run, struct error *error)
         code = prepare_load(run, deadline_ns, error);
     if (code == 0)
         code = choose_kinds(run, error);
-    cluster_warn_of_shared_files(run->cluster, &run->account.report.warnings);
+    cluster_warn_of_shared_files(run->cluster, &run->account.report.verdicts.warnings);
     if (code == 0)
         event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                       "ready after %.2f s: every node responds%s%s",
@@ -345,8 +345,8 @@ static void doubt_power_losses(struct run *run)
             operation->return_ns < written_ns)
             written_ns = operation->return_ns;
     }
-    report->data_is_elsewhere =
-        cluster_doubt_power_losses(run->cluster, written_ns, &report->power_doubt);
+    report->observed.data_is_elsewhere =
+        cluster_doubt_power_losses(run->cluster, written_ns, &report->observed.power_doubt);
 }
 
 static int play(struct run *run, struct error *error)
@@ -354,15 +354,15 @@ static int play(struct run *run, struct error *error)
     const struct experiment *experiment = &run->account.experiment;
     struct report *report = &run->account.report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
-    int code = load_start(&run->load, &run->workload_setup, &report->start_ns, error);
+    int code = load_start(&run->load, &run->workload_setup, &report->observed.start_ns, error);
     if (code < 0)
         return code;
-    print_load(&run->printer, report->start_ns);
+    print_load(&run->printer, report->observed.start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
         .cluster = cluster_control_open(&run->control, run->cluster),
         .seed = experiment->seed,
-        .start_ns = report->start_ns,
+        .start_ns = report->observed.start_ns,
         .events = {.context = run,
                    .on_step = on_step,
                    .on_proof = on_proof,
@@ -374,42 +374,43 @@ static int play(struct run *run, struct error *error)
     run->nemesis = nemesis_create(&setup);
     code = load_play(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
-    report->end_ns = monotonic_now_ns();
+    report->observed.end_ns = monotonic_now_ns();
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0)
         code = load_audit(&run->load, &run->workload_setup, run->nemesis, error);
     if (code == 0) {
         print_audit(&run->printer, &run->load.audit, &run->load.history.final);
-        report->audit = &run->load.audit;
-        cluster_warn_of_shared_files(run->cluster, &report->warnings);
+        report->observed.audit = &run->load.audit;
+        cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
-        report->periods = nemesis_periods(run->nemesis);
+        report->observed.periods = nemesis_periods(run->nemesis);
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)
-        text_append(&report->warnings,
+        text_append(&report->verdicts.warnings,
                     "the machine was overloaded and stalled the run for %.2f s in total\n",
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
-    report->records = nemesis_records(run->nemesis, &report->record_count);
-    report->logs = run->control.logs;
+    report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
+    report->observed.logs = run->control.logs;
     stop_observing(run); /* It would record new roles while the nodes end one after the other. */
     if (run->account.options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);
-        report->exits = nemesis_exits(run->nemesis, &report->exit_count);
+        report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
         run->holds = hold_has_failed(report);
     }
     if (code == 0)
         code = run->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
-    report->exits = nemesis_exits(run->nemesis, &report->exit_count);
+    report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
     return code;
 }
 
 static void note_last_words(struct run *run)
 {
     struct report *report = &run->account.report;
-    cluster_warn_of_long_logs(run->cluster, &report->warnings, report->intact_log_bytes);
-    cluster_append_client_words(run->cluster, &report->clients);
+    cluster_warn_of_long_logs(run->cluster, &report->verdicts.warnings,
+                              report->observed.intact_log_bytes);
+    cluster_append_client_words(run->cluster, &report->observed.clients);
 }
 
 static void bring_down(struct run *run)

@@ -147,25 +147,25 @@ static void summarize(const struct search *search, enum report_outcome outcome)
 {
     const struct totals *totals = &search->totals;
     struct report *report = &search->account->report;
-    report->searched = totals->seeds;
-    report->search_details = totals_json(totals);
+    report->search.seeds = totals->seeds;
+    report->search.details = totals_json(totals);
     if (signals_count())
-        report->search_result = "the search was interrupted";
+        report->search.result = "the search was interrupted";
     else if (search->gave_up)
-        report->search_result = "none could be run, so the search stopped";
+        report->search.result = "none could be run, so the search stopped";
     else if (outcome == REPORT_PASS && totals->counts[REPORT_UNKNOWN])
-        report->search_result = "none fails, but some did not exercise every expectation";
-    totals_append_summary(totals, &report->search_summary);
+        report->search.result = "none fails, but some did not exercise every expectation";
+    totals_append_summary(totals, &report->search.summary);
     if (outcome == REPORT_PASS && !signals_count() && !totals->leader_changes &&
         report->experiment->nemesis.is_random && report->experiment->cluster.leader_line)
-        text_append(&report->search_summary, "note:    no fault replaced the leader; raise the "
+        text_append(&report->search.summary, "note:    no fault replaced the leader; raise the "
                                              "nemesis's 'interval' to the length of a failover\n");
     if (search->options->simulated)
         return;
     char *directory = plain_copy(search->account->directory, PLAIN_LINE);
-    json_object_set_new(report->search_details, "directory", json_string(directory));
+    json_object_set_new(report->search.details, "directory", json_string(directory));
     if (totals->counts[REPORT_PASS] < totals->seeds)
-        text_append(&report->search_summary,
+        text_append(&report->search.summary,
                     "kept:    %s/seed-N, for at most %d seeds of each cause\n", directory,
                     TOTALS_EXAMPLES);
     free(directory);
@@ -176,19 +176,20 @@ static void restore_report(struct report *report, const json_t *verdict,
                            enum report_outcome outcome)
 {
     const json_t *list = json_object_get(verdict, "expectations");
-    text_append(&report->explanation, "%s",
+    text_append(&report->verdicts.explanation, "%s",
                 string_of(json_object_get(verdict, "details"), "explanation"));
     if (*string_of(verdict, "obstacle") || outcome == REPORT_CANNOT_RUN)
-        snprintf(report->run_error, sizeof(report->run_error), "%s", run_result_obstacle(verdict));
+        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s",
+                 run_result_obstacle(verdict));
     size_t count = report->experiment->expectation_count;
     if (json_array_size(list) != count ||
         json_is_null(json_object_get(json_array_get(list, 0), "verdict")))
         return;
-    report->results = memory_allocate_zeroed(count, sizeof(*report->results));
-    report->result_count = count;
+    report->verdicts.results = memory_allocate_zeroed(count, sizeof(*report->verdicts.results));
+    report->verdicts.result_count = count;
     for (size_t i = 0; i < count; i++) {
         const json_t *item = json_array_get(list, i);
-        struct check_result *result = &report->results[i];
+        struct check_result *result = &report->verdicts.results[i];
         text_append(&result->log, "%s", string_of(item, "log"));
         result->explained = json_is_true(json_object_get(item, "explained"));
         check_result_set(result, check_cause_parse(string_of(item, "cause")), "%s",
@@ -218,16 +219,17 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
         struct text total = {0};
         if (search->options->search)
             text_append(&total, " of %" PRIu64, search->options->search);
-        snprintf(report->run_error, sizeof(report->run_error),
+        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error),
                  "interrupted after %" PRIu64 "%s seeds", search->totals.seeds, text_get(&total));
         text_free(&total);
-        report->seed = report->first_seed + search->totals.seeds; /* This one was cut short. */
+        report->options.seed =
+            report->search.first_seed + search->totals.seeds; /* This one was cut short. */
         verdict = NULL;
     } else {
         restore_report(report, verdict, outcome);
     }
-    report->start_ns = search->began_ns;
-    report->end_ns = monotonic_now_ns();
+    report->observed.start_ns = search->began_ns;
+    report->observed.end_ns = monotonic_now_ns();
     if (account->directory)
         write_junit(report);
     const char *files = json_string_value(json_object_get(verdict, "directory"));
@@ -236,7 +238,7 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
     json_t *printed = report_verdict_json(report);
     static const char *const restored[] = {"expectations", "operations", "operations_never_begun",
                                            "faults_without_effect", "warnings"};
-    for (size_t i = 0; report->results && i < sizeof(restored) / sizeof(restored[0]); i++)
+    for (size_t i = 0; report->verdicts.results && i < sizeof(restored) / sizeof(restored[0]); i++)
         if (json_object_get(verdict, restored[i]))
             json_object_set(printed, restored[i], json_object_get(verdict, restored[i]));
     account_print_verdict(account, printed);
@@ -288,9 +290,9 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
     account_show_progress(account, NULL, 0);
     enum report_outcome outcome;
     json_t *verdict = totals_choose(&search.totals, &outcome);
-    account->report.first_seed = experiment->seed;
+    account->report.search.first_seed = experiment->seed;
     if (verdict)
-        account->report.seed = number_of(verdict, "seed");
+        account->report.options.seed = number_of(verdict, "seed");
     summarize(&search, outcome);
     /* A verdict without details is that of a crash or a hang, which would happen again. */
     bool replays = simulate && !signals_count() && json_object_get(verdict, "details");

@@ -76,11 +76,11 @@ static int write_candidate(struct shrink *shrink, const struct experiment *candi
 static void append_command(const struct shrink *shrink, const char *file, struct text *out)
 {
     report_append_command(&(struct report){.experiment = shrink->best,
-                                           .file = file,
-                                           .seed = shrink->best->seed,
-                                           .simulated = shrink->minimizer.simulated,
-                                           .extra_arguments = shrink->run.options.extra,
-                                           .extra_count = shrink->run.options.extra_count},
+                                           .options.file = file,
+                                           .options.seed = shrink->best->seed,
+                                           .options.simulated = shrink->minimizer.simulated,
+                                           .options.extra_arguments = shrink->run.options.extra,
+                                           .options.extra_count = shrink->run.options.extra_count},
                           out);
 }
 
@@ -164,12 +164,12 @@ static json_t *simulate(struct shrink *shrink, const struct text *text)
 {
     struct experiment experiment;
     struct sim_result result = {0};
-    struct report report = {.file = "shrunk.yaml"};
+    struct report report = {.options.file = "shrunk.yaml"};
     struct sim_setup setup = {.experiment = &experiment,
                               .arguments = shrink->run.options.extra,
                               .argument_count = shrink->run.options.extra_count};
-    if (experiment_parse(text_get(text), text->length, report.file, &experiment, &shrink->error) <
-            0 ||
+    if (experiment_parse(text_get(text), text->length, report.options.file, &experiment,
+                         &shrink->error) < 0 ||
         sim_check(&setup, &shrink->error) < 0)
         return NULL;
     setup.seed = experiment.seed;

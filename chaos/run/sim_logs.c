@@ -55,10 +55,10 @@ int sim_logs_write(struct sim_logs *logs, struct report *report, struct error *e
     const struct experiment_cluster *cluster = &report->experiment->cluster;
     int code = 0;
     for (size_t i = 0; i < cluster->node_count && code == 0; i++) {
-        begin_at(&logs->marks[i], report->start_ns);
+        begin_at(&logs->marks[i], report->observed.start_ns);
         code = write_log(report, cluster->nodes[i], &logs->lines[i], error);
     }
-    report->logs = code == 0 ? logs->marks : NULL;
+    report->observed.logs = code == 0 ? logs->marks : NULL;
     return code;
 }
 

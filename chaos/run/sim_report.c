@@ -12,20 +12,10 @@ void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
     struct error error = {0};
     int code = sim_run(setup, result, &error);
     report->experiment = setup->experiment;
-    report->simulated = true;
-    report->seed = setup->seed;
-    report->start_ns = result->start_ns;
-    report->end_ns = result->end_ns;
-    report->history = result->start_ns ? &result->history : NULL;
-    report->periods = code == 0 || code == -ECHILD ? &result->periods : NULL;
-    report->invariants = &result->invariants;
-    report->audit = &result->audit;
-    report->records = result->records;
-    report->record_count = result->record_count;
-    report->exits = result->exits;
-    report->exit_count = result->exit_count;
-    report->roles = memory_copy(result->roles, result->role_count, sizeof(*result->roles));
-    report->role_count = result->role_count;
+    report->options.simulated = true;
+    report->options.seed = setup->seed;
+    sim_result_observe(result, code, &report->observed);
+    report->observed.roles = memory_copy(result->roles, result->role_count, sizeof(*result->roles));
     if (code < 0)
         report_set_run_error(report, &error);
 }
@@ -45,12 +35,12 @@ enum report_outcome sim_report_check(const struct sim_setup *setup, struct sim_r
         logging.context = &logs;
     }
     sim_report_play(&logging, result, report);
-    report->log_texts = logs.lines;
-    if (report->history) {
+    report->observed.log_texts = logs.lines;
+    if (report->observed.history) {
         check_clients(report);
         check_report(report, NULL, NULL);
     }
-    report->log_texts = NULL;
+    report->observed.log_texts = NULL;
     sim_logs_free(&logs);
     return report_decide(report);
 }

@@ -89,13 +89,13 @@ static enum report_outcome perform(struct sim *sim)
         return (enum report_outcome)searched;
     sim->began_ns = monotonic_now_ns();
     sim->progress_ns = sim->began_ns + ACCOUNT_PROGRESS_NS;
-    sim->setup.seed = account->report.seed;
+    sim->setup.seed = account->report.options.seed;
     sim->setup.watch = (struct sim_watch){.context = sim, .node = show_progress};
     sim->setup.log = log_line;
     sim->setup.context = &sim->logs;
     sim_report_play(&sim->setup, &sim->result, &account->report);
-    account->report.log_texts = sim->logs.lines;
-    account->report.logs = sim->logs.marks;
+    account->report.observed.log_texts = sim->logs.lines;
+    account->report.observed.logs = sim->logs.marks;
     account_show_progress(account, NULL, 0);
     print_events(sim, monotonic_now_ns() - sim->began_ns);
     if (account->directory && sim_logs_write(&sim->logs, &account->report, &error) < 0)

@@ -27,11 +27,12 @@ static json_int_t count_leader_changes(const struct report *report)
 {
     json_int_t changes = 0;
     size_t leader = SIZE_MAX;
-    for (size_t i = 0; i < report->role_count; i++) {
-        const struct report_role_change *change = &report->roles[i];
+    for (size_t i = 0; i < report->observed.role_count; i++) {
+        const struct report_role_change *change = &report->observed.roles[i];
         if (!verdict_is_leader(&report->experiment->cluster, change->role))
             continue;
-        changes += leader != SIZE_MAX && change->node != leader && change->at_ns > report->start_ns;
+        changes += leader != SIZE_MAX && change->node != leader &&
+                   change->at_ns > report->observed.start_ns;
         leader = change->node;
     }
     return changes;
@@ -49,12 +50,12 @@ static const char *kind_name(const struct experiment_step *step)
 json_t *totals_describe_run(const struct report *report)
 {
     json_t *verdict = report_verdict_json(report), *faults = json_object();
-    for (size_t i = 0; i < report->record_count; i++) {
-        const struct experiment_step *step = report->records[i].step;
-        if (report->records[i].done_ns && !step_ends_fault(step))
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct experiment_step *step = report->observed.records[i].step;
+        if (report->observed.records[i].done_ns && !step_ends_fault(step))
             increase(faults, kind_name(step), 1);
     }
-    char *explanation = plain_copy(text_get(&report->explanation), PLAIN_LINES);
+    char *explanation = plain_copy(text_get(&report->verdicts.explanation), PLAIN_LINES);
     json_object_set_new(verdict, "details",
                         json_pack("{s:o, s:I, s:s}", "faults", faults, "leader_changes",
                                   count_leader_changes(report), "explanation", explanation));

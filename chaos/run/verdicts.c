@@ -18,14 +18,15 @@
 void check_clients(struct report *report)
 {
     struct error error = {0};
-    if (report->history == report->probes)
+    if (report->observed.history == report->observed.probes)
         return;
     bool is_external = report->experiment->cluster.system == EXPERIMENT_CLIENT;
-    if (is_external && driver_check_client(report->history, &error) < 0)
+    if (is_external && driver_check_client(report->observed.history, &error) < 0)
         report_set_run_error(report, &error);
-    if ((!is_external && driver_check_commands(report->history, &error) < 0) ||
-        (report->periods && !report->simulated &&
-         broken_client_check(report->history, report->periods, is_external, &error) < 0))
+    if ((!is_external && driver_check_commands(report->observed.history, &error) < 0) ||
+        (report->observed.periods && !report->options.simulated &&
+         broken_client_check(report->observed.history, report->observed.periods, is_external,
+                             &error) < 0))
         report_set_broken_test(report, &error);
 }
 
@@ -33,10 +34,10 @@ void check_clients(struct report *report)
  * can't reach this cluster, and the run has not tested what it was asked to. */
 static void check_fault_kinds(struct report *report)
 {
-    struct nemesis_tally tally =
-        nemesis_count_kinds(&report->experiment->nemesis, report->records, report->record_count);
+    struct nemesis_tally tally = nemesis_count_kinds(
+        &report->experiment->nemesis, report->observed.records, report->observed.record_count);
     struct error error = {0};
-    if (!tally.missing || !report->periods)
+    if (!tally.missing || !report->observed.periods)
         return;
     enum nemesis_kind kind = 0;
     while (!(tally.missing >> kind & 1))
@@ -71,15 +72,16 @@ static bool has_read_a_value(const struct history *history)
 /* A failure before the first fault may be a mistake in the user's own client. */
 static void blame_client(struct report *report, const struct check_result *finding)
 {
-    uint64_t first_fault_ns = report->record_count ? report->records[0].began_ns : UINT64_MAX;
+    uint64_t first_fault_ns =
+        report->observed.record_count ? report->observed.records[0].began_ns : UINT64_MAX;
     if (finding->evidence_count == CHECK_EVIDENCE_MAX)
         return; /* Later operations may have been left out. */
     for (size_t i = 0; i < finding->evidence_count; i++)
-        if (report->history->operations[finding->evidence[i]].settled_ns >= first_fault_ns)
+        if (report->observed.history->operations[finding->evidence[i]].settled_ns >= first_fault_ns)
             return;
-    text_append(&report->explanation, "  This happened before any fault was injected.\n");
-    if (!has_read_a_value(report->history))
-        text_append(&report->explanation,
+    text_append(&report->verdicts.explanation, "  This happened before any fault was injected.\n");
+    if (!has_read_a_value(report->observed.history))
+        text_append(&report->verdicts.explanation,
                     "  No read returned a value: check that the client reads what it writes.\n");
 }
 
@@ -87,10 +89,12 @@ static void explain(struct report *report, bool linearizable, const struct check
 {
     bool strings = linearizable && report->experiment->workload.kind == EXPERIMENT_KV;
     if (linearizable && !strings)
-        text_append(&report->explanation, "  Each row shows a client, a node and an operation, "
-                                          "with a bar from request to response.\n");
-    report->reason_at = finding->reason_at ? report->explanation.length + finding->reason_at : 0;
-    text_append(&report->explanation, "%s%s", text_get(&finding->explanation),
+        text_append(&report->verdicts.explanation,
+                    "  Each row shows a client, a node and an operation, "
+                    "with a bar from request to response.\n");
+    report->verdicts.reason_at =
+        finding->reason_at ? report->verdicts.explanation.length + finding->reason_at : 0;
+    text_append(&report->verdicts.explanation, "%s%s", text_get(&finding->explanation),
                 strings ? "  Line numbers refer to history.jsonl.\n" : "");
     if (linearizable && report->experiment->cluster.system == EXPERIMENT_CLIENT)
         blame_client(report, finding);
@@ -99,27 +103,28 @@ static void explain(struct report *report, bool linearizable, const struct check
 /* An expectation that would notice lost data passes undeservedly if none could be lost. */
 static void doubt_passes(struct report *report)
 {
-    const char *doubt = text_get(&report->power_doubt);
+    const char *doubt = text_get(&report->observed.power_doubt);
     bool warns = false;
-    for (size_t i = 0; *doubt && i < report->result_count; i++) {
-        struct check_result *result = &report->results[i];
+    for (size_t i = 0; *doubt && i < report->verdicts.result_count; i++) {
+        struct check_result *result = &report->verdicts.results[i];
         if (expectation_type_of(report->experiment->expectations[i].kind)->concerns_data ==
             EXPECTATION_NO)
             continue;
-        if (report->data_is_elsewhere && result->cause <= CAUSE_DRAWN_FAULTS)
+        if (report->observed.data_is_elsewhere && result->cause <= CAUSE_DRAWN_FAULTS)
             check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", doubt);
         warns |= result->verdict == CHECK_PASS;
     }
     if (warns)
-        text_append(&report->warnings, "%s\n", doubt);
+        text_append(&report->verdicts.warnings, "%s\n", doubt);
 }
 
 static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
                      const struct check_settings *settings)
 {
     const struct experiment_expectation *expectation = &report->experiment->expectations[index];
-    const struct check_run run = {&report->experiment->workload, report->history, &timeline};
-    struct check_result *result = &report->results[index];
+    const struct check_run run = {&report->experiment->workload, report->observed.history,
+                                  &timeline};
+    struct check_result *result = &report->verdicts.results[index];
     struct check_log_search search = {0};
     if (expectation_type_of(expectation->kind)->input == INPUT_LOGS) {
         node_logs_search(report, expectation->pattern, &search);
@@ -128,22 +133,23 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     if (expectation->of_probes)
         probes_evaluate(report, expectation, &timeline, settings, result);
     else
-        check_evaluate(expectation, &run, report->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED,
-                       settings, result);
+        check_evaluate(expectation, &run,
+                       report->observed.periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
+                       result);
     if (search.matches)
         text_append(&result->log, "%s", text_get(&search.excerpt));
     /* A crash is the node's own, and may be the reason why nothing succeeded. */
-    if (report->test_is_broken && result->verdict == CHECK_FAIL &&
+    if (report->verdicts.test_is_broken && result->verdict == CHECK_FAIL &&
         expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
         check_result_set(result, CAUSE_BROKEN_TEST, "not counted, because the test is broken: %s",
                          result->summary);
-    if (result->explanation.length && report->explanation.length == 0)
+    if (result->explanation.length && report->verdicts.explanation.length == 0)
         explain(report, !expectation->model[0], result);
     if (result->log_place.at_ns && settings->width)
         node_logs_append_tail(report, result->log_place.node, result->log_place.at_ns,
                               &result->log);
-    if (expectation_type_of(expectation->kind)->input == INPUT_COMMAND && report->command &&
-        !report->command->succeeded)
+    if (expectation_type_of(expectation->kind)->input == INPUT_COMMAND &&
+        report->observed.command && !report->observed.command->succeeded)
         node_logs_append_command_tail(report, &result->log);
     log_search_free(&search);
 }
@@ -151,11 +157,11 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
 /* Garbage fails every expectation about values, so it needs a warning only if there is none. */
 static void warn_of_data(struct report *report)
 {
-    const struct history_operation *garbage = check_find_garbage(report->history);
-    if (report->audit && report->audit->warning[0])
-        text_append(&report->warnings, "%s\n", report->audit->warning);
+    const struct history_operation *garbage = check_find_garbage(report->observed.history);
+    if (report->observed.audit && report->observed.audit->warning[0])
+        text_append(&report->verdicts.warnings, "%s\n", report->observed.audit->warning);
     if (garbage && !expectation_any_examines(report->experiment, INPUT_VALUES))
-        text_append(&report->warnings, "%s returned something that no client wrote: %s\n",
+        text_append(&report->verdicts.warnings, "%s returned something that no client wrote: %s\n",
                     garbage->node, garbage->reason);
 }
 
@@ -163,32 +169,21 @@ static void check_expectations(void *argument, const struct check_settings *sett
 {
     struct report *report = argument;
     const struct experiment *experiment = report->experiment;
-    struct check_role *roles =
-        verdict_roles(&experiment->cluster, report->roles, report->role_count);
-    struct check_timeline timeline =
-        verdict_timeline(&experiment->cluster, report->periods, roles, report->role_count);
-    struct check_crash *crashes =
-        verdict_crashes(report->exits, report->exit_count, &timeline.crash_count);
-    timeline.crashes = crashes;
-    timeline.command = report->command;
-    timeline.invariants = report->invariants;
-    timeline.audit = report->audit;
-    timeline.start_ns = report->start_ns;
-    report->results =
-        memory_allocate_zeroed(experiment->expectation_count, sizeof(*report->results));
-    report->result_count = experiment->expectation_count;
+    struct verdict_input input = verdict_input_create(&experiment->cluster, &report->observed);
+    report->verdicts.results =
+        memory_allocate_zeroed(experiment->expectation_count, sizeof(*report->verdicts.results));
+    report->verdicts.result_count = experiment->expectation_count;
     for (size_t i = 0; i < experiment->expectation_count; i++)
-        evaluate(report, i, timeline, settings);
+        evaluate(report, i, input.timeline, settings);
     doubt_passes(report);
     warn_of_data(report);
-    free(crashes);
-    free(roles);
+    verdict_input_free(&input);
 }
 
 void check_report(struct report *report, command_progress_fn progress, void *context)
 {
     struct check_settings settings = {.width = progress ? command_width() : 0,
-                                      .origin_ns = report->start_ns};
+                                      .origin_ns = report->observed.start_ns};
     check_fault_kinds(report);
     command_run_checks(check_expectations, report, settings, 0, progress, context);
 }

@@ -3,7 +3,6 @@
  * The verdict at a moment is that of the history up to that moment, in which the outcome of every
  * pending operation is unknown. Only violations that nothing later can undo are checked this way.
  * Availability, recovery and the final read of a set stay open until the run ends. */
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,7 +22,7 @@ static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 2
 struct moment {
     const struct recording *recording;
     uint64_t at_ns;
-    bool over;
+    bool over, aborted;
     struct history history;  /* It owns its operations, and borrows the rest. */
     struct txn_history txns; /* It owns its transactions, and borrows the rest. */
     struct check_timeline timeline;
@@ -62,7 +61,6 @@ static void check_so_far(const struct moment *moment,
                          struct check_result *finding)
 {
     const struct recording *recording = moment->recording;
-    bool aborted = recording->run_error.code != 0 && recording->run_error.code != -ECHILD;
     struct check_timeline timeline = moment->timeline;
     struct check_period *past = NULL;
     const struct expectation_type *type = expectation_type_of(expectation->kind);
@@ -84,7 +82,7 @@ static void check_so_far(const struct moment *moment,
     const struct check_run run = {&recording->experiment->workload, &moment->history, &timeline};
     const struct check_settings settings = {limits, 80, .origin_ns = recording->result.start_ns};
     enum check_run_state state = moment->over ? CHECK_RUN_COMPLETE : CHECK_RUN_ONGOING;
-    if (aborted && (moment->over || type->survives_abort == EXPECTATION_NO))
+    if (moment->aborted && (moment->over || check_needs_periods(expectation)))
         state = CHECK_RUN_ABORTED;
     check_evaluate(expectation, &run, state, &settings, finding);
     log_search_free(&search);
@@ -116,21 +114,19 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
 {
     const struct experiment *experiment = recording->experiment;
     const struct sim_result *result = &recording->result;
-    struct check_role *roles =
-        verdict_roles(&experiment->cluster, result->roles, result->role_count);
+    struct observations observed = {0};
+    sim_result_observe(result, recording->run_error.code, &observed);
+    struct verdict_input input = verdict_input_create(&experiment->cluster, &observed);
     struct moment moment = {
         .recording = recording,
         .at_ns = at_ns,
         .over = at_ns >= recording->end_ns,
         .history = result->history,
-        .timeline =
-            verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count),
+        .timeline = input.timeline,
+        .aborted = !observed.periods,
     };
-    struct check_crash *crashes =
-        verdict_crashes(result->exits, result->exit_count, &moment.timeline.crash_count);
-    moment.timeline.crashes = crashes;
-    moment.timeline.invariants = &result->invariants;
-    moment.timeline.audit = moment.over ? &result->audit : NULL;
+    if (!moment.over)
+        moment.timeline.audit = NULL;
     forget_later(&moment, at_ns);
     sim_json_open(out, NULL, '[');
     for (size_t i = 0; i < experiment->expectation_count; i++)
@@ -138,6 +134,5 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
     sim_json_close(out, ']');
     free(moment.history.operations);
     free(moment.txns.txns);
-    free(crashes);
-    free(roles);
+    verdict_input_free(&input);
 }

@@ -7,6 +7,7 @@
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/history/history.h"
 #include "chaos/sim/world.h"
 
 #define RETRANSMISSION_NS (200 * NS_PER_MS)
@@ -134,7 +135,7 @@ static void on_dialled(void *object, uint64_t number)
 static void on_deadline(void *object)
 {
     struct sim_session *session = object;
-    fail(session, -ETIMEDOUT, session->sent ? "timed out" : "connect timed out");
+    fail(session, -ETIMEDOUT, session->sent ? HISTORY_TIMED_OUT : HISTORY_CONNECT_TIMED_OUT);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */

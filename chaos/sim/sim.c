@@ -248,6 +248,22 @@ int sim_run(const struct sim_setup *setup, struct sim_result *result, struct err
     return code;
 }
 
+void sim_result_observe(const struct sim_result *result, int code, struct observations *observed)
+{
+    observed->start_ns = result->start_ns;
+    observed->end_ns = result->end_ns;
+    observed->history = result->start_ns ? &result->history : NULL;
+    observed->periods = code == 0 || code == -ECHILD ? &result->periods : NULL;
+    observed->invariants = &result->invariants;
+    observed->audit = &result->audit;
+    observed->records = result->records;
+    observed->record_count = result->record_count;
+    observed->exits = result->exits;
+    observed->exit_count = result->exit_count;
+    observed->roles = result->roles;
+    observed->role_count = result->role_count;
+}
+
 void sim_result_free(struct sim_result *result)
 {
     nemesis_destroy(result->nemesis);

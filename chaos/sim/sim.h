@@ -11,6 +11,7 @@
 #include "chaos/check/invariants.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/nemesis/observations.h"
 #include "chaos/sim/network.h"
 #include "proxy/base/error.h"
 
@@ -68,6 +69,8 @@ void sim_add_default_faults(struct experiment *experiment);
 /* 0; -ECANCELED; another negative errno when a step could not be played, or the cluster did not get
  * ready: what is known by then is in *result. */
 int sim_run(const struct sim_setup *setup, struct sim_result *result, struct error *error);
+/* Lets *observed borrow what the result has. `code` is what sim_run has returned. */
+void sim_result_observe(const struct sim_result *result, int code, struct observations *observed);
 void sim_result_free(struct sim_result *result);
 
 #endif

@@ -16,10 +16,7 @@ static size_t significant_length(const char *reason)
  * records it as failed because it changed nothing. */
 static bool workload_timed_out(const struct history_operation *operation)
 {
-    static const char read[] = "timed out", connect[] = "connect timed out";
-    return operation->outcome == HISTORY_FAIL &&
-           (strncmp(operation->reason, read, strlen(read)) == 0 ||
-            strncmp(operation->reason, connect, strlen(connect)) == 0);
+    return operation->outcome == HISTORY_FAIL && history_is_timeout(operation->reason);
 }
 
 void workload_count(struct workload_counts *counts, const struct history_operation *operation)

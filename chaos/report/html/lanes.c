@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/history/history.h"
 #include "chaos/history/reads.h"
 #include "chaos/history/txn.h"
 #include "chaos/report/html/data.h"
@@ -83,7 +84,7 @@ void html_append_label(const struct html_report *html, const struct html_operati
         append_call(html->history, operation, &label);
     if (operation->found == HTML_FOUND_ACCOUNTS)
         text_append(&label, " (sum %.0f)", operation->total);
-    if (strcmp(operation->source->reason, "timed out") == 0) /* Nobody refused it. */
+    if (strcmp(operation->source->reason, HISTORY_TIMED_OUT) == 0) /* Nobody refused it. */
         text_append(&label, " (timed out)");
     else if (operation->outcome != HTML_OK)
         text_append(&label, " (%s%s%s)", html_outcome_names[operation->outcome],

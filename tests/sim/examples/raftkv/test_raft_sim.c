@@ -81,10 +81,10 @@ static void trace_packet(void *context, const struct sim_packet *packet, enum si
 static void check(const struct experiment *experiment, const struct sim_result *result,
                   struct outcome *outcome)
 {
-    struct check_timeline timeline =
-        verdict_timeline(&experiment->cluster, &result->periods, NULL, 0);
-    timeline.invariants = &result->invariants;
-    const struct check_run run = {&experiment->workload, &result->history, &timeline};
+    struct observations observed = {0};
+    sim_result_observe(result, 0, &observed);
+    struct verdict_input input = verdict_input_create(&experiment->cluster, &observed);
+    const struct check_run run = {&experiment->workload, &result->history, &input.timeline};
     for (size_t i = 0; i < experiment->expectation_count && !outcome->failure[0]; i++) {
         struct check_result finding;
         check_evaluate(&experiment->expectations[i], &run,
@@ -94,6 +94,7 @@ static void check(const struct experiment *experiment, const struct sim_result *
             snprintf(outcome->failure, sizeof(outcome->failure), "%s", finding.summary);
         check_result_free(&finding);
     }
+    verdict_input_free(&input);
 }
 
 /* `bug` is NULL for the correct server. */

@@ -40,14 +40,14 @@ static void fill(struct fixture *fixture, enum check_verdict first, enum check_v
                     {.verdict = second, .summary = "\"2\" s"}},
     };
     fixture->report = (struct report){.experiment = &fixture->experiment,
-                                      .file = "my file.yaml",
+                                      .options.file = "my file.yaml",
                                       .directory = "out",
-                                      .seed = 7,
-                                      .start_ns = 1000,
-                                      .end_ns = 2000001000,
-                                      .records = &fixture->record,
-                                      .record_count = 1,
-                                      .results = fixture->results};
+                                      .options.seed = 7,
+                                      .observed.start_ns = 1000,
+                                      .observed.end_ns = 2000001000,
+                                      .observed.records = &fixture->record,
+                                      .observed.record_count = 1,
+                                      .verdicts.results = fixture->results};
 }
 
 static enum report_outcome decide(enum check_verdict first, enum check_verdict second,
@@ -55,7 +55,8 @@ static enum report_outcome decide(enum check_verdict first, enum check_verdict s
 {
     struct fixture fixture;
     fill(&fixture, first, second, proof);
-    strncpy(fixture.report.run_error, run_error, sizeof(fixture.report.run_error) - 1);
+    strncpy(fixture.report.verdicts.run_error, run_error,
+            sizeof(fixture.report.verdicts.run_error) - 1);
     return report_decide(&fixture.report);
 }
 
@@ -80,7 +81,7 @@ static void a_run_that_was_not_judged_never_passes(void **state)
     (void)state;
     struct fixture fixture;
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    fixture.report.results = NULL;
+    fixture.report.verdicts.results = NULL;
     assert_int_equal(report_decide(&fixture.report), REPORT_CANNOT_RUN);
 }
 
@@ -90,7 +91,7 @@ static void junit_has_one_case_per_expectation(void **state)
     struct fixture fixture;
     struct text xml = {0};
     fill(&fixture, CHECK_FAIL, CHECK_UNKNOWN, NEMESIS_PROVED);
-    text_append(&fixture.report.explanation, "read <3> & died");
+    text_append(&fixture.report.verdicts.explanation, "read <3> & died");
     fixture.results[0].explained = true;
     report_append_junit(&fixture.report, &xml);
     assert_non_null(
@@ -105,7 +106,7 @@ static void junit_has_one_case_per_expectation(void **state)
     assert_non_null(strstr(text_get(&xml), "sever run 'my file.yaml' --seed 7"));
     assert_null(strstr(text_get(&xml), "every fault took effect"));
     text_free(&xml);
-    text_free(&fixture.report.explanation);
+    text_free(&fixture.report.verdicts.explanation);
 }
 
 static void junit_tells_faults_without_effect_and_obstacles(void **state)
@@ -120,16 +121,18 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     assert_null(strstr(text_get(&xml), "the run got through"));
     text_clear(&xml);
     fixture.record.proof = NEMESIS_PROVED; /* a dead node is no fault without effect */
-    strncpy(fixture.report.run_error, "n1 ended", sizeof(fixture.report.run_error) - 1);
+    strncpy(fixture.report.verdicts.run_error, "n1 ended",
+            sizeof(fixture.report.verdicts.run_error) - 1);
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"3\" failures=\"0\" errors=\"1\""));
     assert_non_null(strstr(text_get(&xml), "name=\"the run got through\""));
     assert_non_null(strstr(text_get(&xml), "<error message=\"n1 ended\">n1 ended\nagain: "));
     assert_null(strstr(text_get(&xml), "every fault took effect"));
     text_clear(&xml);
-    fixture.report.results = NULL;
+    fixture.report.verdicts.results = NULL;
     fixture.record.proof = NEMESIS_PENDING;
-    strncpy(fixture.report.run_error, "no severd", sizeof(fixture.report.run_error) - 1);
+    strncpy(fixture.report.verdicts.run_error, "no severd",
+            sizeof(fixture.report.verdicts.run_error) - 1);
     report_append_junit(&fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"2\" failures=\"0\" errors=\"2\""));
     assert_non_null(strstr(text_get(&xml), "<error message=\"no severd\">no severd\nagain: "));
@@ -153,8 +156,8 @@ static void the_verdict_names_the_step_and_how_to_run_again(void **state)
     struct text text = {0};
     char *extra[] = {(char[]){"--bug"}, (char[]){"it's"}};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_UNPROVED);
-    fixture.report.extra_arguments = extra;
-    fixture.report.extra_count = 2;
+    fixture.report.options.extra_arguments = extra;
+    fixture.report.options.extra_count = 2;
     report_append_verdict(&fixture.report, &text);
     assert_non_null(strstr(text_get(&text), "NO EFFECT  line 12, split: leader / rest"));
     assert_non_null(strstr(text_get(&text), "verdict: cannot run (seed 7)"));
@@ -174,10 +177,10 @@ static void a_simulated_run_says_how_to_run_it_for_real(void **state)
     struct fixture fixture;
     struct text text = {0};
     fill(&fixture, CHECK_FAIL, CHECK_PASS, NEMESIS_PROVED);
-    fixture.report.simulated = true;
+    fixture.report.options.simulated = true;
     fixture.report.directory = NULL;
-    fixture.report.first_seed = 3;
-    fixture.report.searched = 5;
+    fixture.report.search.first_seed = 3;
+    fixture.report.search.seeds = 5;
     report_append_verdict(&fixture.report, &text);
     const char *end = strstr(text_get(&text), "verdict:");
     assert_non_null(end);
@@ -200,8 +203,8 @@ static void the_journal_is_json_whatever_it_holds(void **state)
     fill(&fixture, CHECK_PASS, CHECK_FAIL, NEMESIS_PROVED);
     fixture.record.description = (char[]){"split n1 / n2\xff"};
     fixture.record.began_ns = 1500;
-    fixture.report.roles = &role;
-    fixture.report.role_count = 1;
+    fixture.report.observed.roles = &role;
+    fixture.report.observed.role_count = 1;
     json_t *journal = report_journal_json(&fixture.report);
     json_t *first = json_array_get(json_object_get(journal, "timeline"), 0);
     assert_string_equal(json_string_value(json_object_get(first, "became")), "split n1 / n2\\xff");
@@ -228,8 +231,8 @@ static void logs_and_cuts_have_times_of_the_run(void **state)
     struct periods_cuts cuts = {.at_ns = 3000, .cut = (bool[3 * 3]){[0 * 3 + 2] = true}};
     struct periods periods = {.cuts = &cuts, .cut_count = 1};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    fixture.report.logs = logs;
-    fixture.report.periods = &periods;
+    fixture.report.observed.logs = logs;
+    fixture.report.observed.periods = &periods;
     json_t *lengths = report_logs_json(&fixture.report);
     json_t *journal = report_journal_json(&fixture.report);
     char *text = json_dumps(lengths, JSON_COMPACT);
@@ -283,8 +286,8 @@ static void what_others_say_stays_in_its_line(void **state)
     struct fixture fixture;
     struct text out = {0};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    strncpy(fixture.report.run_error, said, sizeof(fixture.report.run_error) - 1);
-    text_append(&fixture.report.explanation, "n1 read \033[31m5\n");
+    strncpy(fixture.report.verdicts.run_error, said, sizeof(fixture.report.verdicts.run_error) - 1);
+    text_append(&fixture.report.verdicts.explanation, "n1 read \033[31m5\n");
     report_append_verdict(&fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));
     assert_null(strstr(text_get(&out), "\nverdict: pass"));
@@ -292,7 +295,7 @@ static void what_others_say_stays_in_its_line(void **state)
     text_clear(&out);
     report_append_junit(&fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));
-    text_free(&fixture.report.explanation);
+    text_free(&fixture.report.verdicts.explanation);
     text_free(&out);
 }
 

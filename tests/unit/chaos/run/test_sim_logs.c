@@ -26,7 +26,7 @@ static void each_line_has_its_time_from_the_load_on(void **state)
     char path[] = "/tmp/sever-sim-logs-XXXXXX", content[64] = "";
     struct sim_logs logs = {0};
     struct experiment experiment = {.cluster = {.nodes = names, .node_count = 2}};
-    struct report report = {.experiment = &experiment, .directory = path, .start_ns = 100};
+    struct report report = {.experiment = &experiment, .directory = path, .observed.start_ns = 100};
     struct error error = {0};
     assert_true(files_begin(path));
     report.directory_fd = open(path, O_RDONLY | O_DIRECTORY);
@@ -35,8 +35,8 @@ static void each_line_has_its_time_from_the_load_on(void **state)
     sim_logs_add(&logs, 0, 150, "three");
     sim_logs_add(&logs, 0, 150, "four");
     assert_int_equal(sim_logs_write(&logs, &report, &error), 0);
-    expect_marks(&report.logs[0], (const uint64_t[][2]){{100, 8}, {150, 19}}, 2);
-    expect_marks(&report.logs[1], (const uint64_t[][2]){{100, 0}}, 1);
+    expect_marks(&report.observed.logs[0], (const uint64_t[][2]){{100, 8}, {150, 19}}, 2);
+    expect_marks(&report.observed.logs[1], (const uint64_t[][2]){{100, 0}}, 1);
     int file = openat(report.directory_fd, "n1/log", O_RDONLY);
     assert_int_equal(read(file, content, sizeof(content)), 19);
     assert_string_equal(content, "one\ntwo\nthree\nfour\n");

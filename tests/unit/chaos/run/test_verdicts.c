@@ -28,7 +28,7 @@ static void expect(struct trial trial, enum report_outcome outcome, const char *
     struct experiment experiment;
     struct error error = {0};
     struct sim_result result = {0};
-    struct report report = {.file = "t.yaml"};
+    struct report report = {.options.file = "t.yaml"};
     struct text text = {0};
     if (experiment_parse(trial.text, strlen(trial.text), "t.yaml", &experiment, &error) < 0)
         fail_msg("%s", error.message);
@@ -113,8 +113,8 @@ static void restarted_nodes_must_come_back(void **state)
 
 static void reuse_a_term(struct report *report)
 {
-    for (size_t i = 0; i < report->role_count; i++)
-        snprintf(report->roles[i].term, sizeof(report->roles[i].term), "7");
+    for (size_t i = 0; i < report->observed.role_count; i++)
+        snprintf(report->observed.roles[i].term, sizeof(report->observed.roles[i].term), "7");
 }
 
 static void a_term_has_one_leader(void **state)
@@ -151,8 +151,10 @@ static void a_missing_or_shortened_log_is_noticed(void **state)
     char path[] = "/tmp/sever-verdicts-XXXXXX", names[1][RULESET_NAME_MAX] = {"n1"};
     struct experiment experiment = {.cluster = {.nodes = names, .node_count = 1}};
     struct nemesis_log marks = {(struct nemesis_log_mark[]){{1, 0}, {5, 4}, {9, 13}}, 3};
-    struct report report = {
-        .experiment = &experiment, .directory = path, .logs = &marks, .simulated = true};
+    struct report report = {.experiment = &experiment,
+                            .directory = path,
+                            .observed.logs = &marks,
+                            .options.simulated = true};
     struct text tail = {0};
     assert_true(files_begin(path));
     report.directory_fd = open(path, O_RDONLY | O_DIRECTORY);
@@ -176,9 +178,9 @@ static void a_missing_or_shortened_log_is_noticed(void **state)
 static void crash_a_node(struct report *report)
 {
     static struct nemesis_exit crash = {.node = 1, .what = "ended by itself, signal 11"};
-    crash.at_ns = report->start_ns + NS_PER_S;
-    report->exits = &crash;
-    report->exit_count = 1;
+    crash.at_ns = report->observed.start_ns + NS_PER_S;
+    report->observed.exits = &crash;
+    report->observed.exit_count = 1;
 }
 
 static void a_replay_tolerates_faults_without_effect_but_no_crash(void **state)
@@ -199,21 +201,21 @@ static void void_effects(struct report *report)
 {
     static struct nemesis_record records[512];
     size_t voided = 0;
-    assert_in_range(report->record_count, 1, 512);
-    for (size_t i = 0; i < report->record_count; i++) {
-        records[i] = report->records[i];
+    assert_in_range(report->observed.record_count, 1, 512);
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        records[i] = report->observed.records[i];
         if (voided_actions >> records[i].step->action & 1) {
             records[i].proof = NEMESIS_UNPROVED;
             voided++;
         }
     }
     assert_compare(voided, >, 0u);
-    report->records = records;
+    report->observed.records = records;
 }
 
 static void forget_the_steps(struct report *report)
 {
-    report->record_count = 0;
+    report->observed.record_count = 0;
 }
 
 static void each_required_kind_of_random_fault_needs_an_effect(void **state)
@@ -274,9 +276,9 @@ static void defects_are_found_while_liveness_is_owed(void **state)
 /* Refuses everything from 1 s to 4 s. */
 static void recover_late(struct report *report)
 {
-    for (size_t i = 0; i < report->history->count; i++) {
-        struct history_operation *operation = &report->history->operations[i];
-        uint64_t at_ns = operation->invoke_ns - report->start_ns;
+    for (size_t i = 0; i < report->observed.history->count; i++) {
+        struct history_operation *operation = &report->observed.history->operations[i];
+        uint64_t at_ns = operation->invoke_ns - report->observed.start_ns;
         if (at_ns > NS_PER_S && at_ns < 4 * NS_PER_S)
             operation->outcome = HISTORY_FAIL;
     }
@@ -299,9 +301,9 @@ static void the_cluster_must_recover_after_every_heal(void **state)
 /* Refuses everything from the first second until the last 5 s, which are the quiet time. */
 static void recover_only_at_the_end(struct report *report)
 {
-    for (size_t i = 0; i < report->history->count; i++) {
-        struct history_operation *operation = &report->history->operations[i];
-        uint64_t at_ns = operation->invoke_ns - report->start_ns;
+    for (size_t i = 0; i < report->observed.history->count; i++) {
+        struct history_operation *operation = &report->observed.history->operations[i];
+        uint64_t at_ns = operation->invoke_ns - report->observed.start_ns;
         if (at_ns > NS_PER_S && at_ns < report->experiment->duration_ns - 5 * NS_PER_S)
             operation->outcome = HISTORY_FAIL;
     }
@@ -323,7 +325,7 @@ static void random_faults_leave_time_to_recover(void **state)
         if (run % 2)
             recover_only_at_the_end(&report);
         check_report(&report, NULL, NULL);
-        failures[run % 2] += report.results[0].verdict == CHECK_FAIL;
+        failures[run % 2] += report.verdicts.results[0].verdict == CHECK_FAIL;
         report_free(&report);
         sim_result_free(&result);
     }
@@ -338,12 +340,12 @@ static void recover_late_and_stall(struct report *report)
 {
     static struct periods periods;
     static struct check_stall stall;
-    stall = (struct check_stall){report->start_ns + stall_from_ms * NS_PER_MS,
-                                 report->start_ns + stall_until_ms * NS_PER_MS};
-    periods = *report->periods;
+    stall = (struct check_stall){report->observed.start_ns + stall_from_ms * NS_PER_MS,
+                                 report->observed.start_ns + stall_until_ms * NS_PER_MS};
+    periods = *report->observed.periods;
     periods.stalls = &stall;
     periods.stall_count = 1;
-    report->periods = &periods;
+    report->observed.periods = &periods;
     recover_late(report);
 }
 
@@ -379,13 +381,13 @@ static void recover_late_and_stall_repeatedly(struct report *report)
     static struct periods periods;
     static struct check_stall stalls[3];
     for (size_t i = 0; i < 3; i++) {
-        uint64_t begin_ns = report->start_ns + (4500 + 400 * i) * NS_PER_MS;
+        uint64_t begin_ns = report->observed.start_ns + (4500 + 400 * i) * NS_PER_MS;
         stalls[i] = (struct check_stall){begin_ns, begin_ns + 300 * NS_PER_MS};
     }
-    periods = *report->periods;
+    periods = *report->observed.periods;
     periods.stalls = stalls;
     periods.stall_count = 3;
-    report->periods = &periods;
+    report->observed.periods = &periods;
     recover_late(report);
 }
 

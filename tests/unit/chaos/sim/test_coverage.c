@@ -18,12 +18,10 @@ static enum check_cause assert_verdict(const struct played *played, enum check_v
     const struct experiment *experiment = &played->experiment;
     const struct experiment_expectation *expectation = &experiment->expectations[0];
     const struct sim_result *result = &played->result;
-    struct check_role *roles =
-        verdict_roles(&experiment->cluster, result->roles, result->role_count);
-    struct check_timeline timeline =
-        verdict_timeline(&experiment->cluster, &result->periods, roles, result->role_count);
-    timeline.invariants = &result->invariants;
-    struct check_run run = {&experiment->workload, &result->history, &timeline};
+    struct observations observed = {0};
+    sim_result_observe(result, 0, &observed);
+    struct verdict_input input = verdict_input_create(&experiment->cluster, &observed);
+    struct check_run run = {&experiment->workload, &result->history, &input.timeline};
     struct check_result finding;
     check_evaluate(expectation, &run, CHECK_RUN_COMPLETE, &(struct check_settings){0}, &finding);
     if (finding.verdict != expected || !strstr(finding.summary, words))
@@ -31,7 +29,7 @@ static enum check_cause assert_verdict(const struct played *played, enum check_v
                  check_verdict_name(finding.verdict), finding.summary);
     enum check_cause cause = finding.cause;
     check_result_free(&finding);
-    free(roles);
+    verdict_input_free(&input);
     return cause;
 }
 
@@ -105,9 +103,10 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
     (void)state;
     struct played played;
     play(RAFTKV REGISTER SPLIT STOPS, 1, &played);
-    struct check_timeline timeline =
-        verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
-    struct check_run run = {&played.experiment.workload, &(struct history){0}, &timeline};
+    struct observations observed = {0};
+    sim_result_observe(&played.result, 0, &observed);
+    struct verdict_input input = verdict_input_create(&played.experiment.cluster, &observed);
+    struct check_run run = {&played.experiment.workload, &(struct history){0}, &input.timeline};
     for (unsigned kind = 0; kind < EXPERIMENT_EXPECTATIONS; kind++) {
         struct experiment_expectation expectation = {.kind =
                                                          (enum experiment_expectation_kind)kind};
@@ -126,6 +125,7 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
         assert_non_null(strstr(summary, "; ")); /* Advice follows. */
     }
     forget(&played);
+    verdict_input_free(&input);
 }
 
 /* ---- minority stops -------------------------------------------------------------------------- */

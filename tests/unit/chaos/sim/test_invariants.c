@@ -19,10 +19,11 @@ static void assert_verdict(const char *text, const char *bug, enum check_verdict
     struct played played;
     struct check_result finding;
     play_with(text, 1, (char *[]){option, name}, bug ? 2 : 0, &played);
-    struct check_timeline timeline =
-        verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
-    timeline.invariants = &played.result.invariants;
-    const struct check_run run = {&played.experiment.workload, &played.result.history, &timeline};
+    struct observations observed = {0};
+    sim_result_observe(&played.result, 0, &observed);
+    struct verdict_input input = verdict_input_create(&played.experiment.cluster, &observed);
+    const struct check_run run = {&played.experiment.workload, &played.result.history,
+                                  &input.timeline};
     check_evaluate(&played.experiment.expectations[0], &run, CHECK_RUN_COMPLETE,
                    &(struct check_settings){0}, &finding);
     const char *summary = finding.summary;
@@ -32,6 +33,7 @@ static void assert_verdict(const char *text, const char *bug, enum check_verdict
     check_result_free(&finding);
     forget(&played);
     free(name);
+    verdict_input_free(&input);
 }
 
 static void correct_servers_pass(void **state)

@@ -24,14 +24,16 @@ static void assert_simulated(const char *action, const char *steps, const char *
     play_with(text_get(&text), 1, (char *[]){option, value}, 2, &played);
     if (played.code < 0)
         fail_msg("%s: %s", steps, played.error.message);
-    struct check_timeline timeline =
-        verdict_timeline(&played.experiment.cluster, &played.result.periods, NULL, 0);
-    check_expectation(&played.experiment.expectations[0], &played.result.history, &timeline,
+    struct observations observed = {0};
+    sim_result_observe(&played.result, 0, &observed);
+    struct verdict_input input = verdict_input_create(&played.experiment.cluster, &observed);
+    check_expectation(&played.experiment.expectations[0], &played.result.history, &input.timeline,
                       &found);
     assert_result(&found, verdict, summary);
     forget(&played);
     text_free(&text);
     free(value);
+    verdict_input_free(&input);
 }
 
 #define SHUTS_DOWN "minority shuts down within 2s"

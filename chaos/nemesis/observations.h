@@ -1,0 +1,39 @@
+/* What was observed during a real or simulated run. The checkers and the reports work from this. */
+#ifndef SEVER_CHAOS_NEMESIS_OBSERVATIONS_H
+#define SEVER_CHAOS_NEMESIS_OBSERVATIONS_H
+
+#include "chaos/nemesis/periods.h"
+#include "chaos/nemesis/record.h"
+
+struct observations {
+    int64_t started_wall_ns;
+    uint64_t start_ns, end_ns; /* These times of the workload are 0 if it never started. */
+    const struct nemesis_record *records;
+    size_t record_count;
+    const struct nemesis_exit *exits;
+    size_t exit_count;
+    const struct periods *periods; /* This is NULL if the run did not complete. */
+    struct report_role_change *roles;
+    size_t role_count;
+
+    const struct history *history;
+    /* These are the probes, with their names as keys. Without a workload of Sever's clients, this
+ * is the same as `history`. It is NULL without probes. */
+    const struct history *probes;
+    const struct check_command *command; /* This is set once the workload's command has ended. */
+    const struct check_audit *audit;     /* This is set once the run is complete. */
+    const struct check_invariants *invariants; /* Only a simulated run has these. */
+    struct text clients;                       /* This is the last output of external clients. */
+
+    const struct nemesis_log *logs; /* If set, it has the length of each node's log over time. */
+    const struct text *log_texts;   /* A simulated run has each node's log here, not in a file. */
+    /* If a node's log has lost its middle, this many bytes kept their offsets. Else it is 0. */
+    uint64_t intact_log_bytes[EXPERIMENT_NODES_MAX];
+
+    /* This says why the power losses may not have reached the data. An expectation about data then
+ * passes with a warning, or is unknown if `data_is_elsewhere`. */
+    struct text power_doubt;
+    bool data_is_elsewhere;
+};
+
+#endif
