@@ -5,8 +5,8 @@
 #include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
-#define WITHIN_NS (30 * NS_PER_S)
-#define WARNING_NS (10 * NS_PER_S) /* the time to catch up if the result is only a warning */
+#define RECOVERY_NS (10 * NS_PER_S) /* A recovery may take this much longer than the first start. */
+#define WARNING_NS (10 * NS_PER_S)  /* the time to catch up if the result is only a warning */
 #define LONGEST_NS (3600 * NS_PER_S)
 
 /* A replay depends on the exact operations of its clients. Every replay and shrunk file has
@@ -17,11 +17,10 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     const struct experiment *experiment = reader->experiment;
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
-    uint64_t ready_ns = experiment->cluster.ready_within_ns;
     bool is_replay =
         !experiment->nemesis.is_random && (experiment->random_faults || experiment->file_directory);
     *audit = (struct experiment_audit){
-        .within_ns = ready_ns > WITHIN_NS ? ready_ns : WITHIN_NS,
+        .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
         .reads_back = !is_replay,
     };

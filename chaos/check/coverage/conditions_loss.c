@@ -14,8 +14,9 @@ struct outage {
 static bool may_hide(const struct outage *outage, const struct writes_entry *write)
 {
     const struct history_operation *operation = write->operation;
-    return write->effect == HISTORY_REPLACES && operation->outcome != HISTORY_FAIL &&
-           operation->settled_ns >= outage->restart_ns;
+    return write->effect == HISTORY_REPLACES &&
+           (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_UNKNOWN) &&
+           operation->invoke_ns >= outage->down_ns && operation->settled_ns >= outage->restart_ns;
 }
 
 static bool is_at_risk(const struct outage *outage, const struct writes_entry *write)
