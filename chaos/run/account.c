@@ -388,7 +388,6 @@ enum report_outcome account_close(struct account *account)
 {
     struct report *report = &account->report;
     bool written = account->directory != NULL;
-    print_warnings(account);
     if (report->observed.history)
         check_clients(report);
     if (report->observed.history && written)
@@ -397,7 +396,8 @@ enum report_outcome account_close(struct account *account)
     if (report->observed.history)
         check_report(report, print_checking, account);
     account->is_checked = true;
-    if (written)
+print_warnings(account);
+if (written)
         write_verdict(account);
     account->has_verdict_files = written;
     account_print_verdict(account, account->options.is_seed_of_search
