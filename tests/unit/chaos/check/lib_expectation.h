@@ -4,12 +4,8 @@
 
 #include "chaos/check/checker.h"
 
-static inline void check_expectation(const struct experiment_expectation *expectation,
-                                     const struct history *history,
-                                     const struct check_timeline *timeline,
-                                     struct check_result *result)
-{
-    checker_run(checker_begin(expectation, history, timeline), result);
-}
+void check_expectation(const struct experiment_expectation *expectation,
+                       const struct history *history, const struct check_timeline *timeline,
+                       struct check_result *result);
 
 #endif

@@ -24,54 +24,14 @@ struct trial {
     struct check_result result;
 };
 
-static inline bool chance(struct trial *trial, uint64_t one_in)
-{
-    return below(&trial->random, one_in) == 0;
-}
-
-static inline int64_t pick(struct trial *trial, uint64_t bound)
-{
-    return (int64_t)below(&trial->random, bound);
-}
-
-static inline struct history_operation *
-draw_operation(struct trial *trial, enum history_function function, int64_t value)
-{
-    enum history_outcome outcome = chance(trial, 9)   ? HISTORY_FAIL
-                                   : chance(trial, 6) ? HISTORY_UNKNOWN
-                                                      : HISTORY_OK;
-    trial->now_ns += (uint64_t)pick(trial, 4);
-    uint64_t invoke_ns = 5 + trial->now_ns - (uint64_t)pick(trial, chance(trial, 3) ? 5 : 1);
-    uint64_t return_ns = 5 + trial->now_ns + (uint64_t)pick(trial, chance(trial, 3) ? 7 : 2);
-    add(&trial->history, (uint32_t)pick(trial, 2), function, outcome, 0, value, invoke_ns,
-        return_ns);
-    struct history_operation *operation = &trial->history.operations[trial->history.count - 1];
-    operation->process = (uint32_t)trial->history.count;
-    return operation;
-}
-
-static inline bool takes_effect(struct trial *trial, const struct history_operation *operation)
-{
-    if (operation->outcome == HISTORY_UNKNOWN)
-        return chance(trial, 2);
-    return (operation->outcome == HISTORY_OK) != chance(trial, 14);
-}
-
-static inline bool is(const struct history_operation *operation, enum history_function function,
-                      enum history_outcome outcome)
-{
-    return operation->function == function && operation->outcome == outcome;
-}
-
-static inline bool is_possible(const struct history_operation *operation,
-                               enum history_function function)
-{
-    return is(operation, function, HISTORY_OK) || is(operation, function, HISTORY_UNKNOWN);
-}
-
-static inline enum check_verdict verdict_of(bool wrong, bool tested)
-{
-    return wrong ? CHECK_FAIL : tested ? CHECK_PASS : CHECK_UNKNOWN;
-}
+bool chance(struct trial *trial, uint64_t one_in);
+int64_t pick(struct trial *trial, uint64_t bound);
+struct history_operation *draw_operation(struct trial *trial, enum history_function function,
+                                         int64_t value);
+bool takes_effect(struct trial *trial, const struct history_operation *operation);
+bool is(const struct history_operation *operation, enum history_function function,
+        enum history_outcome outcome);
+bool is_possible(const struct history_operation *operation, enum history_function function);
+enum check_verdict verdict_of(bool wrong, bool tested);
 
 #endif

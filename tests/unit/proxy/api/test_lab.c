@@ -1,9 +1,6 @@
 /* Tests the endpoints, errors and events of /v1/lab with an in-memory lab. */
 #include "tests/unit/proxy/api/fixture.h"
 
-static struct fixture *fixture;
-static struct text text;
-
 static int set_up(void **state)
 {
     (void)state;

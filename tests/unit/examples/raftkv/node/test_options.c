@@ -3,7 +3,7 @@
 
 static struct raftkv_options options;
 
-static int parse(const char *words)
+int parse(const char *words)
 {
     char *argv[WORDS_MAX];
     int argc = split_words(words, argv);

@@ -1,0 +1,8 @@
+#include "tests/unit/chaos/check/lib_expectation.h"
+
+void check_expectation(const struct experiment_expectation *expectation,
+                       const struct history *history, const struct check_timeline *timeline,
+                       struct check_result *result)
+{
+    checker_run(checker_begin(expectation, history, timeline), result);
+}
