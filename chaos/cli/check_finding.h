@@ -8,20 +8,20 @@
 enum { CHECK_HISTORY_MAX = 1 << 30 /* bytes */, CHECK_IGNORED_MAX = 16 };
 
 struct check_options {
-    uint64_t memory_bytes;  /* For each file; 0 stands for the checkers' defaults. */
-    uint64_t timeout_ns;    /* For each file; with 0, a number of steps bounds the search. */
+    uint64_t memory_bytes;  /* the limit per file, or 0 for the checkers' defaults */
+    uint64_t timeout_ns;    /* the limit per file, or 0 to limit the search steps instead */
     const char *model_name; /* The argument of --model, or NULL. */
     enum txn_model model;
     bool has_initial;
     int64_t initial;
-    struct edn initial_value; /* If it is not absent, it is no integer, and replaces `initial`. */
+    struct edn initial_value; /* a non-integer initial value; if present, it replaces `initial` */
     bool negative_balances;
     const char *ignored_fields[CHECK_IGNORED_MAX];
     size_t ignored_count;
     bool json;
 };
 
-struct check_outcome {  /* of one file; the caller zeroes it, and frees its finding */
+struct check_outcome {  /* One file's result. The caller zeroes it and frees its finding. */
     struct error error; /* If its code is set, the file is refused and the rest means nothing. */
     struct check_result finding; /* Its `counted` is NULL if the check did not finish. */
     struct history_counts counts;

@@ -19,14 +19,14 @@
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
 
-enum { SEEDS = 1000000 }; /* that are drawn: short enough to be typed */
+enum { SEEDS = 1000000 }; /* Random seeds stay below this, so that they are easy to type. */
 
 struct attempt {
     struct maelstrom *test;
     enum maelstrom_verdict verdict;
     int directory_fd;
     char *shown, *absolute; /* its path */
-    int logs;               /* node-logs, open */
+    int logs;               /* the descriptor of node-logs */
     struct text log_tail;
 };
 
@@ -76,7 +76,7 @@ static void *check_results(void *argument)
     return NULL;
 }
 
-/* A file that can't be written is told, and changes no verdict. */
+/* Writes a result file. A failure is reported but does not change the verdict. */
 static void save(const struct attempt *attempt, const char *name,
                  void (*make)(const struct maelstrom *test, struct text *out))
 {
@@ -146,7 +146,7 @@ static int make_logs_directory(const struct attempt *attempt, struct error *erro
     return safe_path_open_directory(attempt->directory_fd, "node-logs", error);
 }
 
-/* number: from 1; later ones go into directories below --out. */
+/* `number` counts from 1. Later runs write to subdirectories of --out. */
 static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup, size_t number)
 {
     const struct maelstrom_options *options = setup->options;
@@ -177,9 +177,8 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
     return attempt.verdict;
 }
 
-/* As in Maelstrom a bare name is a file of this directory; if there is none, a command.
- * Links are not
- * followed: a program may go by the name that it is called with. */
+/* As in Maelstrom, a bare name means a file in the current directory. Otherwise it is looked up as
+ * a command. Symbolic links are kept, because a program may depend on its invoked name. */
 static char *find_program(const char *name, struct error *error)
 {
     struct text path = {0};

@@ -66,7 +66,7 @@ static int append_runs(int above, const glob_t *found, struct text *page, struct
     int code = 0;
     for (size_t i = 0; i < found->gl_pathc; i++) {
         struct stat file = {0};
-        lstat(found->gl_pathv[i], &file); /* reading it tells why not */
+        lstat(found->gl_pathv[i], &file); /* A failure is reported when the file is read. */
         runs[i] = (struct past_run){found->gl_pathv[i], file.st_mtim};
     }
     qsort(runs, found->gl_pathc, sizeof(*runs), newest_first);

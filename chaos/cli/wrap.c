@@ -31,9 +31,9 @@
 struct wrap {
     struct wrap_options options;
     struct experiment experiment;
-    char *directory;  /* as it is printed */
-    int directory_fd; /* the same, open */
-    bool kept;        /* it was there before */
+    char *directory;  /* the output directory's path for display */
+    int directory_fd; /* its descriptor */
+    bool kept;        /* The directory already existed. */
     char *absolute;
     char *file_directory; /* NULL without a file */
     int abort_fd;
@@ -41,8 +41,7 @@ struct wrap {
     struct wrap_record record;
     struct wrap_disks disks;
     struct real_cluster *cluster;
-    bool
-        begun; /* the first node, or what severd says of its own end: the directory has something */
+    bool begun; /* The directory holds output from a node or from severd's exit. */
 };
 
 /* ---- output ---------------------------------------------------------------------------------- */

@@ -16,21 +16,22 @@ struct experiment;
 enum { WRAP_CLIENTS_MAX = 64, WRAP_PRIVATE_MAX = 16 };
 
 struct wrap_options {                        /* points into argv */
-    const char *file;                        /* NULL: the cluster is on the command line */
-    const char *nodes;                       /* "3" or "a,b,c"; NULL: 3 */
+    const char *file;                        /* NULL if the command line describes the cluster */
+    const char *nodes;                       /* "3" or "a,b,c"; NULL means 3 */
     const char *ports[EXPERIMENT_PORTS_MAX]; /* "2379" or "client=2379" */
     size_t port_count;
     const char *files[EXPERIMENT_FILES_MAX];
     size_t file_count;
     const char *private_directories[WRAP_PRIVATE_MAX];
     size_t private_count;
-    const char *peers, *subnet, *user, *out; /* NULL: not given */
-    const char *once;                        /* for the shell; NULL: nothing */
+    const char *peers, *subnet, *user, *out; /* NULL if not given */
+    const char *once;                        /* a shell command, or NULL */
     bool privileged, one_by_one, json, disks;
     unsigned clients;
-    unsigned page_port; /* 0: no page */
+    unsigned page_port; /* the web UI's port, or 0 */
     const char *client; /* --client of `sever init` */
-    char **command;     /* what follows "--": the command, or with a file what is appended to its */
+    /* the words after "--": the command, or extra arguments for the file's command */
+    char **command;
     size_t command_count;
 };
 
@@ -46,15 +47,15 @@ bool wrap_names_experiment(const char *name);
 /* Returns -EINVAL, with the advice to write -- before `command`. */
 int wrap_refuse_missing_dashes(const char *command, struct error *error);
 
-/* The same as an experiment has it under `cluster`; a new reference. */
+/* Returns a new reference to the options, encoded as an experiment's `cluster` section. */
 json_t *wrap_encode_cluster(const struct wrap_options *options);
-/* The cluster of a command line without a file; experiment_free. A port without a name has its
- * number for one. -EINVAL. */
+/* Builds the cluster for a command line without a file. An unnamed port is named after its number.
+ * Returns 0 or -EINVAL. Free the result with experiment_free. */
 int wrap_make_cluster(const struct wrap_options *options, struct experiment *experiment,
                       struct error *error);
 
-/* Where the host publishes a node's port: the node's address with 127 in front, so that each node
- * has the port's own number. address: of the node, in a lab. False when that isn't IPv4. */
+/* Formats the host address that publishes a node's port. It is the node's lab address with 127 as
+ * its first byte, so all nodes can keep the port number. Returns false unless `address` is IPv4. */
 bool wrap_listen_address(const char *address, unsigned port, char *buffer, size_t size);
 
 #endif

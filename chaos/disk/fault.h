@@ -30,8 +30,8 @@ enum disk_fault_kind {
 struct disk_fault {
     enum disk_fault_kind kind;
     char path[DISK_PATTERN_MAX]; /* The fault is limited to these files, unless this is "". */
-    uint64_t delay_ns;           /* of each slow operation */
-    uint64_t bytes;              /* to corrupt or truncate; 0 lets the seed choose */
+    uint64_t delay_ns;           /* the delay of each slow operation */
+    uint64_t bytes;              /* the number of bytes to damage; 0 lets the seed choose */
     uint64_t seed;               /* chooses the torn sectors, and the file and bytes to damage */
     bool torn;                   /* Some sectors of unsynced writes survive the power loss. */
 };

@@ -1,4 +1,4 @@
-/* What the files of the model share. */
+/* Declares the functions that the disk model's files share. */
 #ifndef SEVER_CHAOS_DISK_INTERNAL_H
 #define SEVER_CHAOS_DISK_INTERNAL_H
 
@@ -24,7 +24,7 @@ int disk_write_back(struct disk *disk, struct disk_file *file);
 int64_t disk_tear(struct disk *disk, struct disk_file *file, uint64_t seed);
 /* Returns how many bytes in the file's cached pages the medium lacks, or -errno. */
 int64_t disk_count_unsynced(struct disk *disk, struct disk_file *file);
-/* Forgets all that is not durable of the file's size and contents. */
+/* Discards the unsynced changes to the file's size and contents. */
 void disk_revert_contents(struct disk *disk, struct disk_file *file);
 
 #endif

@@ -57,7 +57,7 @@ struct disk_medium {
 struct disk_counters {
     uint64_t written_bytes, syncs;
     uint64_t written_back_bytes; /* These became durable because of the memory bound. */
-    uint64_t affected;           /* The active fault has delayed or failed so many operations. */
+    uint64_t affected; /* the number of operations that the active fault delayed or failed */
 };
 
 struct disk {
@@ -78,12 +78,12 @@ struct disk {
 
 /* What a fault did. It contains no pointers, so it can be sent as it is. */
 struct disk_effect {
-    struct disk_counters counters; /* They are those from before the fault. */
+    struct disk_counters counters; /* the counters before the fault */
     bool missed; /* The pattern of a power loss matches no file that was written since the last. */
     uint64_t bytes, file_count; /* These are the totals of what was lost or damaged. */
-    uint64_t names;             /* A power loss has undone so many changes of names. */
+    uint64_t names;             /* the number of name changes that a power loss undid */
     uint64_t damaged;           /* This is the number of the damaged file, or 0. */
-    uint64_t torn_sectors;      /* So many unsynced sectors have survived. */
+    uint64_t torn_sectors;      /* the number of unsynced sectors that survived */
     struct disk_loss {
         char path[DISK_PATH_MAX];
         uint64_t bytes, offset; /* Only a corruption or a truncation has an offset. */

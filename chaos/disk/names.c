@@ -96,7 +96,7 @@ struct disk_file *disk_lookup(const struct disk_file *directory, const char *nam
     return entry ? entry->file : NULL;
 }
 
-/* Frees the entry's position if it is unused, and tells its file where it is otherwise. */
+/* Frees an unused entry, or else updates its file's name and parent. */
 static void update_entry(const struct disk_file *directory, struct disk_entry *entry)
 {
     if (entry->file) {

@@ -1,17 +1,17 @@
 /* Requests are due at intervals of 0 to 2 / rate. Each client uses one node and has one request in
  * flight. The k-th request has its own random stream, which also chooses its client. The request
- * waits PATIENCE_NS for that client, so that the machine's speed changes no request. Then it takes
+ * waits CLIENT_WAIT_NS for that client, so that the machine's speed changes no request. Then it takes
  * any idle client, so that a node that hangs does not lower the rate. */
 #include "chaos/maelstrom/world.h"
 #include "proxy/base/array.h"
 
 #define TIMEOUT_NS (5 * NS_PER_S)
-#define CHANCE_NS NS_PER_S /* a node that ran for so long could have answered */
-#define PATIENCE_NS (250 * NS_PER_MS)
+#define CHANCE_NS NS_PER_S /* A node that ran this long had time to respond. */
+#define CLIENT_WAIT_NS (250 * NS_PER_MS)
 #define RETRY_NS (100 * NS_PER_MS)
 enum { LAST_TRIES = 3, OPERATION_BYTES_MAX = 1 << 30 };
 
-/* ---- choosing -------------------------------------------------------------------------------- */
+/* ---- random choices -------------------------------------------------------------------------- */
 
 size_t maelstrom_draw(struct maelstrom *test, size_t bound)
 {
@@ -36,17 +36,17 @@ size_t maelstrom_draw_key(struct maelstrom *test, size_t *value)
     return key->name;
 }
 
-/* ---- asking ---------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static uint64_t timeout_ns(const struct maelstrom *test)
 {
     uint64_t latencies_ns = 10 * test->options->latency_ns;
-    if (!test->workload->impatient)
+    if (!test->workload->short_timeout)
         return TIMEOUT_NS;
     return latencies_ns > NS_PER_S ? latencies_ns : NS_PER_S;
 }
 
-void maelstrom_ask(struct maelstrom_client *client, size_t function, const char *format, ...)
+void maelstrom_request(struct maelstrom_client *client, size_t function, const char *format, ...)
 {
     struct maelstrom *test = client->test;
     struct text body = {0};
@@ -103,11 +103,11 @@ static void ask_next(void *object)
     uint64_t gap_ns = random_below(random_next(&test->random), longest_ns),
              now_ns = test->events.now_ns;
     size_t index = maelstrom_draw(test, options->concurrency);
-    if (now_ns >= test->due_ns + PATIENCE_NS) {
-        test->due_ns = now_ns - PATIENCE_NS;
+    if (now_ns >= test->due_ns + CLIENT_WAIT_NS) {
+        test->due_ns = now_ns - CLIENT_WAIT_NS;
     } else if (test->clients[index].waits) {
         test->overdue = true;
-        sim_timer_set(&test->next_request, test->due_ns + PATIENCE_NS);
+        sim_timer_set(&test->next_request, test->due_ns + CLIENT_WAIT_NS);
         return;
     }
     test->requests++;
@@ -119,16 +119,16 @@ static void ask_next(void *object)
     test->workload->ask(test, &test->clients[index]);
 }
 
-static void ask_last(void *object, uint64_t number)
+static void send_final(void *object, uint64_t number)
 {
     struct maelstrom_client *client = object;
     struct maelstrom *test = client->test;
-    if (!test->workload->ask_last(test, client)) {
+    if (!test->workload->send_final(test, client)) {
         test->busy--;
     } else if (client->waits) {
         client->last_tries++;
     } else {
-        sim_events_add(&test->events, test->events.now_ns + RETRY_NS, ask_last, client, number);
+        sim_events_add(&test->events, test->events.now_ns + RETRY_NS, send_final, client, number);
     }
 }
 
@@ -137,11 +137,11 @@ bool maelstrom_read_last(struct maelstrom *test, struct maelstrom_client *client
     if (client->last_tries == LAST_TRIES ||
         (client->last_tries > 0 && test->operations[client->operation].outcome == HISTORY_OK))
         return false;
-    maelstrom_ask(client, 0, "%s", "");
+    maelstrom_request(client, 0, "%s", "");
     return true;
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
 static bool is_definite(int64_t code)
 {
@@ -162,7 +162,7 @@ void maelstrom_clients_hinder(struct maelstrom *test, size_t node)
     }
 }
 
-/* A request that only waited out a pause is to be answered after it. */
+/* A pause excuses a missing response only if the node had no time to respond after it. */
 static void note_faults(struct maelstrom *test, struct maelstrom_operation *operation)
 {
     const struct maelstrom_node *node = &test->nodes[operation->node];
@@ -172,7 +172,7 @@ static void note_faults(struct maelstrom *test, struct maelstrom_operation *oper
     test->answered_after_restart |= operation->answer && node->restarted_ns;
 }
 
-/* With its answer, or because the time is over. */
+/* Ends the client's operation after a response or a timeout. */
 static void end_operation(void *object)
 {
     struct maelstrom_client *client = object;
@@ -193,11 +193,12 @@ static void end_operation(void *object)
     if (client->waits)
         return;
     if (test->phase == MAELSTROM_LAST) {
-        ask_last(client, 0);
+        send_final(client, 0);
         return;
     }
     test->busy--;
-    if (test->overdue) /* a moment later: operations that share one overlap */
+    /* Waits a moment, because operations with equal timestamps count as concurrent. */
+    if (test->overdue)
         sim_timer_set(&test->next_request, test->events.now_ns + 1);
     test->overdue = false;
 }
@@ -246,7 +247,7 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
     }
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- lifecycle ------------------------------------------------------------------------------- */
 
 void maelstrom_replace_client(struct maelstrom_client *client)
 {
@@ -266,7 +267,7 @@ void maelstrom_clients_begin_last(struct maelstrom *test)
 {
     test->busy = test->options->concurrency;
     for (size_t i = 0; i < test->options->concurrency; i++)
-        ask_last(&test->clients[i], 0);
+        send_final(&test->clients[i], 0);
 }
 
 void maelstrom_clients_create(struct maelstrom *test)

@@ -14,13 +14,13 @@ enum {
     LOST = 2,
     CHANGES = 2
 };
-#define BATCH_NS NS_PER_S        /* so long a node may keep what it is to pass on */
-#define AFTER_NS (5 * NS_PER_MS) /* what a node does about a request may follow its answer */
+#define BATCH_NS NS_PER_S        /* how long a node may batch messages */
+#define AFTER_NS (5 * NS_PER_MS) /* A node may still act on a request after responding. */
 
 struct diagram {
     const struct maelstrom *test;
-    size_t rows[ROWS_MAX], row_count;          /* numbers of messages, rising */
-    size_t columns[COLUMNS_MAX], column_count; /* addresses, rising */
+    size_t rows[ROWS_MAX], row_count;          /* message numbers, ascending */
+    size_t columns[COLUMNS_MAX], column_count; /* addresses, ascending */
 };
 
 static size_t place_of(const size_t *sorted, size_t count, size_t value)
@@ -47,7 +47,7 @@ static void insert(size_t *sorted, size_t *count, size_t value)
     ++*count;
 }
 
-/* Unless that takes more than so many columns. */
+/* Adds a row for the message, unless the diagram would exceed `columns` columns. */
 static bool add_row(struct diagram *self, size_t number, size_t columns)
 {
     if (number >= self->test->record_count || self->row_count == ROWS_MAX)
@@ -108,7 +108,7 @@ static void append_row(const struct diagram *self, const struct maelstrom_record
     append_content(record, out);
 }
 
-/* The last few from *next until then. */
+/* Appends the last few fault changes between *next and until_ns. */
 static void append_changes(const struct maelstrom *test, size_t *next, uint64_t until_ns,
                            struct text *out)
 {

@@ -94,7 +94,7 @@ bool maelstrom_conclude(struct maelstrom *test, enum check_verdict verdict, cons
     return true;
 }
 
-/* They are kept in the order of time. */
+/* Keeps the blamed operations in chronological order. */
 void maelstrom_blame(struct maelstrom *test, size_t operation)
 {
     size_t *blamed = test->results.blamed, count = test->results.blamed_count, place = 0;

@@ -20,7 +20,7 @@ static bool find_address(const struct maelstrom *test, struct raw name, size_t *
     return false;
 }
 
-/* NULL, or why it is no message. */
+/* Sends the object and returns NULL, or returns why it is not a valid message. */
 static const char *send_object(struct maelstrom *test, size_t writer, struct raw object)
 {
     struct raw source = raw_of(NULL), destination = source, body = source, name, value;
@@ -58,7 +58,7 @@ static const char *send_object(struct maelstrom *test, size_t writer, struct raw
     return NULL;
 }
 
-/* For a line that is no JSON object. */
+/* Returns advice for a line that is not a JSON object. */
 static const char *advice_on(const char *line, size_t length)
 {
     if (length == 0 || line[0] != '{')

@@ -34,7 +34,7 @@ static bool all_are_up(const struct maelstrom *test)
     return true;
 }
 
-/* To the next phase, if this one is done. */
+/* Moves to the next phase if the current one is complete. */
 static void proceed(struct maelstrom *test)
 {
     const struct maelstrom_options *options = test->options;
@@ -44,7 +44,7 @@ static void proceed(struct maelstrom *test)
         next_phase_for(test, options->time_limit_ns);
         maelstrom_nemesis_begin(test);
         maelstrom_clients_begin(test);
-    } else if (test->phase == MAELSTROM_DRAIN && test->busy == 0 && test->workload->ask_last) {
+    } else if (test->phase == MAELSTROM_DRAIN && test->busy == 0 && test->workload->send_final) {
         maelstrom_nemesis_heal(test);
         maelstrom_log(test, "waiting %g s for recovery before the final reads",
                       maelstrom_seconds(options->recovery_ns));
@@ -69,13 +69,13 @@ static void print_progress(void *object, uint64_t number)
     sim_events_add(&test->events, test->events.now_ns + PROGRESS_NS, print_progress, test, number);
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- public interface ------------------------------------------------------------------------ */
 
 uint64_t maelstrom_advance(struct maelstrom *test, uint64_t now_ns)
 {
     while (!maelstrom_is_over(test) && sim_events_step(&test->events, now_ns))
         proceed(test);
-    return sim_events_first(&test->events)->at_ns; /* progress is always to come */
+    return sim_events_first(&test->events)->at_ns; /* A progress event is always queued. */
 }
 
 struct maelstrom *maelstrom_create(const struct maelstrom_options *options,

@@ -16,8 +16,8 @@ enum maelstrom_verdict { /* Maelstrom's exit codes */
 
 enum {
     MAELSTROM_LINE_BYTES_MAX = 16 << 20,
-    MAELSTROM_WAITING_BYTES_MAX = 256 << 20, /* of messages that no node has read yet */
-    MAELSTROM_STORED_BYTES_MAX = 256 << 20,  /* in all services */
+    MAELSTROM_WAITING_BYTES_MAX = 256 << 20, /* the limit for unread messages */
+    MAELSTROM_STORED_BYTES_MAX = 256 << 20,  /* the limit for all services together */
 };
 #define MAELSTROM_NO_NODE SIZE_MAX
 
@@ -32,43 +32,44 @@ enum maelstrom_order {
 struct maelstrom_hooks {
     void *context;
     void (*order)(void *context, size_t node, enum maelstrom_order order);
-    /* A line for its standard input, with the newline. A paused node gets them too. */
+    /* Delivers a line, including its newline, to a node's standard input, even if it is paused. */
     void (*deliver)(void *context, size_t node, const char *line, size_t length);
-    void (*log)(void *context, const char *line); /* what is going on, for people; may be NULL */
-    /* Sets its wall clock, which outlasts a kill. Only --nemesis clock needs it. */
+    void (*log)(void *context, const char *line); /* prints progress; may be NULL */
+    /* Sets a node's wall clock, which survives a restart. Only --nemesis clock needs this hook. */
     void (*shift)(void *context, size_t node, const struct clock_rule *rule);
 };
 
 struct maelstrom;
 
-/* options: borrowed. Its time begins at 0. */
+/* Creates a test whose time starts at 0. The options must outlive it. */
 struct maelstrom *maelstrom_create(const struct maelstrom_options *options,
                                    const struct maelstrom_hooks *hooks);
 void maelstrom_destroy(struct maelstrom *test);
 
-/* Does all that is due until then. Returns when more will be. */
+/* Runs all events that are due by now_ns, and returns the time of the next one. */
 uint64_t maelstrom_advance(struct maelstrom *test, uint64_t now_ns);
 bool maelstrom_is_over(const struct maelstrom *test);
-/* A line that a node wrote, any bytes, without the newline. Advance first, to a time at which it
- * had been written: an answer that is dated too early can look wrong. */
+/* Handles a line of a node's output, which may hold any bytes and excludes the newline. First
+ * advance the test to a time after the line was written, because a response with too early a
+ * timestamp can look like a violation. */
 void maelstrom_take_line(struct maelstrom *test, size_t node, const char *line, size_t length);
-/* The test can't go on, because of this node or MAELSTROM_NO_NODE. The first reason counts. */
+/* Aborts the test and blames `node`, which may be MAELSTROM_NO_NODE. The first reason is kept. */
 void maelstrom_crash(struct maelstrom *test, size_t node, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 size_t maelstrom_crashed_node(const struct maelstrom *test);
-/* Told beside the verdict: of each format the first, and how many there were. */
+/* Adds a warning to the results. For each format, only the first message and a count are kept. */
 void maelstrom_warn(struct maelstrom *test, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Once, when it is over. */
+/* Computes the verdict. Call it once, after the test is over. */
 enum maelstrom_verdict maelstrom_check(struct maelstrom *test);
 
-/* After that, each appends: */
+/* These functions append the results to `out`. Call maelstrom_check first. */
 void maelstrom_write_screen(const struct maelstrom *test, struct text *out);
 void maelstrom_write_json(const struct maelstrom *test, struct text *out);
 void maelstrom_write_operations(const struct maelstrom *test, struct text *out); /* JSON lines */
 void maelstrom_write_messages(const struct maelstrom *test, struct text *out);
-/* For `sever check`; nothing unless it is of registers or transactions. */
+/* Appends the history for `sever check`. Only register and transaction workloads have one. */
 void maelstrom_write_history(const struct maelstrom *test, struct text *out);
 
 #endif

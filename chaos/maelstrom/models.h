@@ -4,16 +4,16 @@
 
 #include "chaos/check/txn/txn.h"
 
-/* One that is checked in part, as it is in Maelstrom. It lies between two that are checked. */
+/* As in Maelstrom, such a model is only partly checked. It lies between two supported models. */
 struct maelstrom_partial_model {
     const char *name;
     enum txn_model weaker, stronger;
-    uint32_t forbidden; /* besides what the weaker one forbids: a bit for each txn_anomaly */
+    uint32_t forbidden; /* a bit for each txn_anomaly that it forbids beyond the weaker model */
 };
 enum { MAELSTROM_PARTIAL_MODELS = 23 };
 extern const struct maelstrom_partial_model maelstrom_partial_models[MAELSTROM_PARTIAL_MODELS];
 
-/* "read-committed" for "PL-2"; any other name as it is. */
+/* Resolves an alias, such as "PL-2" to "read-committed". Other names are returned unchanged. */
 const char *maelstrom_model_usual_name(const char *name);
 
 #endif

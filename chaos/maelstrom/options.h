@@ -32,28 +32,28 @@ enum maelstrom_fault_kind {
     MAELSTROM_RANDOM
 };
 
-struct maelstrom_fault { /* one of --nemesis */
+struct maelstrom_fault { /* one fault of --nemesis */
     enum maelstrom_fault_kind kind;
     char name[RULESET_NAME_MAX]; /* as it was written */
-    struct ruleset_fault rule;   /* of MAELSTROM_ON_LINKS */
-    struct clock_rule clock;     /* of MAELSTROM_CLOCK */
-    unsigned random_kinds;       /* of MAELSTROM_RANDOM, as in struct experiment_nemesis */
+    struct ruleset_fault rule;   /* used by MAELSTROM_ON_LINKS */
+    struct clock_rule clock;     /* used by MAELSTROM_CLOCK */
+    unsigned random_kinds;       /* used by MAELSTROM_RANDOM; see struct experiment_nemesis */
 };
 
-/* As text_file_read. */
+/* Reads a file, with the same contract as text_file_read. */
 typedef int maelstrom_read_fn(const char *path, size_t limit, struct text *content,
                               struct error *error);
 
 struct maelstrom_options {
     const struct maelstrom_workload *workload;
     const char *bin, *out; /* borrowed; out may be NULL */
-    char **arguments;      /* of the nodes' program; the words are borrowed */
+    char **arguments;      /* the node program's arguments; the strings are borrowed */
     size_t argument_count;
     struct ruleset ruleset; /* the nodes, and the tables of faults */
     size_t concurrency;
     uint64_t time_limit_ns, recovery_ns, latency_ns, nemesis_interval_ns;
-    double rate;         /* requests a second */
-    double availability; /* the least share of them that must end well */
+    double rate;         /* requests per second */
+    double availability; /* the minimum fraction of requests that must succeed */
     enum maelstrom_latency latency;
     enum maelstrom_topology topology;
     struct maelstrom_fault faults[MAELSTROM_FAULTS_MAX];
@@ -64,8 +64,8 @@ struct maelstrom_options {
     bool seeded, log_stderr, log_net_send, log_net_recv, json, help;
 };
 
-/* argv: the words behind "test". read: for the files that they name. -EINVAL with the option as
- * place. *options is to be freed in any case. */
+/* Parses the arguments after "test", and loads the files that they name with `read`. Returns 0, or
+ * -EINVAL with the option as the error's location. Free *options in either case. */
 int maelstrom_options_parse(int argc, char **argv, maelstrom_read_fn *read,
                             struct maelstrom_options *options, struct error *error);
 void maelstrom_options_free(struct maelstrom_options *options);
@@ -74,7 +74,7 @@ void maelstrom_options_help(struct text *out);
 /* Appends the faults that take values, each with its defaults: "delay:200ms, loss:20%, ...". */
 void maelstrom_options_list_faults(struct text *out);
 
-/* Adds one of --nemesis, "loss:5%:link=n0->n1", to options that have their nodes. */
+/* Adds one fault of --nemesis, such as "loss:5%:link=n0->n1". The nodes must be set already. */
 int maelstrom_options_add_fault(struct maelstrom_options *options, const char *text,
                                 maelstrom_read_fn *read, struct error *error);
 

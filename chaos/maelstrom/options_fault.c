@@ -14,7 +14,7 @@ struct fault_reading {
     struct ruleset *ruleset;
     struct ruleset_fault *rule;
     maelstrom_read_fn *read;
-    size_t values; /* words without a name so far */
+    size_t values; /* the number of positional values so far */
     struct error *error;
 };
 

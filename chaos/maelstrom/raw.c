@@ -8,7 +8,7 @@
 
 static const struct raw none = {"", 0};
 
-/* ---- the grammar (RFC 8259): each returns where its part ends, NULL when it isn't there ------ */
+/* ---- the grammar (RFC 8259): each function returns the end of its match, or NULL ------------- */
 
 static const char *skip_blanks(const char *at, const char *end)
 {
@@ -183,7 +183,7 @@ bool raw_is_integer(struct raw value)
     return raw_integer(value, INT64_MIN) != INT64_MIN;
 }
 
-/* What is left begins with the mark in front of the next element. */
+/* *rest always begins with the bracket or separator before the next element. */
 bool raw_next(struct raw *rest, struct raw *element)
 {
     if (!begins(*rest, ',') && !begins(*rest, ':') && !raw_is_array(*rest) && !raw_is_object(*rest))

@@ -14,34 +14,34 @@ enum { RAW_DEPTH_MAX = 200 };
 
 struct raw {
     const char *at; /* borrowed */
-    size_t length;  /* 0: there is no such value; every function takes that */
+    size_t length;  /* 0 for an absent value, which every function accepts */
 };
 #define RAW_PRINT(value) (int)(value).length, (value).at /* for %.*s */
 
-/* The one value that the bytes are, without the blanks around it; none when they aren't JSON. */
+/* Returns the value without surrounding whitespace, or an absent value for invalid JSON. */
 struct raw raw_parse(const char *bytes, size_t length);
-/* Of a text that is known to be JSON, or NULL. */
+/* Wraps a string that is known to be valid JSON. NULL gives an absent value. */
 struct raw raw_of(const char *text);
 
 bool raw_is_object(struct raw value);
 bool raw_is_array(struct raw value);
 bool raw_is_null(struct raw value);
 bool raw_is_true(struct raw value);
-/* Whether it is this string, which has nothing that must be escaped. */
+/* Returns whether the value equals `string`, which must need no escaping. */
 bool raw_is_string(struct raw value, const char *string);
-/* What stands between the quotes of a string; none of anything else. */
+/* Returns the text between a string's quotes, or an absent value for other types. */
 struct raw raw_inside(struct raw value);
-bool raw_is_integer(struct raw value); /* that fits 64 bits with a sign */
+bool raw_is_integer(struct raw value); /* It must fit in an int64_t. */
 int64_t raw_integer(struct raw value, int64_t otherwise);
 
-/* Takes the first element off an array; or off an object its names and values in turn. */
+/* Removes the first element from *rest. An object yields its names and values alternately. */
 bool raw_next(struct raw *rest, struct raw *element);
-struct raw raw_member(struct raw object, const char *name); /* of several the last */
-/* Whether it is an array of just so many elements, and these. */
+struct raw raw_member(struct raw object, const char *name); /* The last duplicate wins. */
+/* Fills `elements` and returns true if the array has exactly `count` elements. */
 bool raw_tuple(struct raw array, struct raw *elements, size_t count);
 
-/* Appends it so that equal values are equal texts: no blanks, members by name, one way to escape.
- * No value is null. */
+/* Appends a form in which equal values have equal text, with no whitespace, sorted members and
+ * uniform escapes. An absent value is written as null. */
 void raw_append_canonical(struct text *out, struct raw value);
 
 #endif

@@ -24,9 +24,9 @@ struct maelstrom_services {
     json_t *stores[STORES];
     size_t bytes;
     uint64_t timestamp;
-    /* seq-kv */
+    /* Only seq-kv uses the following members. */
     uint64_t newest;
-    json_t *seen; /* the number of a state, by sender */
+    json_t *seen; /* maps each sender to the latest state that it has seen */
     struct change {
         char *key;
         json_t *before;
@@ -39,7 +39,7 @@ struct request {
     struct text key, from, to;
 };
 
-/* value: NULL when the key doesn't exist. */
+/* Returns whether the request writes its key. `value` is NULL if the key does not exist. */
 static bool writes(const struct request *request, const char *value)
 {
     if (request->type != CAS)

@@ -16,11 +16,11 @@ extern const char *const maelstrom_service_names[MAELSTROM_SERVICES];
 struct maelstrom_services;
 struct maelstrom_services *maelstrom_services_create(uint64_t seed);
 void maelstrom_services_destroy(struct maelstrom_services *services);
-/* Appends the body of the answer. False: the service has no such request, and is silent. */
+/* Appends the response body. Returns false for an unsupported request, which gets no response. */
 bool maelstrom_services_response(struct maelstrom_services *services,
                                  enum maelstrom_service service, const char *sender,
                                  struct raw body, struct text *answer);
-/* About how much memory the keys and their newest values take. */
+/* Estimates the memory used by the keys and their latest values. */
 size_t maelstrom_services_bytes(const struct maelstrom_services *services);
 
 #endif

@@ -1,7 +1,7 @@
 /* After each start, a node is sent its identity and, for broadcast, its neighbours. */
 #include "chaos/maelstrom/world.h"
 
-enum { PATIENCE_S = 10 };
+enum { TIMEOUT_S = 10 };
 
 static bool are_neighbours(const struct maelstrom *test, size_t one, size_t other)
 {
@@ -9,14 +9,14 @@ static bool are_neighbours(const struct maelstrom *test, size_t one, size_t othe
     enum maelstrom_topology topology = test->options->topology;
     if (low == high || topology == MAELSTROM_TOTAL)
         return low != high;
-    if (topology != MAELSTROM_GRID) /* a line is a tree with one child a node */
+    if (topology != MAELSTROM_GRID) /* A line is a tree with one child per node. */
         return (high - 1) / (topology - MAELSTROM_LINE + 1) == low;
     while (side * side < test->node_count)
         side++;
     return high == low + side || (high == low + 1 && high % side != 0);
 }
 
-/* The neighbours of a node; of MAELSTROM_NO_NODE all. */
+/* Appends a node's neighbours, or all nodes for MAELSTROM_NO_NODE. */
 static void append_nodes(const struct maelstrom *test, size_t of, struct text *out)
 {
     text_append(out, "[");
@@ -49,11 +49,11 @@ static void ask(struct maelstrom *test, size_t index)
     }
     text_append(&body, ",\"msg_id\":%" PRId64 "}", ++node->msg_id);
     maelstrom_send(test, maelstrom_first_client(test) + index, index, raw_of(body.data));
-    sim_timer_set(&node->timeout, test->events.now_ns + PATIENCE_S * NS_PER_S);
+    sim_timer_set(&node->timeout, test->events.now_ns + TIMEOUT_S * NS_PER_S);
     text_free(&body);
 }
 
-/* Of init_ok Maelstrom looks at the type alone. */
+/* Validates a setup response. Like Maelstrom, it checks only the type of init_ok. */
 static bool is_good(struct maelstrom *test, size_t index, struct raw body)
 {
     char excerpt[MAELSTROM_EXCERPT_BYTES];
@@ -92,7 +92,7 @@ static void give_up(void *object)
     struct maelstrom_node *node = object;
     size_t index = (size_t)(node - node->test->nodes);
     maelstrom_crash(node->test, index, "%s did not respond to %s within %d s%s",
-                    maelstrom_node_name(node->test, index), request_of(node), PATIENCE_S,
+                    maelstrom_node_name(node->test, index), request_of(node), TIMEOUT_S,
                     node->lines ? ""
                                 : " and wrote no line: end each message with a newline and flush "
                                   "standard output, or check whether the node is slow to start");

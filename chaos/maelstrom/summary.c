@@ -111,7 +111,7 @@ static void append_string(struct text *out, const char *before, const char *text
     free(plain);
 }
 
-/* As it came, unless it has bytes that not every reader takes: then as a string. */
+/* Appends the response verbatim, or as a string if it has bytes that a parser might reject. */
 static void append_response(struct text *out, const char *answer)
 {
     char *plain = plain_copy(answer, PLAIN_LINE);

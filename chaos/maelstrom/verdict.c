@@ -4,7 +4,7 @@
 #include "chaos/maelstrom/world.h"
 #include "proxy/base/sorted.h"
 
-/* ---- for workloads --------------------------------------------------------------------------- */
+/* ---- helpers for workloads ------------------------------------------------------------------- */
 
 size_t maelstrom_function_of(const struct maelstrom *test,
                              const struct maelstrom_operation *operation)
@@ -12,7 +12,7 @@ size_t maelstrom_function_of(const struct maelstrom *test,
     return (size_t)(operation->function - test->workload->functions);
 }
 
-int64_t maelstrom_asked(const struct maelstrom_operation *operation, const char *member)
+int64_t maelstrom_request_integer(const struct maelstrom_operation *operation, const char *member)
 {
     return raw_integer(raw_member(raw_of(operation->request), member), 0);
 }
@@ -56,7 +56,7 @@ void maelstrom_quantiles(uint64_t *values, size_t count, uint64_t quantiles[MAEL
         quantiles[i] = values[count * percents[i] / 100 - (percents[i] == 100)];
 }
 
-/* ---- of every workload ----------------------------------------------------------------------- */
+/* ---- checks common to all workloads ---------------------------------------------------------- */
 
 static void add_to(struct maelstrom_tally *tally, enum history_outcome outcome)
 {
@@ -85,7 +85,8 @@ static void count_all(struct maelstrom *test)
             maelstrom_nemesis_count(&test->nemeses[i]);
 }
 
-/* A right store may refuse each of a few cas. */
+/* Each kind of request must succeed once, but a correct store may reject every cas of a short
+ * test. */
 static void check_successes(struct maelstrom *test)
 {
     const struct maelstrom_tally *all = &test->results.all;
@@ -118,10 +119,11 @@ static void check_successes(struct maelstrom *test)
     }
 }
 
-/* A node that says nothing breaks no rule of most workloads. */
+/* Detects nodes that stopped responding, which most workloads' checkers would accept. */
 static void check_silence(struct maelstrom *test)
 {
-    const struct maelstrom_operation *first[MAELSTROM_NODES_MAX] = {0}; /* since its last answer */
+    /* each node's first request since its last response */
+    const struct maelstrom_operation *first[MAELSTROM_NODES_MAX] = {0};
     for (size_t i = 0; i < test->operation_count; i++) {
         const struct maelstrom_operation *operation = &test->operations[i];
         if (operation->answer)
@@ -136,8 +138,8 @@ static void check_silence(struct maelstrom *test)
                             maelstrom_node_name(test, i), maelstrom_seconds(first[i]->begun_ns));
 }
 
-/* Nodes that never talk to each other can't be hurt by their links: that is a result. If they do
- * talk and a fault missed all of it, the test that was asked for has not taken place. */
+/* Link faults cannot affect nodes that never communicate, so their result stands. If nodes do
+ * communicate and a fault missed all their messages, that fault was not tested. */
 static void check_faults(struct maelstrom *test)
 {
     struct text idle = {0};

@@ -8,32 +8,32 @@
 #include "chaos/sim/events.h"
 
 struct maelstrom_function {
-    const char *type;               /* of the request; that of the answer has "_ok" behind it */
-    const char *member;             /* that the answer has besides; NULL: none */
-    bool (*fits)(struct raw value); /* of that member; NULL: anything does */
-    const char *shape;              /* the same in words */
-    bool reads;                     /* it changes nothing: without an answer it has failed */
-    bool never_fails;               /* whatever error is answered, it may have happened */
-    bool follows;                   /* Maelstrom counts it as a part of the operation before */
+    const char *type;               /* the request type; the response type adds "_ok" */
+    const char *member;             /* the response's result member, or NULL */
+    bool (*fits)(struct raw value); /* validates that member; NULL accepts any value */
+    const char *shape;              /* describes valid values, for error messages */
+    bool reads;                     /* It is read-only, so a timeout counts as a failure. */
+    bool never_fails;               /* It may have taken effect despite any error response. */
+    bool follows;                   /* Maelstrom counts it as part of the previous operation. */
     bool optional;                  /* Maelstrom passes nodes on which it never succeeds */
 };
 
 struct maelstrom_operation {
     const struct maelstrom_function *function;
     size_t node, client;    /* addresses */
-    uint32_t process;       /* as histories count them */
-    char *request, *answer; /* bodies; answer: NULL when none came */
-    struct raw result;      /* the function's member of a good answer */
-    int64_t code;           /* of an error; else -1 */
+    uint32_t process;       /* the process number in the history */
+    char *request, *answer; /* the bodies; the second is NULL without a response */
+    struct raw result;      /* the result member of a valid response */
+    int64_t code;           /* the error code, or -1 */
     enum history_outcome outcome;
-    bool last;     /* asked after the recovery */
-    bool hindered; /* kill or pause left its node no fair chance to answer */
+    bool last;     /* It was sent after the recovery period. */
+    bool hindered; /* A kill or pause prevented the node from responding. */
     uint64_t begun_ns, ended_ns;
-    size_t messages[2]; /* numbers of request and answer; SIZE_MAX: none */
+    size_t messages[2]; /* the message numbers of the request and response, or SIZE_MAX */
 };
 
 enum { MAELSTROM_NO_KEY = 20, MAELSTROM_OTHER_VALUE = 22 };
-/* An error that a store gives when all is well. */
+/* Returns true for a missing key or a cas mismatch, which a healthy store also reports. */
 static inline bool maelstrom_found_other(const struct maelstrom_operation *operation)
 {
     return operation->code == MAELSTROM_NO_KEY || operation->code == MAELSTROM_OTHER_VALUE;
@@ -45,30 +45,30 @@ struct maelstrom_client {
     uint32_t process;
     int64_t msg_id;
     bool waits;
-    size_t operation;    /* its latest */
+    size_t operation;    /* the index of its latest operation */
     unsigned last_tries; /* requests since the recovery */
     struct sim_timer timeout;
 };
 
 enum { MAELSTROM_FUNCTIONS_MAX = 4 };
 
-/* What is absent is NULL or false. */
+/* Optional members are NULL or false when unused. */
 struct maelstrom_workload {
     const char *name;
     struct maelstrom_function functions[MAELSTROM_FUNCTIONS_MAX];
     bool has_topology;
-    bool impatient;                        /* its clients wait for 1 s, or ten latencies */
-    bool finds_other;                      /* see maelstrom_found_other */
-    bool has_history;                      /* that `sever check` can judge */
+    bool short_timeout; /* Requests time out after 1 s, or ten latencies if that is longer. */
+    bool finds_other;   /* see maelstrom_found_other */
+    bool has_history;   /* `sever check` can check its history. */
     void (*begin)(struct maelstrom *test); /* may set test->state */
     void (*free_state)(void *state);
     void (*ask)(struct maelstrom *test, struct maelstrom_client *client);
-    /* An operation has ended; it may ask something more at once. */
+    /* Is called when an operation ends, and may send another request immediately. */
     void (*learn)(struct maelstrom *test, struct maelstrom_client *client,
                   const struct maelstrom_operation *operation);
-    /* After the recovery, again and again until it returns false. When it hasn't asked anything,
-     * the next call comes a little later. */
-    bool (*ask_last)(struct maelstrom *test, struct maelstrom_client *client);
+    /* Sends the final requests. It is called repeatedly after the recovery until it returns false.
+     * If it sends nothing, the next call is delayed briefly. */
+    bool (*send_final)(struct maelstrom *test, struct maelstrom_client *client);
     void (*check)(struct maelstrom *test);
 };
 
@@ -78,41 +78,42 @@ struct maelstrom_workload {
 #define MAELSTROM_WORKLOAD(name) maelstrom_##name
 extern const struct maelstrom_workload MAELSTROM_WORKLOAD_LIST(MAELSTROM_WORKLOAD);
 
-/* ---- for asking ------------------------------------------------------------------------------ */
+/* ---- sending requests ------------------------------------------------------------------------ */
 
-/* Sends a request. format: of its members but type and msg_id. */
-void maelstrom_ask(struct maelstrom_client *client, size_t function, const char *format, ...)
+/* Sends a request. `format` produces all members except type and msg_id. */
+void maelstrom_request(struct maelstrom_client *client, size_t function, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* It is another client from now on, with another name. */
+/* Gives the client a new address and process number, so that it counts as a new client. */
 void maelstrom_replace_client(struct maelstrom_client *client);
-/* Below bound, by the seed and the number of the request. */
+/* Returns a random number below `bound`, determined by the seed and the request's number. */
 size_t maelstrom_draw(struct maelstrom *test, size_t bound);
-/* One of --key-count keys, each half as likely as the one before. value: if not NULL, gets one
- * that was never written to that key. */
+/* Chooses one of --key-count keys, each half as likely as the previous one. Unless `value` is NULL,
+ * it receives a value that was never written to that key. */
 size_t maelstrom_draw_key(struct maelstrom *test, size_t *value);
-/* An ask_last: function 0, without members, until it is answered; three times at most. */
+/* Sends function 0 without arguments as the final read, with up to three attempts. */
 bool maelstrom_read_last(struct maelstrom *test, struct maelstrom_client *client);
 
-/* ---- for judging ----------------------------------------------------------------------------- */
+/* ---- checking -------------------------------------------------------------------------------- */
 
 size_t maelstrom_function_of(const struct maelstrom *test,
                              const struct maelstrom_operation *operation);
-int64_t maelstrom_asked(const struct maelstrom_operation *operation, const char *member);
-/* Who asked whom, when, and how it ended. */
+int64_t maelstrom_request_integer(const struct maelstrom_operation *operation, const char *member);
+/* Returns a history entry with the operation's client, node, times and outcome. */
 struct history_operation maelstrom_history_operation(const struct maelstrom *test,
                                                      const struct maelstrom_operation *operation,
                                                      enum history_function function);
-/* The first of the worst findings is the verdict. True when this one is, so far. */
+/* Records a finding. The first finding of the worst severity becomes the verdict. Returns true if
+ * that is currently this one. */
 bool maelstrom_conclude(struct maelstrom *test, enum check_verdict verdict, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Whether there is a fault that Maelstrom doesn't have, so that it has no verdict to keep to. */
+/* Returns true if the test uses a fault that Maelstrom lacks, so their verdicts need not match. */
 bool maelstrom_is_strict(const struct maelstrom *test);
-/* What Maelstrom lets pass: a warning, which in a strict test counts as this verdict. */
+/* Warns of a problem that Maelstrom accepts. In a strict test, it counts as `verdict`. */
 void maelstrom_doubt(struct maelstrom *test, enum check_verdict verdict, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* An operation that shows what was just concluded. */
+/* Records an operation as evidence for the latest finding. */
 void maelstrom_blame(struct maelstrom *test, size_t operation);
-/* Unknown, unless each node that has a client answered a last read. */
+/* Makes the verdict unknown unless every node with a client responded to a final read. */
 void maelstrom_need_last_reads(struct maelstrom *test);
 
 #endif

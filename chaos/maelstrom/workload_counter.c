@@ -3,25 +3,27 @@
 #include "chaos/maelstrom/world.h"
 
 enum { READ, ADD };
-enum { DELTA_MAX = 5 }; /* deltas are from -5, or 0, to 4 */
+enum { DELTA_MAX = 5 }; /* Deltas range from -5 (0 for g-counter) to 4. */
 
 struct sums {
     int64_t acknowledged, least;
     size_t span, changes;
-    bool *possible; /* [sum - least], span + 1 of them */
+    bool *possible; /* span + 1 flags, indexed by sum - least */
 };
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
 {
     bool grows = test->workload == &maelstrom_g_counter;
-    if (maelstrom_draw(test, grows ? 3 : 2) == 0) /* Maelstrom leaves the negative ones out */
-        maelstrom_ask(client, ADD, "\"delta\":%d",
-                      DELTA_MAX - 1 - (int)maelstrom_draw(test, grows ? DELTA_MAX : 2 * DELTA_MAX));
+    /* Maelstrom filters out negative deltas, which makes additions rarer. */
+    if (maelstrom_draw(test, grows ? 3 : 2) == 0)
+        maelstrom_request(client, ADD, "\"delta\":%d",
+                          DELTA_MAX - 1 -
+                              (int)maelstrom_draw(test, grows ? DELTA_MAX : 2 * DELTA_MAX));
     else
-        maelstrom_ask(client, READ, "%s", "");
+        maelstrom_request(client, READ, "%s", "");
 }
 
-/* Any number of so many equal steps is a sum of bundles of 1, 2, 4, ... of them. */
+/* Allows up to `count` additions of `step`. Bundles of 1, 2, 4, ... cover every such number. */
 static void allow_steps(struct sums *sums, size_t step, size_t count)
 {
     for (size_t bundle = 1; count > 0; count -= bundle, bundle *= 2) {
@@ -31,13 +33,13 @@ static void allow_steps(struct sums *sums, size_t step, size_t count)
     }
 }
 
-/* From the least sum on, a subtraction that didn't happen is one more addition. */
+/* Finds the possible sums. Relative to the lowest, an omitted subtraction is an addition. */
 static struct sums find_sums(const struct maelstrom *test)
 {
     struct sums sums = {0};
     size_t open[DELTA_MAX + 1] = {0};
     for (size_t i = 0; i < test->operation_count; i++) {
-        int64_t delta = maelstrom_asked(&test->operations[i], "delta");
+        int64_t delta = maelstrom_request_integer(&test->operations[i], "delta");
         if (test->operations[i].outcome == HISTORY_OK) {
             sums.acknowledged += delta;
             sums.changes += delta != 0;
@@ -85,7 +87,7 @@ static void check(struct maelstrom *test)
         .name = called,                                                                            \
         .functions = {{"read", "value", raw_is_integer, "an integer", .reads = true},              \
                       {.type = "add", .never_fails = true}},                                       \
-        .ask = ask, .ask_last = maelstrom_read_last, .check = check,                               \
+        .ask = ask, .send_final = maelstrom_read_last, .check = check,                             \
     }
 const struct maelstrom_workload maelstrom_g_counter = COUNTER("g-counter");
 const struct maelstrom_workload maelstrom_pn_counter = COUNTER("pn-counter");

@@ -3,7 +3,7 @@
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
 {
-    maelstrom_ask(client, 0, "\"echo\":\"Please echo %zu\"", maelstrom_draw(test, 128));
+    maelstrom_request(client, 0, "\"echo\":\"Please echo %zu\"", maelstrom_draw(test, 128));
 }
 
 static void check(struct maelstrom *test)

@@ -4,7 +4,7 @@
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
 {
     (void)test;
-    maelstrom_ask(client, 0, "%s", "");
+    maelstrom_request(client, 0, "%s", "");
 }
 
 static void check(struct maelstrom *test)

@@ -13,18 +13,18 @@
 enum { SEND, POLL, COMMIT, LIST };
 enum { FOLLOWED = 3, FOLLOWED_LAST = 32, POLLS_PER_CHOICE = 8 };
 #define CRASH_NS (30 * NS_PER_S)
-#define PATIENCE_NS (10 * NS_PER_S) /* of last polls that find nothing new */
+#define STALL_TIMEOUT_NS (10 * NS_PER_S) /* for final polls that find nothing new */
 #define LAST_POLLS_NS (120 * NS_PER_S)
 
 struct log {
-    int64_t highest;       /* offset that was acknowledged; -1: none */
-    uint64_t committed_ns; /* when an offset was first */
-    int64_t furthest;      /* that a client has got to */
-    bool exhausted;        /* a last poll has come to its end */
+    int64_t highest;       /* the highest acknowledged offset, or -1 */
+    uint64_t committed_ns; /* the time of the first commit */
+    int64_t furthest;      /* the highest offset that a client has reached */
+    bool exhausted;        /* A final poll has reached the end of the log. */
     struct sent {
         size_t operation;
         bool polled;
-    } * sent; /* [message - 1] */
+    } * sent; /* indexed by message - 1 */
     size_t count;
 };
 
@@ -32,9 +32,9 @@ struct consumer {
     struct position {
         size_t key;
         int64_t offset;
-    } * positions; /* at the end a queue of the logs that it has yet to finish */
+    } * positions; /* During the final polls, this is the queue of unfinished logs. */
     size_t count;
-    size_t in_vain; /* positions that were polled since it last got on */
+    size_t empty_polls; /* the number of positions polled since the last progress */
     uint64_t progress_ns;
     bool finishing;
 };
@@ -77,7 +77,7 @@ static struct log *log_at(struct kafka *self, size_t key)
     return &self->logs[key];
 }
 
-/* NULL when no client has used this key. */
+/* Returns NULL if no client has used this key. */
 static struct log *log_named(const struct kafka *self, struct raw key)
 {
     uint64_t number = (uint64_t)raw_integer(raw_inside(key), -1);
@@ -91,9 +91,9 @@ static struct raw member_of(struct raw object, size_t key)
     return raw_member(object, name);
 }
 
-/* ---- asking ---------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
-/* The last of the positions are the ones that are polled. */
+/* Only the last FOLLOWED_LAST positions are polled. */
 static size_t first_polled(const struct consumer *consumer)
 {
     return consumer->count > FOLLOWED_LAST ? consumer->count - FOLLOWED_LAST : 0;
@@ -105,7 +105,7 @@ static void ask_poll(struct maelstrom_client *client, const struct consumer *con
     for (size_t i = first_polled(consumer); i < consumer->count; i++)
         text_append(&offsets, "%s\"%zu\":%" PRId64, offsets.length ? "," : "",
                     consumer->positions[i].key, consumer->positions[i].offset);
-    maelstrom_ask(client, POLL, "\"offsets\":{%s}", text_get(&offsets));
+    maelstrom_request(client, POLL, "\"offsets\":{%s}", text_get(&offsets));
     text_free(&offsets);
 }
 
@@ -133,7 +133,7 @@ static void follow_others(struct maelstrom_client *client, struct consumer *cons
     }
     memcpy(consumer->positions, next, sizeof(next));
     consumer->count = count;
-    maelstrom_ask(client, LIST, "\"keys\":[%s]", text_get(&keys));
+    maelstrom_request(client, LIST, "\"keys\":[%s]", text_get(&keys));
     text_free(&keys);
 }
 
@@ -141,7 +141,7 @@ static void ask_send(struct maelstrom *test, struct maelstrom_client *client)
 {
     size_t message, key = maelstrom_draw_key(test, &message);
     struct log *log = log_at(test->state, key);
-    maelstrom_ask(client, SEND, "\"key\":\"%zu\",\"msg\":%zu", key, message);
+    maelstrom_request(client, SEND, "\"key\":\"%zu\",\"msg\":%zu", key, message);
     ARRAY_APPEND(log->sent, log->count, (struct sent){.operation = client->operation});
 }
 
@@ -175,7 +175,7 @@ static void follow_all(struct maelstrom *test, struct consumer *consumer)
             consumer->positions[consumer->count++] = (struct position){key, 0};
 }
 
-/* Of those that were just polled the finished ones go, and the others wait for their next turn. */
+/* Removes the logs that the last poll finished, and requeues the others that it covered. */
 static void requeue(struct kafka *self, struct consumer *consumer)
 {
     struct position again[FOLLOWED_LAST];
@@ -186,10 +186,10 @@ static void requeue(struct kafka *self, struct consumer *consumer)
     memmove(consumer->positions + count, consumer->positions, waiting * sizeof(*again));
     memcpy(consumer->positions, again, count * sizeof(*again));
     consumer->count = waiting + count;
-    consumer->in_vain += count;
+    consumer->empty_polls += count;
 }
 
-static bool ask_last(struct maelstrom *test, struct maelstrom_client *client)
+static bool send_final(struct maelstrom *test, struct maelstrom_client *client)
 {
     struct kafka *self = test->state;
     struct consumer *consumer = &self->consumers[client->index];
@@ -197,17 +197,17 @@ static bool ask_last(struct maelstrom *test, struct maelstrom_client *client)
         maelstrom_replace_client(client);
         follow_all(test, consumer);
     }
-    if (consumer->count == 0 || test->events.now_ns - consumer->progress_ns > PATIENCE_NS ||
+    if (consumer->count == 0 || test->events.now_ns - consumer->progress_ns > STALL_TIMEOUT_NS ||
         test->events.now_ns - test->phase_ns > LAST_POLLS_NS)
         return false;
-    if (consumer->in_vain > consumer->count)
-        consumer->in_vain = 0;
+    if (consumer->empty_polls > consumer->count)
+        consumer->empty_polls = 0;
     else
         ask_poll(client, consumer);
     return true;
 }
 
-/* ---- answers --------------------------------------------------------------------------------- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
 static bool are_messages(struct raw logs)
 {
@@ -236,7 +236,7 @@ static bool next_message(struct raw *list, int64_t *offset, int64_t *message)
     if (!raw_next(list, &pair) || !raw_tuple(pair, parts, 2))
         return false;
     *offset = raw_integer(parts[0], 0);
-    *message = raw_integer(parts[1], -1); /* which nobody sends */
+    *message = raw_integer(parts[1], -1); /* No client sends -1. */
     return true;
 }
 
@@ -261,12 +261,12 @@ static void learn_poll(struct maelstrom *test, struct maelstrom_client *client, 
     }
     if (offsets.length) {
         consumer->progress_ns = test->events.now_ns;
-        consumer->in_vain = 0;
+        consumer->empty_polls = 0;
     }
     if (consumer->finishing)
         requeue(self, consumer);
     else if (offsets.length)
-        maelstrom_ask(client, COMMIT, "\"offsets\":{%s}", text_get(&offsets));
+        maelstrom_request(client, COMMIT, "\"offsets\":{%s}", text_get(&offsets));
     text_free(&offsets);
 }
 
@@ -315,9 +315,9 @@ static void learn(struct maelstrom *test, struct maelstrom_client *client,
         log->highest = raw_integer(operation->result, -1);
 }
 
-/* ---- judging --------------------------------------------------------------------------------- */
+/* ---- checking -------------------------------------------------------------------------------- */
 
-/* Its `client` is the number of our operation. */
+/* Returns a history entry whose `client` holds the operation's index. */
 static struct history_operation entry_of(const struct maelstrom *test, size_t index,
                                          enum history_function function, struct raw key)
 {
@@ -358,7 +358,7 @@ static void add_operation(struct maelstrom *test, size_t index)
     if (maelstrom_function_of(test, operation) == SEND) {
         struct history_operation send =
             entry_of(test, index, HISTORY_SEND, raw_member(raw_of(operation->request), "key"));
-        send.value = maelstrom_asked(operation, "msg");
+        send.value = maelstrom_request_integer(operation, "msg");
         send.expected = raw_integer(operation->result, HISTORY_NIL);
         history_add(&test->results.history, &send);
     } else if (maelstrom_function_of(test, operation) == POLL) {
@@ -368,7 +368,7 @@ static void add_operation(struct maelstrom *test, size_t index)
     }
 }
 
-/* latest: zeroes, and room for the number + 1 of the last send of each process. */
+/* `latest` is a zeroed scratch array for the index + 1 of each process's last send. */
 static void check_sends(struct maelstrom *test, size_t key, size_t *latest)
 {
     struct kafka *self = test->state;
@@ -440,6 +440,6 @@ const struct maelstrom_workload maelstrom_kafka = {
     .free_state = free_state,
     .ask = ask,
     .learn = learn,
-    .ask_last = ask_last,
+    .send_final = send_final,
     .check = check,
 };

@@ -36,19 +36,21 @@ static void ask(struct maelstrom *test, struct maelstrom_client *client)
         *group = (struct group){.key = test->names++};
     group->operations++;
     if (full ? place < test->node_count : maelstrom_draw(test, 2) == 0)
-        maelstrom_ask(client, READ, "\"key\":%zu", group->key);
+        maelstrom_request(client, READ, "\"key\":%zu", group->key);
     else if (maelstrom_draw(test, 3) == 0)
-        maelstrom_ask(client, WRITE, "\"key\":%zu,\"value\":%zu", group->key, to);
+        maelstrom_request(client, WRITE, "\"key\":%zu,\"value\":%zu", group->key, to);
     else
-        maelstrom_ask(client, CAS, "\"key\":%zu,\"from\":%zu,\"to\":%zu", group->key, from, to);
+        maelstrom_request(client, CAS, "\"key\":%zu,\"from\":%zu,\"to\":%zu", group->key, from, to);
 }
 
 static void learn(struct maelstrom *test, struct maelstrom_client *client,
                   const struct maelstrom_operation *operation)
 {
     group_of(test, client)->open += operation->outcome == HISTORY_UNKNOWN;
-    if (operation->hindered && test->phase == MAELSTROM_LOAD) /* before a write hides a loss */
-        maelstrom_ask(client, READ, "\"key\":%" PRId64, maelstrom_asked(operation, "key"));
+    /* The key must be read before a write can hide a lost value. */
+    if (operation->hindered && test->phase == MAELSTROM_LOAD)
+        maelstrom_request(client, READ, "\"key\":%" PRId64,
+                          maelstrom_request_integer(operation, "key"));
 }
 
 static void make_history(const struct maelstrom *test, bool believes_errors,
@@ -60,12 +62,13 @@ static void make_history(const struct maelstrom *test, bool believes_errors,
         size_t function = maelstrom_function_of(test, operation);
         struct history_operation next =
             maelstrom_history_operation(test, operation, functions[function]);
-        snprintf(next.key, sizeof(next.key), "%" PRId64, maelstrom_asked(operation, "key"));
-        next.expected = maelstrom_asked(operation, "from");
+        snprintf(next.key, sizeof(next.key), "%" PRId64,
+                 maelstrom_request_integer(operation, "key"));
+        next.expected = maelstrom_request_integer(operation, "from");
         if (function != READ)
-            next.value = maelstrom_asked(operation, function == CAS ? "to" : "value");
+            next.value = maelstrom_request_integer(operation, function == CAS ? "to" : "value");
         else if (operation->result.length && !raw_is_null(operation->result))
-            next.value = raw_integer(operation->result, -1); /* which nobody writes */
+            next.value = raw_integer(operation->result, -1); /* No client writes -1. */
         if (believes_errors && function == READ && operation->code == MAELSTROM_NO_KEY)
             next.outcome = HISTORY_OK;
         if (believes_errors && function == CAS && maelstrom_found_other(operation))
@@ -117,7 +120,7 @@ static void check(struct maelstrom *test)
 const struct maelstrom_workload maelstrom_lin_kv = {
     .name = "lin-kv",
     .functions = {{"read", "value", .reads = true}, {.type = "write"}, {.type = "cas"}},
-    .impatient = true,
+    .short_timeout = true,
     .finds_other = true,
     .has_history = true,
     .begin = begin,

@@ -9,20 +9,21 @@
 enum { READ, ADD };
 
 struct element {
-    const struct maelstrom_operation *add, *present, *absent; /* the latest reads with, without */
+    /* the addition, and the latest reads with and without the element */
+    const struct maelstrom_operation *add, *present, *absent;
     uint64_t known_ns;
 };
 
 static void ask(struct maelstrom *test, struct maelstrom_client *client)
 {
     if (maelstrom_draw(test, 2))
-        maelstrom_ask(client, ADD, "\"%s\":%zu",
-                      test->workload->has_topology ? "message" : "element", test->names++);
+        maelstrom_request(client, ADD, "\"%s\":%zu",
+                          test->workload->has_topology ? "message" : "element", test->names++);
     else
-        maelstrom_ask(client, READ, "%s", "");
+        maelstrom_request(client, READ, "%s", "");
 }
 
-/* Go writes an empty list so, and Maelstrom takes it. */
+/* Go encodes an empty list as null, and Maelstrom accepts that. */
 static bool is_list(struct raw value)
 {
     return raw_is_array(value) || raw_is_null(value);
@@ -117,7 +118,7 @@ const struct maelstrom_workload maelstrom_broadcast = {
     .functions = {{"read", "messages", is_list, "a list", .reads = true}, {.type = "broadcast"}},
     .has_topology = true,
     .ask = ask,
-    .ask_last = maelstrom_read_last,
+    .send_final = maelstrom_read_last,
     .check = check,
 };
 
@@ -126,6 +127,6 @@ const struct maelstrom_workload maelstrom_g_set = {
     .functions = {{"read", "value", is_list, "a list", .reads = true},
                   {.type = "add", .never_fails = true}},
     .ask = ask,
-    .ask_last = maelstrom_read_last,
+    .send_final = maelstrom_read_last,
     .check = check,
 };

@@ -3,7 +3,7 @@
 #include "chaos/maelstrom/world.h"
 
 enum { FUNCTION, KEY, VALUE, PARTS };
-enum { UNWRITTEN = -1 }; /* stands for what is read and is no number */
+enum { UNWRITTEN = -1 }; /* represents a read value that is not a number */
 
 static const char *write_of(const struct maelstrom *test)
 {
@@ -20,7 +20,7 @@ static void ask(struct maelstrom *test, struct maelstrom_client *client)
         else
             text_append(&steps, ",[\"r\",%zu,null]", key);
     }
-    maelstrom_ask(client, 0, "\"txn\":[%s]", text_get(&steps) + 1);
+    maelstrom_request(client, 0, "\"txn\":[%s]", text_get(&steps) + 1);
     text_free(&steps);
 }
 
@@ -50,7 +50,7 @@ static void add_step(struct maelstrom *test, const struct raw *parts)
         step.first = txns->element_count;
         for (struct raw rest = parts[VALUE], element; raw_next(&rest, &element); step.length++)
             txn_add_elements(txns, &(int64_t){raw_integer(element, UNWRITTEN)}, 1);
-    } else if (raw_integer(parts[VALUE], 1) <= 0) { /* a map's 0 in Go, which Maelstrom lets pass */
+    } else if (raw_integer(parts[VALUE], 1) <= 0) { /* Maelstrom accepts a Go map's default 0. */
         maelstrom_warn(test,
                        "key %s was read as %" PRId64
                        ", which no client writes, so it is treated as null",
@@ -61,7 +61,7 @@ static void add_step(struct maelstrom *test, const struct raw *parts)
     txn_add(txns, &step);
 }
 
-/* False: its answer has other steps than its request. */
+/* Returns false if the response's steps differ from the request's. */
 static bool add_transaction(struct maelstrom *test, size_t index)
 {
     const struct maelstrom_operation *operation = &test->operations[index];
@@ -107,7 +107,7 @@ static void print_failure(struct maelstrom *test, const char *model,
         maelstrom_blame(test, result->evidence[anomaly].other);
 }
 
-/* Its weaker model is judged by itself. True when it certainly holds. */
+/* Returns true if the model certainly holds. The weaker model is checked separately. */
 static bool check_partly(struct maelstrom *test, const struct maelstrom_partial_model *model)
 {
     struct txn_result result;

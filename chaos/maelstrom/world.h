@@ -22,17 +22,17 @@ enum {
     MAELSTROM_RECORDS_MAX = 500000,
     MAELSTROM_EXCERPT_BYTES = 100,
     MAELSTROM_BLAMED_MAX = 6,
-    MAELSTROM_WARNINGS_MAX = 32, /* more than there are kinds */
+    MAELSTROM_WARNINGS_MAX = 32, /* exceeds the number of kinds of warning */
     MAELSTROM_QUANTILES = 5,
 };
 
 typedef void maelstrom_take_fn(struct maelstrom *test, size_t address, struct raw body,
                                size_t message);
 
-struct maelstrom_record {         /* of a message */
-    uint64_t sent_ns, arrived_ns; /* SIM_NEVER: it didn't */
+struct maelstrom_record {         /* the record of one message */
+    uint64_t sent_ns, arrived_ns; /* arrived_ns is SIM_NEVER if it did not arrive. */
     size_t from, to;
-    const char *lost; /* to what; NULL: it wasn't */
+    const char *lost; /* the cause of its loss, or NULL */
     char body[MAELSTROM_EXCERPT_BYTES];
 };
 
@@ -48,7 +48,7 @@ struct maelstrom_nemesis { /* The state and the totals of one fault of --nemesis
     size_t times, touched;
 };
 
-struct maelstrom_change { /* a fault began or ended */
+struct maelstrom_change { /* the start or end of a fault */
     uint64_t at_ns;
     char *what;
 };
@@ -56,13 +56,13 @@ struct maelstrom_change { /* a fault began or ended */
 struct maelstrom_node {
     struct maelstrom *test;
     enum { MAELSTROM_DOWN, MAELSTROM_AT_INIT, MAELSTROM_AT_TOPOLOGY, MAELSTROM_UP } state;
-    struct maelstrom_nemesis *killer, *pauser; /* until it is up again; while it is paused */
-    struct maelstrom_nemesis *shifter;         /* while its clock is wrong */
-    int64_t msg_id;                            /* of the request that sets it up */
+    struct maelstrom_nemesis *killer, *pauser; /* the faults that have it down or paused */
+    struct maelstrom_nemesis *shifter;         /* the fault that skews its clock, or NULL */
+    int64_t msg_id;                            /* the ID of its setup request */
     struct sim_timer timeout;
-    size_t init; /* the number of that message */
+    size_t init; /* the message number of its init request */
     size_t lines;
-    uint64_t restarted_ns, resumed_ns; /* the last time; 0: never */
+    uint64_t restarted_ns, resumed_ns; /* the latest restart and resume, or 0 */
 };
 
 struct maelstrom_traffic {
@@ -80,10 +80,10 @@ struct maelstrom_results {
     struct text sentence, explanation;
     size_t blamed[MAELSTROM_BLAMED_MAX], blamed_count;
     struct maelstrom_warning {
-        const char *format; /* tells its kind */
+        const char *format; /* identifies the kind of warning */
         struct text first;
         size_t count;
-        enum check_verdict verdict; /* in a strict test */
+        enum check_verdict verdict; /* the verdict that it causes in a strict test */
     } warnings[MAELSTROM_WARNINGS_MAX];
     size_t warning_count;
     struct maelstrom_tally all, by_function[MAELSTROM_FUNCTIONS_MAX];
@@ -107,7 +107,7 @@ struct maelstrom {
         MAELSTROM_LAST,
         MAELSTROM_OVER
     } phase;
-    uint64_t phase_ns; /* since when */
+    uint64_t phase_ns; /* when the phase began */
     struct maelstrom_node nodes[MAELSTROM_NODES_MAX];
     size_t node_count;
 
@@ -120,7 +120,7 @@ struct maelstrom {
     struct maelstrom_services *services;
     struct maelstrom_traffic of_clients, of_servers;
     size_t between_nodes;
-    struct maelstrom_record *records; /* by the number of the message */
+    struct maelstrom_record *records; /* indexed by message number */
     size_t record_count;
 
     struct experiment experiment; /* It has only the nodes, for the nemesis. */
@@ -130,21 +130,21 @@ struct maelstrom {
     size_t change_count;
 
     struct maelstrom_client *clients;
-    size_t busy;  /* clients that wait; after the recovery, that are not done */
+    size_t busy;  /* the number of waiting clients or, after the recovery, of unfinished ones */
     bool overdue; /* a request waits for a free client */
     bool answered_after_restart;
     struct sim_timer next_request;
-    uint64_t due_ns; /* of that request */
+    uint64_t due_ns; /* when the next request is due */
     uint64_t requests;
     uint32_t processes;
-    struct random_stream random; /* of this request */
+    struct random_stream random; /* the current request's random stream */
     struct maelstrom_operation *operations;
     size_t operation_count, operation_bytes;
     struct maelstrom_key {
         size_t name, writes;
     } * keys;
-    size_t names; /* of keys or elements that were given out */
-    void *state;  /* the workload's */
+    size_t names; /* the number of keys or elements allocated */
+    void *state;  /* the workload's private state */
 
     struct maelstrom_results results;
 };
@@ -174,16 +174,17 @@ void maelstrom_log(struct maelstrom *test, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
 /* names.c */
-/* Who has or had this address, or will; NULL: it sets a node up. */
+/* Returns the past, present or future owner of an address, or NULL for a setup client. */
 struct maelstrom_client *maelstrom_client_at(const struct maelstrom *test, size_t address);
-/* Both return the buffer, or a text that lives longer. */
+/* Both functions return `buffer` or a string that outlives it. */
 const char *maelstrom_name(const struct maelstrom *test, size_t address,
                            char buffer[RULESET_NAME_MAX]);
 const char *maelstrom_excerpt(struct raw text, char buffer[MAELSTROM_EXCERPT_BYTES]);
 
 /* network.c */
 void maelstrom_network_create(struct maelstrom *test, maelstrom_take_fn *to_client);
-size_t maelstrom_send(struct maelstrom *test, size_t from, size_t to, struct raw body); /* number */
+/* Returns the message's number. */
+size_t maelstrom_send(struct maelstrom *test, size_t from, size_t to, struct raw body);
 
 /* setup.c */
 void maelstrom_nodes_begin(struct maelstrom *test);
@@ -195,10 +196,11 @@ void maelstrom_clients_create(struct maelstrom *test);
 void maelstrom_clients_destroy(struct maelstrom *test);
 void maelstrom_clients_begin(struct maelstrom *test);
 void maelstrom_clients_begin_last(struct maelstrom *test);
-void maelstrom_clients_hinder(struct maelstrom *test, size_t node); /* it was killed or paused */
+/* Notes in the pending operations that their node was killed or paused. */
+void maelstrom_clients_hinder(struct maelstrom *test, size_t node);
 void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw body, size_t message);
 
-/* answer.c: whether it is a good answer to that; if not, appends why. */
+/* response.c: Returns whether the response is valid for the function, or appends why it is not. */
 bool maelstrom_response_fits(const struct maelstrom_function *function, struct raw body,
                              struct text *why);
 
@@ -211,10 +213,10 @@ void maelstrom_nemesis_heal(struct maelstrom *test);
 /* Adds the time and the messages of an active fault to its totals. */
 void maelstrom_nemesis_count(struct maelstrom_nemesis *self);
 
-/* verdict.c: least, median, 95 %, 99 % and most of the values, which it sorts. */
+/* verdict.c: Sorts the values, and computes their minimum, median, p95, p99 and maximum. */
 void maelstrom_quantiles(uint64_t *values, size_t count, uint64_t quantiles[MAELSTROM_QUANTILES]);
 
-/* diagram.c: the messages around the operations that are blamed. */
+/* diagram.c: Draws the messages around the blamed operations. */
 void maelstrom_write_diagram(const struct maelstrom *test, struct text *out);
 
 #endif

@@ -20,7 +20,7 @@ enum { WITH_SERVICES_MAX = 16, WITH_FAULTS_MAX = 64 };
 enum with_network { WITH_AUTO, WITH_LAB, WITH_ROUTES };
 
 struct with_service {
-    char name[RULESET_NAME_MAX]; /* of its node and of its route */
+    char name[RULESET_NAME_MAX]; /* the name of its node and route */
     uint16_t port;               /* the loopback port that the command connects to */
     char host[ADDRESS_NAME_MAX]; /* the upstream, with brackets around an IPv6 address */
     uint16_t upstream_port;

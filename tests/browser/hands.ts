@@ -1,4 +1,4 @@
-// What a user does to the picture of a cluster, and what the user waits for.
+// These helpers perform user gestures on the cluster picture and wait for their results.
 import assert from 'node:assert/strict';
 import {along, type Point} from 'chaos/web/cluster/geometry';
 import type {Page} from 'tests/browser/rig';
@@ -40,7 +40,7 @@ export async function across(page: Page, name: string): Promise<Point[]> {
   return [-0.3, 0.5, 1.3].map((part) => along([a, b], part));
 }
 
-/** From a server to `factor` times its distance from the middle. */
+/** Returns a drag path from a server to `factor` times its distance from the centre. */
 export async function outward(page: Page, name: string, factor: number): Promise<Point[]> {
   const from = await centre(page, server(name));
   return [from, along([await centre(page, '.ring'), from], factor)];
@@ -66,7 +66,7 @@ export async function press(page: Page, label: string): Promise<void> {
   await page.click(`button:text-is("${label}")`);
 }
 
-/** From the menu of a server or cable. */
+/** Chooses an entry from the menu of a server or cable. */
 export async function choose(page: Page, selector: string, label: string): Promise<void> {
   await page.click(selector);
   await press(page, label);

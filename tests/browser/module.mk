@@ -1,4 +1,4 @@
-# Every test_*.ts here is one program for node. A sanitizer sees nothing of a browser.
+# Each test_*.ts is a Node.js program. Sanitizers cannot check code that runs in a browser.
 browser_ALL := $(patsubst %.ts,$(BUILD)/%,$(wildcard tests/browser/test_*.ts))
 ifneq ($(filter asan tsan,$(CONFIG)$(ONLY)),)
 browser_ALL :=

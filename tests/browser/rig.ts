@@ -35,8 +35,8 @@ export function program(name: string): string {
   return resolve(process.env.SEVER_BIN_DIR ?? 'build/bin', name);
 }
 
-/** The first four make each window load pages of Chromium's own, for a second of CPU time. The list
- * replaces Playwright's, so the rest repeats what that has against traffic and surprises. */
+/** Disabled Chromium features. The first four load internal pages in every window, which costs a
+ * second of CPU time. This list replaces Playwright's, so the rest repeats its entries. */
 const UNWANTED = ['WebUIOmniboxPopup', 'WebUIOmniboxAimPopup', 'InitialWebUI',
   'PreloadTopChromeWebUI', 'MediaRouter', 'DialMediaRouteProvider', 'GlobalMediaControls',
   'CertificateTransparencyComponentUpdater', 'Translate', 'LensOverlay', 'HttpsUpgrades',
@@ -72,7 +72,7 @@ export async function open(address: string, view: View = {}): Promise<Page> {
   return page;
 }
 
-/** Nobody has to scroll sideways. */
+/** Asserts that the page needs no horizontal scrolling. */
 export async function expectFits(page: Page): Promise<void> {
   const excess = await page.evaluate(() =>
     document.documentElement.scrollWidth - document.documentElement.clientWidth);
@@ -87,7 +87,7 @@ async function luminance(page: Page, selector: string, property: string): Promis
   return 0.2126 * red + 0.7152 * green + 0.0722 * blue;
 }
 
-/** Of an element's colour to the paper. WCAG 2 asks 4.5 of letters and 3 of lines. */
+/** Returns the contrast with the background. WCAG 2 requires 4.5 for text and 3 for lines. */
 export async function contrast(page: Page, selector: string, property: string): Promise<number> {
   const ratio = (await luminance(page, selector, property) + 0.05) /
     (await luminance(page, 'body', 'background-color') + 0.05);
@@ -123,4 +123,4 @@ async function runAll(): Promise<void> {
   process.exitCode = 1;
 }
 
-setImmediate(() => void runAll()); // when the file has named its tests
+setImmediate(() => void runAll()); // This runs after the file has registered its tests.

@@ -1,5 +1,5 @@
-// The fuzzer of the page's links. A link is drawn from their grammar, and then perhaps damaged. It
-// must be refused in words, or read back the same, play, and be told at any moment.
+// Fuzzes the page's links. Each link is generated from the grammar and may then be damaged. It
+// must either be refused with a message, or round-trip, play and be describable at any time.
 //   test_links [SEED [COUNT]]    COUNT (1) seeds from that one
 import assert from 'node:assert/strict';
 import {readFileSync} from 'node:fs';
@@ -31,7 +31,7 @@ class Dice {
     return items[this.below(items.length)];
   }
 
-  /** Mostly the usual. */
+  /** Returns `usual` most of the time, and otherwise one of `odd`. */
   or(usual: string | number, odd: readonly string[]): string {
     return this.below(12) ? String(usual) : this.pick(odd);
   }
@@ -71,7 +71,7 @@ function drawLink(dice: Dice, bugs: string[]): string {
   return link;
 }
 
-/** Undefined after a refusal. An accident, of the script or of WebAssembly, has another name. */
+/** Returns undefined if the link is refused. Other errors, such as traps, are rethrown. */
 function unlessRefused<T>(attempt: () => T): T | undefined {
   try {
     return attempt();
@@ -103,7 +103,7 @@ function plays(engine: Engine, scene: Scene): boolean {
   return runs !== undefined;
 }
 
-/** Of the usual seeds, from 1 to `usual`, a tenth must be taken, and a tenth refused. */
+/** For the default seeds, at least a tenth of the links must be accepted and a tenth refused. */
 function fuzz(name: string, usual: number, takes: (engine: Engine, link: string) => boolean): void {
   test(name, async () => {
     const engine = await Engine.load(readFileSync(program('../wasm/sim.wasm')),

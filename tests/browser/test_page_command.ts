@@ -16,7 +16,7 @@ test('the page is small', () => {
   assert.ok(size < 1_000_000, `${size} bytes`);
 });
 
-test('its path is printed, and given to a browser where there is one', () => {
+test('sever page prints the path and opens an available browser', () => {
   assert.equal(page([]).stdout, `${built}\n`);
   assert.equal(page([], {BROWSER: 'echo'}).stdout, `${built}\n${built}\n`);
   assert.match(page([], {DISPLAY: ':0', PATH: folder}).stderr, /xdg-open: .*open this file/);
@@ -30,7 +30,7 @@ test('--out writes a copy, or says why not', () => {
   assert.equal(page(['--out']).status, 2);
 });
 
-test('it is installed, and without it sever says how to build it', () => {
+test('the page is installed, and a missing page gives build instructions', () => {
   const root = join(realpathSync(folder), 'root');
   const [sever, installed] = [join(root, 'bin/sever'), join(root, 'share/sever/page.html')];
   execFileSync('.ci/install', ['install', program('..'), root], {cwd: source});

@@ -1,4 +1,4 @@
-// The page of a run, as its reader uses it. The run is simulated, so it is always the same: 12 s,
+// Tests the HTML report in a browser. The run is simulated and always the same: it lasts 12 s,
 // partitioned from 3 to 8 s, with a leader on each side.
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
@@ -23,7 +23,7 @@ async function point(page: Page, share: number): Promise<[number, number]> {
   return [x + width * (LEFT + WIDE * share) / 100, y + 50];
 }
 
-/** The three charts and the clients' bars all have these seconds beneath them. */
+/** Asserts that the three charts and the client timeline have these axis labels. */
 async function expectAxes(page: Page, seconds: number[]): Promise<void> {
   const axis = seconds.map((at) => `${at} s`);
   assert.deepEqual(await page.locator('.dygraph-axis-label-x, .time .axis text').allTextContents(),
@@ -82,7 +82,7 @@ test('all pictures zoom together, with their bands', async () => {
   await expectAxes(page, [6, 8, 10, 12]);
 });
 
-test('it can be read on a phone, in light and dark', async () => {
+test('the report is readable on a phone in light and dark mode', async () => {
   const page = await open(report, {phone: true});
   for (const colorScheme of ['light', 'dark'] as const) {
     await page.emulateMedia({colorScheme});
@@ -106,7 +106,7 @@ test('it can be read on a phone, in light and dark', async () => {
   assert.ok(Math.abs(zero - (await point(page, 0))[0]) < 4, '"0 s" is not beneath its moment');
 });
 
-test('where scripts and styles are forbidden the charts stay', async () => {
+test('charts remain visible when scripts and styles are blocked', async () => {
   const strict = join(folder, 'strict.html');
   writeFileSync(strict, readFileSync(report, 'utf8').replace('<head>',
     '<head><meta http-equiv="Content-Security-Policy" content="default-src \'none\'">'));

@@ -105,7 +105,7 @@ test('a defect that is planted in a running scene waits for the guess', async ()
   await sees(page, '#verdicts', 'Failed: “the cluster behaves like a single server');
 });
 
-test('while all is well, the answers that are not marked as earlier agree', async () => {
+test('without faults, all current responses agree', async () => {
   const page = await openScene('');
   let earlier = 0;
   for (let at = 2; at < 6; at += 0.25) {
@@ -118,7 +118,7 @@ test('while all is well, the answers that are not marked as earlier agree', asyn
   assert.ok(earlier > 0);
 });
 
-test('who refuses is given the true reason, and the dead make no majority', async () => {
+test('refusals show their cause, and dead servers do not count as a majority', async () => {
   const page = await openScene('at=5000&steps=1000:cut:n2:n3');
   await sees(page, card('n3'), /refuses.*Can’t hear n2, which still leads/);
   await follow(page,
@@ -150,7 +150,7 @@ test('each entry of the menus takes effect, as in a terminal', async () => {
   await expectSameInTerminal(page);
 });
 
-test('the keyboard cuts, steps and runs', async () => {
+test('the keyboard can cut links, step and run', async () => {
   const page = await openScene('at=1000', {reducedMotion: false});
   await page.focus('#guide button');
   for (const key of ['Tab', 'Enter', 'Enter']) await page.keyboard.press(key);
@@ -169,7 +169,7 @@ test('the keyboard cuts, steps and runs', async () => {
   await page.waitForURL(/seconds=/); // free play outlasts its first run
 });
 
-test('on a dark phone, one finger cuts both stores', async () => {
+test('a swipe partitions both stores on a phone in dark mode', async () => {
   const page = await openScene('store=both&at=1000', {phone: true, dark: true});
   await swipe(page, await across(page, 'n1'));
   await seesCuts(page, 4);
@@ -189,7 +189,7 @@ test('on a dark phone, one finger cuts both stores', async () => {
   await expectFits(page);
 });
 
-test('each lesson ends as its reason says, and another run gives another answer', async () => {
+test('lesson outcomes match their explanations and depend on the run', async () => {
   const page = await openScene('');
   await press(page, 'Start the lessons ›');
   await press(page, 'Only the larger side');
@@ -208,7 +208,7 @@ test('each lesson ends as its reason says, and another run gives another answer'
   await sees(page, '.result', 'did not test that');
 });
 
-test('the minority is seen to exit and to come back', async () => {
+test('the page shows the minority exiting and restarting', async () => {
   const page = await openScene('lesson=shutdown&at=2100');
   await sees(page, '#verdicts', 'Not tested yet: “the minority shuts itself down');
   await goTo(page, 4);
@@ -241,7 +241,7 @@ test('a snapshot is seen on its way to a follower that lags', async () => {
   await sees(page, `${card('n3')} .log .snapshot`);
 });
 
-test('spares, learners and removed servers are told apart, and make no majority', async () => {
+test('spares, learners and removed servers are labelled and have no vote', async () => {
   const page = await openScene('lesson=replace&at=2000');
   await sees(page, card('n6'), /not a member.*Waits to be added/);
   assert.deepEqual((await page.locator('.side').allTextContents()).sort(),

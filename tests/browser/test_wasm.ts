@@ -1,4 +1,4 @@
-// The simulator as WebAssembly beside `sever sim`, which gets each run by the commands that the
+// Compares the WebAssembly simulator with `sever sim`, which is run with the commands that the
 // page prints.
 import assert from 'node:assert/strict';
 import {spawnSync} from 'node:child_process';
@@ -44,7 +44,7 @@ function expectSame(engine: Engine, experiment: Experiment, args: string[] = [])
   run.free();
 }
 
-/** Each read of a set has all its elements: at a high rate that is millions. */
+/** Lowers the rate of a set workload, whose reads would otherwise total millions of elements. */
 function calm(experiment: Experiment): Experiment {
   const {workload} = experiment;
   return workload.kind === 'set' ? {...experiment, workload: {...workload, rate: 50}} : experiment;

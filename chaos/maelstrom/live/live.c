@@ -20,23 +20,23 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 
-#define LOOK_NS (50 * NS_PER_MS) /* how often processes and logs are looked at */
+#define POLL_NS (50 * NS_PER_MS) /* the interval for polling processes and logs */
 #define TURN_NS (200 * NS_PER_MS)
-#define LOGS_NS (10 * NS_PER_MS) /* for showing logs, at each look */
+#define LOGS_NS (10 * NS_PER_MS) /* the time budget for printing logs in each poll */
 #define PAUSE_PATIENCE_NS (10 * NS_PER_S)
 enum { READ_BYTES = 1 << 16, LOG_BYTES = 4096, LAST_BYTES = 4096, LAST_LINES = 20 };
-enum { BEHIND_BYTES = 1 << 20 }; /* unread: the node doesn't keep up */
+enum { BEHIND_BYTES = 1 << 20 }; /* A node with this much unread input is falling behind. */
 
 struct node {
     const char *name;
     struct process process;
     struct node_clock clock;
-    int input, output, log; /* our ends; -1: closed */
-    struct text unwritten;  /* for it, from `written` on */
+    int input, output, log; /* this process's descriptors, or -1 once closed */
+    struct text unwritten;  /* the node's pending input, from offset `written` */
     size_t written;
     bool paused;
     off_t logged;               /* bytes of the log that were shown */
-    struct text line, log_line; /* that have begun */
+    struct text line, log_line; /* incomplete lines */
 };
 
 struct live {
@@ -63,7 +63,7 @@ static void close_end(int *fd)
     *fd = -1;
 }
 
-/* ---- to a node ------------------------------------------------------------------------------- */
+/* ---- node input ------------------------------------------------------------------------------ */
 
 static void deliver(void *context, size_t index, const char *line, size_t length)
 {
@@ -96,10 +96,10 @@ static void write_to(struct live *self, struct node *node)
         forget(self, node, done >= 0 ? (size_t)done : length);
 }
 
-/* ---- from a node ----------------------------------------------------------------------------- */
+/* ---- node output ----------------------------------------------------------------------------- */
 
-/* Moves bytes up to the next newline into the line; of one that is too long enough to tell that.
- * True when the line is whole. */
+/* Appends the bytes up to the next newline, and returns true if the line is complete. An oversized
+ * line stops growing once it exceeds the limit. */
 static bool fill_line(struct text *line, const char **at, const char *end)
 {
     const char *newline = memchr(*at, '\n', (size_t)(end - *at));
@@ -117,7 +117,7 @@ static void read_from(struct live *self, size_t index)
     ssize_t length = read(node->output, bytes, sizeof(bytes));
     if (length == 0)
         close_end(&node->output);
-    maelstrom_advance(self->test, now_ns(self)); /* which may kill it */
+    maelstrom_advance(self->test, now_ns(self)); /* This may kill the node. */
     if (length <= 0 || node->process.pid != writer)
         return;
     for (const char *at = bytes; fill_line(&node->line, &at, bytes + length);
@@ -125,7 +125,7 @@ static void read_from(struct live *self, size_t index)
         maelstrom_take_line(self->test, index, text_get(&node->line), node->line.length);
 }
 
-/* Shows the next piece. False: there is none. */
+/* Prints the next chunk of the node's log. Returns false if there is none. */
 static bool show_log(struct live *self, struct node *node)
 {
     char bytes[LOG_BYTES];
@@ -146,7 +146,7 @@ static bool show_log(struct live *self, struct node *node)
     return true;
 }
 
-/* For so long at most: nodes may write faster than this shows it. */
+/* Prints logs for at most budget_ns, because nodes may write faster than this can print. */
 static void follow_logs(struct live *self, uint64_t budget_ns)
 {
     struct pollfd stop = {.fd = self->setup->stop_fd, .events = POLLIN};
@@ -244,7 +244,7 @@ static void stop(struct live *self, struct node *node)
     text_clear(&node->line);
 }
 
-static void obey(void *context, size_t index, enum maelstrom_order order)
+static void control_node(void *context, size_t index, enum maelstrom_order order)
 {
     struct live *self = context;
     struct node *node = &self->nodes[index];
@@ -278,7 +278,7 @@ static void shift(void *context, size_t index, const struct clock_rule *rule)
         maelstrom_crash(self->test, index, "%s: %s", node->name, error.message);
 }
 
-/* ---- turns ----------------------------------------------------------------------------------- */
+/* ---- the event loop -------------------------------------------------------------------------- */
 
 static void wait_and_read(struct live *self, uint64_t until_ns)
 {
@@ -305,7 +305,8 @@ static void wait_and_read(struct live *self, uint64_t until_ns)
 
 static void play(struct live *self)
 {
-    maelstrom_advance(self->test, 0); /* starts the nodes, which is not to count against them */
+    /* Starts the nodes. The launch time does not count towards their timeouts. */
+    maelstrom_advance(self->test, 0);
     self->origin_ns = monotonic_now_ns();
     for (uint64_t look_ns = 0;;) {
         uint64_t at_ns = now_ns(self), due_ns = maelstrom_advance(self->test, at_ns);
@@ -314,7 +315,7 @@ static void play(struct live *self)
             for (size_t i = 0; i < self->count; i++)
                 look_at(self, i);
             follow_logs(self, LOGS_NS);
-            look_ns = now_ns(self) + LOOK_NS;
+            look_ns = now_ns(self) + POLL_NS;
         }
         if (maelstrom_is_over(self->test))
             return;
@@ -322,7 +323,7 @@ static void play(struct live *self)
     }
 }
 
-/* ---- causes that no verdict shows ------------------------------------------------------------ */
+/* ---- warnings about the setup ---------------------------------------------------------------- */
 
 static void warn_of_paths(struct live *self)
 {
@@ -367,7 +368,7 @@ struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
         self.nodes[i] =
             (struct node){.name = ruleset->nodes[i].name, .input = -1, .output = -1, .log = -1};
     self.test = maelstrom_create(
-        setup->options, &(struct maelstrom_hooks){&self, obey, deliver, setup->log, shift});
+        setup->options, &(struct maelstrom_hooks){&self, control_node, deliver, setup->log, shift});
     play(&self);
     if (self.stalled_ns > TURN_NS)
         maelstrom_warn(self.test,

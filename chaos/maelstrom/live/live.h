@@ -6,16 +6,16 @@
 
 struct maelstrom_live_setup {
     const struct maelstrom_options *options;
-    char *const *arguments; /* of each node, as process_start takes them */
+    char *const *arguments; /* every node's command, as process_start takes it */
     const char *logs;       /* the directory for NODE.log, absolute */
     int logs_fd;            /* the same directory, open; its path may be renamed during the test */
-    int stop_fd;            /* when it is readable the test ends, as crashed */
-    void (*log)(void *context, const char *line); /* the context is not its own */
+    int stop_fd;            /* The test aborts when this becomes readable. */
+    void (*log)(void *context, const char *line); /* It must not use `context`. */
 };
 
-/* Returns a test that is over, for the caller to judge and destroy; no process is left. When a node
- * has crashed it, *log_tail gets the end of its standard error. Call process_init first, and
- * ignore SIGPIPE. */
+/* Runs a test to its end and stops all processes. The caller checks and destroys the result. If a
+ * node aborted the test, *log_tail receives the end of its standard error. Call process_init first,
+ * and ignore SIGPIPE. */
 struct maelstrom *maelstrom_live_run(const struct maelstrom_live_setup *setup,
                                      struct text *log_tail);
 

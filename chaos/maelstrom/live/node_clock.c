@@ -53,7 +53,7 @@ int node_clock_create(struct node_clock *self, int directory_fd, const char *dir
     return clock_page_create(directory_fd, file_name(self), &self->page, error);
 }
 
-/* One that is in the middle of an exec has its clock a moment later. */
+/* Retries briefly, because a process that is in an exec has not mapped its clock page yet. */
 static int check_reader(const char *page, pid_t pid, struct error *error)
 {
     struct clock_process reader;

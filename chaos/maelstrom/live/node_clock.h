@@ -8,18 +8,18 @@
 
 enum { NODE_CLOCK_VARIABLES = 3 };
 
-struct node_clock { /* all zero: it has none */
+struct node_clock { /* A zeroed value means that the node has no clock page. */
     struct clock_page_file *page;
     int directory; /* borrowed; the directory that contains the page */
     struct text path, variables[NODE_CLOCK_VARIABLES];
-    char **environment; /* ours, with those variables */
+    char **environment; /* this process's environment plus the clock's variables */
 };
 
-/* Makes the page FOLDER/NAME.clock, with true time. `directory_fd` is FOLDER, and must stay open
- * until the clock is destroyed. Destroy the clock also after a failure. */
+/* Creates the clock page DIRECTORY/NAME.clock, set to the true time. `directory_fd` must stay open
+ * until the clock is destroyed. Destroy the clock even after a failure. */
 int node_clock_create(struct node_clock *self, int directory_fd, const char *directory,
                       const char *name, struct error *error);
-/* -ENOTSUP, with the reason, when a process of the node would not read it. */
+/* Applies the rule. Returns -ENOTSUP if one of the node's processes would ignore the clock page. */
 int node_clock_set(struct node_clock *self, const struct process *process,
                    const struct clock_rule *rule, struct error *error);
 void node_clock_destroy(struct node_clock *self);

@@ -14,7 +14,7 @@ export function along([a, b]: Line, part: number): Point {
   return {x: a.x + (b.x - a.x) * part, y: a.y + (b.y - a.y) * part};
 }
 
-/** Shorter by `inset` at each end, and moved to its right by `aside`. */
+/** Shortens a line by `inset` at each end, and shifts it to its right by `aside`. */
 export function lane([a, b]: Line, inset: number, aside: number): Line {
   const length = distance(a, b) || 1;
   const [x, y] = [(b.x - a.x) / length, (b.y - a.y) / length];

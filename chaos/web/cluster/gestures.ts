@@ -5,9 +5,9 @@ const CLICK_PIXELS = 7;
 
 export interface Drag {
   move(to: Point): void;
-  /** The pointer was let go: do it. */
+  /** Performs the action when the pointer is released. */
   drop(): void;
-  /** After `drop`, or in its place when the drag was cancelled. */
+  /** Cleans up after a drop or a cancelled drag. */
   end(): void;
 }
 
@@ -31,7 +31,7 @@ export function onDrag(
     };
     addEventListener('pointermove', (event) => {
       if (!event.isPrimary || (!drag && distance(from, pointOf(event)) < CLICK_PIXELS)) return;
-      area.setPointerCapture(event.pointerId); // so that no click on a server follows
+      area.setPointerCapture(event.pointerId); // This prevents a click on a server afterwards.
       drag ??= begin(down.target as Element, from);
       drag.move(pointOf(event));
     }, {signal});

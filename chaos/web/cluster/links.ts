@@ -25,7 +25,7 @@ export function members(view: View): string[] {
   return view.servers.filter((server) => server.look !== 'client').map((server) => server.name);
 }
 
-/** Between a server and all other members. Clients keep theirs, as with `severctl isolate`. */
+/** Returns a server's links to other members. Like `severctl isolate`, it skips clients. */
 export function linksOf(view: View, name: string): Link[] {
   return members(view).flatMap((other) => other === name ? [] : bothWays([name, other]));
 }
@@ -35,7 +35,7 @@ export function isIsolated(view: View, name: string): boolean {
   return links.length > 0 && without(links, view.cuts).length === 0;
 }
 
-/** The groups that whole cables hold together, each in the order of `names`. */
+/** Returns the groups connected by uncut cables, each in the order of `names`. */
 export function sides(names: string[], cuts: Link[]): string[][] {
   let groups: string[][] = [];
   for (const name of names) {

@@ -14,7 +14,7 @@ import {update} from './widgets';
 
 const WIDE_PIXELS = 700;
 
-/** Only its halo takes the pointer: a click would be lost on a drawing that is replaced. */
+/** Creates a menu button. Only its halo receives clicks, because the drawing gets replaced. */
 function opener(heading: string, rows: () => Choices[]): SVGElement {
   const element = svg('g', {'role': 'button', 'tabindex': 0, 'aria-haspopup': 'dialog'},
     svg('path', {class: 'halo'}), svg('g', {class: 'drawing'}));
@@ -44,10 +44,10 @@ export class Picture<S extends Server> {
   private ring = new Ring(0, 0, 0, true);
   private places = new Map<string, Point>();
   private dragged?: [string, Point];
-  /** What the gesture under way would cut. */
+  /** The links that the current gesture would cut. */
   private marked: Link[] = [];
 
-  /** `details` draws what stands on a server's card below its words. */
+  /** `details` draws the part of a server's card below its description. */
   constructor(private source: Source, private details: (server: S) => Child[]) {
     onDrag(this.element, this.canvas, (target, from) => {
       const name = target.closest('.server')?.getAttribute('data-name');

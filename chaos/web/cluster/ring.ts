@@ -2,7 +2,7 @@
 // first row, which is on the left in a wide picture and at the top in a narrow one.
 import {distance, type Point} from './geometry';
 
-/** How far outside the ring a server stands that is cut off. */
+/** The distance of an isolated server from the ring. */
 const OUT = 22;
 
 export class Ring {

@@ -21,7 +21,7 @@ const DOTS = {
 
 const GOLDEN_ANGLE = Math.PI * (3 - Math.sqrt(5));
 
-/** A dot for each, packed like the seeds of a sunflower. */
+/** Draws a dot for each waiting client, in a sunflower spiral. */
 function drawCrowd(length: number, radius: number): SVGElement {
   const dots = Array.from({length}, (_, i) => {
     const far = radius * Math.sqrt(2 + i / 45);
@@ -49,10 +49,10 @@ export function drawServer(server: Server, radius: number): SVGElement[] {
 
 export interface CableShape {
   line: Line;
-  /** Whether it is cut from its first end to its second, and the other way. */
+  /** Whether the forward and the reverse direction are cut. */
   cut: boolean[];
   label: string;
-  /** Where its mark and label are, from 0 to 1. */
+  /** The position of its mark and label along the cable, from 0 to 1. */
   middle: number;
 }
 
@@ -78,7 +78,7 @@ export function drawCable({line, cut, label, middle}: CableShape): SVGElement[] 
 export interface SideShape {
   places: Point[];
   voters: number;
-  /** A voter that is down or paused makes no majority. */
+  /** The number of running voters. Only they count towards a majority. */
   running: number;
 }
 

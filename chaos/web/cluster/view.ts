@@ -1,8 +1,8 @@
 // Defines what the picture shows, and the interface of its source: the simulator or severd.
 
-/** One direction, by the names of its ends. */
+/** A one-way connection between two named nodes. */
 export type Link = readonly [from: string, to: string];
-/** Both directions. */
+/** A pair of links in opposite directions. */
 export type Cable = readonly [string, string];
 
 export interface Server {
@@ -53,7 +53,7 @@ export interface Source {
   /** Ends the faults of a cable. */
   clear(cable: Cable): void;
   setClock(server: string, offsetMs: number): void;
-  /** What only this source can do. */
+  /** Returns the menu entries that are specific to this source. */
   serverChoices(server: string): Choices[];
   cableChoices(cable: Cable): Choices[];
 }

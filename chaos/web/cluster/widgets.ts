@@ -5,7 +5,7 @@ export const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
 
 const shown = new WeakMap<Element, string>();
 
-/** Fills an element anew only when `data` has changed, so that focus and selection stay. */
+/** Redraws an element only when `data` has changed, to preserve focus and selection. */
 export function update<T>(element: Element, data: T, draw: (data: T) => Child[]): void {
   const key = JSON.stringify(data);
   if (shown.get(element) === key) return;
@@ -23,7 +23,7 @@ export function button(label: string, act: () => void, attributes: Attributes = 
   return element;
 }
 
-/** Shows what went wrong, until it is closed or `notify()` is called without anything. */
+/** Shows an error until the user closes it or `notify()` is called without an argument. */
 export function notify(problem?: unknown): void {
   const text = problem instanceof Error ? problem.message : problem;
   one('#notice').replaceChildren(

@@ -8,10 +8,10 @@ interface Line {
   side: 'all' | 'minority';
   name: string;
   stroke: number;
-  /** One for each bucket, between commas; empty where there is none. */
+  /** Comma-separated values, one per bucket. A missing value is empty. */
   values: string;
 }
-/** The middle of a bucket, and each line's value. A line goes on over null, and ends at NaN. */
+/** A bucket's midpoint and each line's value. A line skips null and breaks at NaN. */
 type Row = (number | null)[];
 
 const HEIGHT = 124, TICK = 3, DRAG = 10; // pixels
@@ -58,7 +58,7 @@ class Chart {
     return this.view.magnification >= FINE_FROM ? this.fine : this.coarse;
   }
 
-  /** For the width and the colours that the page has now. */
+  /** Rebuilds the plot for the page's current width and colours. */
   build(): void {
     const width = this.place.clientWidth;
     const holder = html('div');
@@ -93,7 +93,7 @@ class Chart {
     this.plot?.setSelection(index);
   }
 
-  /** From 0, or over whole powers of ten; the same wherever the view is moved. */
+  /** Returns a y range that includes 0 or spans whole powers of ten, regardless of the zoom. */
   private scale(): Range {
     const values = this.rows.flatMap((row) => row.slice(1)).filter(Number.isFinite) as number[];
     const least = Math.min(...values, 1), most = Math.max(...values, 1);
@@ -131,14 +131,15 @@ class Chart {
     };
   }
 
-  /** Of the library's gestures only the drag: a finger has to scroll the page. */
+  /** Enables only the library's mouse drag, so that touch still scrolls the page. */
   private handlers(): dygraphs.Options {
     const {mousedown} = Dygraph.defaultInteractionModel as {mousedown: (...all: unknown[]) => void};
     return {
       interactionModel: {
         willDestroyContextMyself: true,
         mousedown: (event: MouseEvent, ...rest: unknown[]) => {
-          if (!event.shiftKey && !event.altKey) mousedown(event, ...rest); // would pan this alone
+          // With Shift or Alt, the library would pan this chart without the others.
+          if (!event.shiftKey && !event.altKey) mousedown(event, ...rest);
         },
       },
       zoomCallback: (begin, end) => this.view.zoom((begin + end) / 2, end - begin),

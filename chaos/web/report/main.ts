@@ -7,7 +7,7 @@ import {followView} from 'chaos/web/report/pictures';
 import {View} from 'chaos/web/report/view';
 import {all, html, one} from 'chaos/web/shared/dom';
 
-/** For keyboards and fingers, which can't drag across a chart. */
+/** Creates zoom buttons for keyboard and touch users, who cannot drag across a chart. */
 function zoomButtons(view: View): HTMLElement {
   const button = (name: string, factor: number) => {
     const element = html('button', {type: 'button'}, name);
@@ -19,7 +19,7 @@ function zoomButtons(view: View): HTMLElement {
     'Drag across a chart to zoom. Click a chart or move the slider to select a time.');
 }
 
-/** The last operation that shows a failure, or else the middle of the first fault. */
+/** Returns the time of a failure's last operation, or else the middle of the first fault. */
 function firstMoment(view: View): number {
   const shown = all('.operation').pop();
   if (shown) return Number(shown.dataset.at);

@@ -1,10 +1,10 @@
 // Holds the visible time range and the selected time, which all parts of the report follow.
 import {all} from 'chaos/web/shared/dom';
 
-/** From and to, in seconds. */
+/** A start and an end, in seconds. */
 export type Range = [number, number];
 
-/** Where time is drawn, in per cent of a picture's width: as in data.h. */
+/** The time axis's position, in percent of a picture's width. It must match data.h. */
 export const LEFT = 8, WIDE = 91;
 const ZOOM_MAX = 500;
 
@@ -27,7 +27,7 @@ export class View {
   range: Range;
   private readonly watchers: (() => void)[] = [];
 
-  /** Of the run that a picture shows. */
+  /** Reads the run's duration and faults from one of its pictures. */
   constructor(picture: SVGSVGElement) {
     this.duration = Number(picture.dataset.duration);
     this.faults = readBands(picture, this.duration);
@@ -51,7 +51,7 @@ export class View {
     for (const watcher of this.watchers) watcher();
   }
 
-  /** Shows so many seconds around a time, as far as the run has them. */
+  /** Shows a range of `seconds` around `middle`, clamped to the run. */
   zoom(middle: number, seconds: number): void {
     const length = clamp(seconds, this.duration / ZOOM_MAX, this.duration);
     const begin = clamp(middle - length / 2, 0, this.duration - length);
@@ -66,7 +66,7 @@ export class View {
     return this.range[0] + clamp(share, 0, 1) * this.length;
   }
 
-  /** Three to seven round times, with their labels: they fit on a phone. */
+  /** Returns three to seven labelled ticks at round times, few enough to fit on a phone. */
   ticks(): {v: number, label: string}[] {
     const power = 10 ** Math.floor(Math.log10(this.length / 3));
     const step = power * ([5, 2].find((factor) => 3 * factor * power <= this.length) ?? 1);

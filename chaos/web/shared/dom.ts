@@ -44,7 +44,7 @@ export function one<E extends Element = HTMLElement>(
   return element;
 }
 
-/** A colour of colours.css as it is now, for a canvas: `colour('blue')`. */
+/** Returns the current value of a colour in colours.css, for drawing on a canvas. */
 export function colour(name: string): string {
   return getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 }

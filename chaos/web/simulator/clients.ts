@@ -9,12 +9,12 @@ export type Fate = keyof typeof MARKS;
 export interface Reply {
   fate: Fate;
   words: string;
-  /** The server's own words. */
+  /** The server's error message. */
   reason?: string;
   at?: number;
   /** Another client has written since. */
   past?: boolean;
-  /** Of many clients. */
+  /** The number of waiting clients, if the server has many. */
   waiting?: number;
 }
 
@@ -22,7 +22,7 @@ const RECENT_MS = 1000;
 /** A shorter wait would only flicker. */
 const WAIT_MS = 30;
 
-/** A history calls a read that timed out failed, for it changed nothing; but nobody refused it. */
+/** A history records a timed-out read as failed, but it must not be shown as refused. */
 export function fateOf({outcome, reason}: Operation): Fate {
   if (outcome === 'fail') return reason.endsWith('timed out') ? 'unknown' : 'refused';
   return outcome === 'unknown' ? 'unknown' : 'ok';
@@ -42,7 +42,7 @@ function deed(run: Run, {f, value, parts}: Operation): string {
   return `${verb} ${kind === 'set' ? '#' : ''}${value ?? 'nothing'}`;
 }
 
-/** Follows the word "client". */
+/** Returns a phrase that follows the word "client". */
 export function describeOperation(run: Run, operation: Operation): string {
   const {f, value, outcome} = operation;
   if (fateOf(operation) === 'refused') return 'was refused';
@@ -64,7 +64,7 @@ function replyOne(run: Run, recent: Operation[], all: Operation[], at: number): 
   if (last.outcome === 'unknown')
     return {fate: 'unknown', words: 'Outcome is unknown', reason: last.reason};
   const hasNumber = last.outcome === 'ok' && run.experiment.workload.kind === 'register';
-  // Beside a newer write, an answer that was right in its time would look like a wrong one.
+  // Next to a newer write, an older correct response would look wrong.
   const past = hasNumber && all.some(({f, outcome, ended}) =>
     f === 'write' && outcome === 'ok' && ended > last.ended && ended <= at);
   return {fate: fateOf(last), past, reason: last.reason, at: hasNumber ? last.ended : undefined,
@@ -78,7 +78,7 @@ function replyMany(clients: number, recent: Operation[], at: number): Reply {
     words: `${clients} clients: ${served} of ${over.length} requests served in the last second`};
 }
 
-/** For each server; undefined for one without clients. */
+/** Returns each server's latest reply, or undefined for a server without clients. */
 export function replyAt(run: Run, at: number): (Reply | undefined)[] {
   const recent = run.operations(at - RECENT_MS, at).sort((a, b) => a.began - b.began);
   return run.summary.nodes.map((_, i) => {

@@ -17,7 +17,7 @@ export interface Moment {
 
 const BRIEF_MS = 300;
 
-/** In an election servers lack a majority for a moment, which is not worth a sentence. */
+/** Returns the state, ignoring the brief loss of a majority during an election. */
 function settledState(run: Run, at: number, was: State): State {
   const [state, later] = [run.state(at), run.state(at + BRIEF_MS)];
   state.nodes.forEach((node, i) => {

@@ -5,7 +5,7 @@ import {FREE_PLAY, type Lesson, LESSONS} from './lessons';
 import type {Player} from './player';
 import type {Stage} from './stage';
 
-/** An answer stays while the learner goes back in its runs to look again. */
+/** Caches the outcome, so that it stays visible when the learner rewinds. */
 const outcomes = new WeakMap<Player['runs'], number | undefined>();
 
 export function openLesson(name: string): void {
@@ -27,7 +27,7 @@ function onward(lesson: Lesson): Child {
   return guideButton(`${label} ›`, () => openLesson(next.name), 'primary');
 }
 
-/** At the end of a lesson all is healed, and its reason speaks of what is no longer to be seen. */
+/** Offers to rewind, because the explanation describes a partition that has healed by the end. */
 function backToSplit(player: Player, [{moments}]: Stage[]): Child[] {
   const split = moments.find(({sides}) => sides.length > 1);
   const healed = split && moments.find(({at, sides}) => at > split.at && sides.length === 1);
@@ -43,7 +43,7 @@ function invitation(isSplit = false): Child {
     ' or drag a server away. Click a server or a link for more faults.');
 }
 
-/** What free play says once the servers are split. */
+/** Returns the explanation that free play shows during a partition. */
 function aboutSplit(system: string): Child {
   return html('p', {}, system === 'apkv'
     ? 'apkv responds on every side of a partition. Watch the numbers in the circles diverge.'
@@ -71,7 +71,7 @@ function explain({guess, scene: {lesson, moves, bugs}}: Player, outcome?: number
     return [question, html('p', {class: 'result'},
       'This run did not test that. “Start over” runs the lesson without your steps.')];
   }
-  // A reason speaks of the lesson's own steps and servers.
+  // The explanations apply only to the unmodified lesson.
   const asWritten = moves.length === 0 && bugs.join() === (lesson.bugs ?? []).join();
   const reason = asWritten || lesson === FREE_PLAY ? lesson.reasons[outcome] : undefined;
   const praise = guess === undefined ? ''

@@ -30,7 +30,7 @@ export class Lanes {
     this.bands.replaceChildren(...edges.flatMap((at, i) => i % 2 ? [] : [svg('rect',
       {x: percent(at - begin), width: percent((edges[i + 1] ?? now) - at), height: '100%'})]));
 
-    // Where operations share the room of one mark, one that was not answered gets it.
+    // If several operations fall on one mark, an unsuccessful one takes precedence.
     const room = (duration - begin) * MARK_PIXELS / (this.canvas.clientWidth || 1);
     const cells = new Map<number, Operation>();
     for (const operation of operations) {

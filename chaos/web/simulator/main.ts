@@ -14,7 +14,7 @@ import {Stage} from './stage';
 
 /** Dots move with every frame; words and verdicts change this often. */
 const WORDS_MS = 100;
-/** A longer gap between frames means that nobody was looking. */
+/** A longer gap between frames means that the page was hidden. */
 const FRAME_MAX_MS = 250;
 /** Browsers limit how often a page may change its address. */
 const ADDRESS_MS = 350;
@@ -47,7 +47,8 @@ function showWords(): void {
   showControls(player);
   showGuide(player, stages);
   showStory(player, stages);
-  wordsDue = began + Math.max(WORDS_MS, 4 * (performance.now() - began)); // slow devices do less
+  // Slow devices update the text less often.
+  wordsDue = began + Math.max(WORDS_MS, 4 * (performance.now() - began));
   addressTimer ??= window.setTimeout(() => {
     addressTimer = undefined;
     writeAddress(player);

@@ -7,7 +7,7 @@ import type {Run} from '../wasm/engine';
 import type {Message} from '../wasm/types';
 import {cutsOf} from './view';
 
-/** How much of its way a message gets that does not arrive. */
+/** The fraction of the link that a lost message travels. */
 const LOST_AT = 0.42;
 
 const KINDS: Record<string, [Dot['look'], string] | undefined> = {
@@ -47,7 +47,7 @@ function firstOfEach<T>(items: T[], keyOf: (item: T) => string): T[] {
   return [...new Map(items.map((item) => [keyOf(item), item] as const).reverse()).values()];
 }
 
-/** Those that are really under way, with what they say. */
+/** Returns labelled dots for the messages in flight at exactly this time. */
 export function exactDots(run: Run, at: number): Dot[] {
   return run.messages(at, at).map((message) => {
     const part = message.ended > at ? (at - message.sent) / (message.ended - message.sent) : 1;
@@ -55,7 +55,7 @@ export function exactDots(run: Run, at: number): Dot[] {
   });
 }
 
-/** Of like messages on a link, one is drawn for each `stretch` milliseconds. */
+/** Returns one dot per link and kind of message for every `stretch` milliseconds. */
 export function stretchedDots(run: Run, at: number, stretch: number, named: boolean): Dot[] {
   const messages = firstOfEach(run.messages(at - 2 * stretch, at + stretch),
     ({from, to, kind, sent, fate}) =>
@@ -66,7 +66,8 @@ export function stretchedDots(run: Run, at: number, stretch: number, named: bool
     const part = (at - message.sent + (early ? stretch : 0)) /
       (message.ended - message.sent + stretch);
     const dot = dotOf(run, message, part, named);
-    const wouldCrossCut = message.fate !== 'cut' && has(cuts, dot.link); // only by its stretching
+    // Stretching must not make a delivered message appear to cross a cut.
+    const wouldCrossCut = message.fate !== 'cut' && has(cuts, dot.link);
     return part >= 0 && part <= 1 && !wouldCrossCut ? [dot] : [];
   });
 }

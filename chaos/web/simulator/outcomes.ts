@@ -4,7 +4,7 @@ import {fateOf} from './clients';
 import type {Stage} from './stage';
 import {hasExited} from './view';
 
-/** The index of a choice; undefined when the runs can't tell. */
+/** Returns the index of the correct choice, or undefined if the runs are inconclusive. */
 export type Outcome = (stages: Stage[]) => number | undefined;
 
 /** Servers need a moment to notice a cut. */
@@ -15,13 +15,13 @@ function isKept(findings: Finding[]): boolean | undefined {
   return findings.every(({verdict}) => verdict === 'pass') || undefined;
 }
 
-/** Of two things: both, only the first, only the second, neither. */
+/** Returns 0 if both are true, 1 for only the first, 2 for only the second, and 3 for neither. */
 function which([first, second]: (boolean | undefined)[]): number | undefined {
   if (first === undefined || second === undefined) return undefined;
   return (first ? 0 : 2) + (second ? 0 : 1);
 }
 
-/** The experiment's first expectation: kept, broken. */
+/** Returns 0 if the experiment's first expectation holds, and 1 if it fails. */
 export const firstPromise: Outcome = ([{findings}]) => {
   const kept = isKept(findings.slice(0, 1));
   return kept === undefined ? undefined : Number(!kept);
@@ -43,13 +43,13 @@ function bySide(test: SideTest): Outcome {
   };
 }
 
-/** Which side answered its clients. */
+/** Determines which side responded to its clients. */
 export const whichSide = bySide(({run, operations}, side, from, until) => {
   const own = operations.filter(({began, ended, node}) =>
     began > from + SETTLE_MS && ended < until && side.includes(run.summary.nodes[node]));
   return own.length > 0 ? own.some((operation) => fateOf(operation) === 'ok') : undefined;
 });
 
-/** On which side a server had exited by the end of the partition. */
+/** Determines on which side a server had exited by the end of the partition. */
 export const whichSideExits = bySide(({run}, side, _, until) => side.some((name) =>
   hasExited(run, run.state(until - 1), run.summary.nodes.indexOf(name), until - 1)));

@@ -6,7 +6,7 @@ import type {Engine, Run, Stride} from '../wasm/engine';
 import {FREE_PLAY} from './lessons';
 import {play, type Scene, sceneOf, secondsMax} from './scene';
 
-/** A run is made longer, so that one sees what comes of a late move. */
+/** A run is extended to this many seconds after a move, so that its effect is visible. */
 const AFTER_MOVE_S = 5;
 
 export class Player {
@@ -16,7 +16,7 @@ export class Player {
   now = 0;
   running = false;
   speed = 0.5;
-  /** After a step by message: messages are drawn at their true times. */
+  /** Messages are drawn at their exact times after the user steps to a message. */
   exact = false;
   /** The learner's answer to the lesson's question. */
   guess?: number;
@@ -57,12 +57,12 @@ export class Player {
     }
   }
 
-  /** When a move would be made now. */
+  /** The time that a new move would get. */
   get moveTime(): number {
     return Math.ceil(Math.max(this.now, 0));
   }
 
-  /** Makes moves now, in place of all later ones. */
+  /** Adds moves at the current time, and discards all later ones. */
   act(...texts: string[]): void {
     const {scene, moveTime: at} = this;
     if (at >= secondsMax(scene.lesson) * 1000)
@@ -96,7 +96,7 @@ export class Player {
     this.moveTo(at);
   }
 
-  /** Free play goes on when its run is over. */
+  /** Extends the run when free play reaches its end. */
   private extend(): boolean {
     const {lesson, seconds} = this.scene;
     return lesson === FREE_PLAY && seconds < secondsMax(lesson) &&

@@ -14,7 +14,7 @@ interface Cluster {
   restoring: number[];
 }
 
-/** Returns the server that knows most. Its membership counts as the cluster's. */
+/** Returns the most up-to-date server. Its membership counts as the cluster's. */
 export function bestInformed(nodes: NodeState[]): NodeState {
   return nodes.reduce((best, node) => node.commit > best.commit ||
     (node.commit === best.commit && node.voters.length > 0 && best.voters.length === 0)
@@ -56,7 +56,7 @@ function follower(cluster: Cluster, self: number, chief: number): Role {
   return {look: 'plain', badge: 'follower', words};
 }
 
-/** Cut off from the leader alone, it asks in vain for the votes of those who still hear it. */
+/** Describes a server that is cut off from the leader and gets no votes from its followers. */
 function outsider(cluster: Cluster, self: number): Role | undefined {
   const {names, nodes} = cluster;
   const chief = nodes.findIndex(({role, state}) => role === 'leader' && state === 'running');

@@ -18,7 +18,7 @@ export interface Scene {
   bugs: string[];
   seconds: number;
   moves: Move[];
-  /** Of free play only. */
+  /** Only free play uses this setting. */
   store: string;
   nodes: number;
 }
@@ -37,7 +37,7 @@ function milliseconds(time: Value): number {
   return parseFloat(time as string) * ((time as string).endsWith('ms') ? 1 : 1000);
 }
 
-/** One client at each server, slow enough to be followed by eye. */
+/** Returns a workload with one client per server, slow enough to watch. */
 function calmWorkload({cluster, workload}: Experiment): Experiment['workload'] {
   const clients = Number(cluster.nodes);
   const calm = {...workload, clients, rate: 2 * clients};
@@ -58,7 +58,7 @@ function experimentOf(example: Experiment, scene: Scene): Experiment {
   };
 }
 
-/** One run for each store. Throws when one of them can't be played to its end. */
+/** Returns one run for each store. Throws if a run cannot be completed. */
 export function play(engine: Engine, scene: Scene): Run[] {
   if (scene.moves.length > MOVES_MAX) throw new Error(`a scene has at most ${MOVES_MAX} steps`);
   const names = scene.lesson === FREE_PLAY ? STORES.get(scene.store) ?? [] : scene.lesson.examples;

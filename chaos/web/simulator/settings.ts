@@ -61,7 +61,7 @@ export function connectSettings(player: Player): void {
     html('option', {value: name}, i ? `Lesson ${i}: ${title}` : 'Free play')));
   field('lesson').onchange = () => openLesson(field('lesson').value);
 
-  // Other servers have another past: the run begins anew, with the same steps.
+  // A new setting changes the whole history, so the run restarts with the same steps.
   const change = (changes: Partial<Scene>) => {
     if (!one<HTMLFormElement>('#settings').reportValidity()) return;
     if (!player.change(changes, 0)) return showSettings(player);

@@ -8,7 +8,7 @@ import type {Player} from './player';
 
 const COPIED_MS = 1500;
 
-/** A paused scene opens at its moment, a running one from the start. */
+/** Updates the URL. It includes the current time only if the scene is paused. */
 export function writeAddress({scene, running, now}: Player): void {
   const hash = formatAddress(scene, running || now === 0 ? undefined : now);
   if (hash !== location.hash) history.replaceState(null, '', hash);

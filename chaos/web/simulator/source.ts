@@ -11,7 +11,7 @@ const VERBS: Record<NodeState['state'], string[]> = {
   down: ['Restart'],
 };
 
-/** In few moves: servers that lose the same neighbours form one group. */
+/** Returns moves that cut the links, grouping servers that lose the same neighbours. */
 function cutMoves(links: Link[]): string[] {
   if (links.length === 0) return [];
   const [from, to] = links[0];
@@ -25,7 +25,7 @@ function cutMoves(links: Link[]): string[] {
   return [`cut:${near.join('.')}:${far.join('.')}`, ...cutMoves(rest)];
 }
 
-/** The moves that end all that is wrong now. */
+/** Returns the moves that end all active faults. */
 export function repairMoves({runs: [run], moveTime}: Player): string[] {
   const {faults, nodes} = run.state(moveTime);
   return [
@@ -37,7 +37,7 @@ export function repairMoves({runs: [run], moveTime}: Player): string[] {
   ];
 }
 
-/** Stores side by side get the same moves, so the first run tells what is in force. */
+/** All stores get the same moves, so the active faults are read from the first run. */
 export function simulatorSource(player: Player): Source {
   const state = () => player.runs[0].state(player.moveTime);
   const faults = (...types: string[]) =>

@@ -8,7 +8,7 @@ import {describeOperation} from './clients';
 type Verdict = Finding['verdict'];
 
 const SIGNS: Record<Verdict, string> = {pass: '✓', fail: '✕', unknown: '?', open: '…'};
-/** More than these are a mere list of like cases, unless the checker says how they clash. */
+/** Evidence with more operations is shown only if the checker explains their conflict. */
 const FEW = 4;
 const BAR_MIN_PERCENT = 3;
 

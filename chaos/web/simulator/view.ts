@@ -49,7 +49,7 @@ export function logLength({log}: NodeState): number {
   return log.reduce((sum, entries) => sum + entries.count, 0);
 }
 
-/** What its own copy holds; of a bank, the sum. */
+/** Summarizes the data of a replica. For a bank, this is the total balance. */
 function holdings(run: Run, {values}: NodeState): string {
   const held = Object.values(values).filter((value) => value !== null);
   if (held.length === 0) return 'empty';

@@ -24,10 +24,10 @@ interface Exports {
   seek(run: Pointer, at: number, forward: boolean, byMessage: boolean): number;
 }
 
-// TypeScript 4.8 does not know it yet.
+// TypeScript 4.8 lacks this declaration.
 declare const DecompressionStream: new (format: 'gzip') => TransformStream<Uint8Array, Uint8Array>;
 
-// As in chaos/experiment/document.h.
+// These values must match chaos/experiment/document.h.
 const SCALAR = 0;
 const LIST = 1;
 const MAP = 2;
@@ -66,7 +66,7 @@ function writeValue(wasm: Exports, run: Pointer, parent: Pointer, value: Value, 
   }
 }
 
-/** How far a single step goes: to a message or operation, or to a change of who does what. */
+/** A single step goes to the next message or operation, or to the next change of state. */
 export type Stride = 'message' | 'change';
 
 export class Run {
@@ -90,7 +90,7 @@ export class Run {
     return readJson(this.wasm, this.wasm.state(this.run, at));
   }
 
-  /** Those that are under way at some moment of this span. */
+  /** Returns the messages that are in flight during this interval. */
   messages(from: number, until: number): Message[] {
     return readJson(this.wasm, this.wasm.messages(this.run, from, until));
   }
@@ -99,7 +99,7 @@ export class Run {
     return readJson(this.wasm, this.wasm.operations(this.run, from, until));
   }
 
-  /** One for each expectation, by what clients knew at that moment. */
+  /** Returns a finding for each expectation, based on the history up to this time. */
   verdict(at: number): Finding[] {
     return readJson(this.wasm, this.wasm.verdict(this.run, at));
   }
@@ -124,12 +124,12 @@ export class Run {
 }
 
 export class Engine {
-  /** What raftkv's --bug takes. */
+  /** The values that raftkv's --bug accepts. */
   readonly bugs: string[];
 
   private constructor(
     private readonly wasm: Exports,
-    /** By their path below examples/: "split-brain/three". */
+    /** The examples, keyed by their path below examples/, such as "split-brain/three". */
     readonly examples: Readonly<Record<string, Experiment>>,
   ) {
     wasm._initialize();
@@ -137,14 +137,14 @@ export class Engine {
   }
 
   static async load(bytes: BufferSource, examples: string): Promise<Engine> {
-    // The C library wants a system to print to. There is none: each call fails.
+    // The C library imports WASI calls for printing. These stubs make every call fail.
     const system = new Proxy({}, {get: () => () => WASI_BAD_DESCRIPTOR});
     const made = await WebAssembly.instantiate(bytes, {wasi_snapshot_preview1: system});
     const wasm = made.instance.exports as unknown as Exports;
     return new Engine(wasm, JSON.parse(examples) as Record<string, Experiment>);
   }
 
-  /** From the elements that page.sh has put into the page. */
+  /** Loads the engine from the elements that page.sh embedded in the page. */
   static async fromPage(): Promise<Engine> {
     const data = (id: string): string => document.getElementById(id)?.textContent ?? '';
     const packed = Uint8Array.from(atob(data('sim-module')), (byte) => byte.charCodeAt(0));
@@ -152,7 +152,7 @@ export class Engine {
     return Engine.load(await new Response(stream).arrayBuffer(), data('sim-examples'));
   }
 
-  /** args: for each node's command. Throws what `sever sim` says of what can't be played. */
+  /** Simulates a run, passing `args` to every node. Throws the errors of `sever sim`. */
   play(experiment: Experiment, args: readonly string[] = []): Run {
     const wasm = this.wasm;
     const run = wasm.create();

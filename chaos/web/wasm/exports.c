@@ -32,7 +32,7 @@ static struct text *new_response(void)
 
 /* ---- making a run ---------------------------------------------------------------------------- */
 
-/* For `length` bytes of a text, which add_value or add_argument then takes over. */
+/* Allocates a string of `length` bytes. add_value or add_argument then takes ownership. */
 EXPORT(allocate) char *allocate(size_t length)
 {
     return memory_allocate_zeroed(length + 1, 1);
@@ -43,7 +43,7 @@ EXPORT(create) struct run *create(void)
     return memory_allocate_zeroed(1, sizeof(struct run));
 }
 
-/* parent: NULL for the root. A map takes keys and values in turn. */
+/* `parent` is NULL for the root. A map takes keys and values alternately. */
 EXPORT(addValue)
 struct document_node *add_value(struct run *run, struct document_node *parent,
                                 enum document_kind kind, char *text)
@@ -62,13 +62,13 @@ EXPORT(addArgument) void add_argument(struct run *run, char *text)
     ARRAY_APPEND(run->arguments, run->argument_count, text);
 }
 
-/* "", or why it can't be played. */
+/* Simulates the run. Returns an error message, or "" on success. */
 EXPORT(play) const char *play(struct run *run)
 {
     static char why[ERROR_PLACE_MAX + ERROR_MESSAGE_MAX];
     struct error error = {0};
     if (experiment_read(&run->document, "", &run->experiment, &error) < 0) {
-        error.place[0] = '\0'; /* there are no lines */
+        error.place[0] = '\0'; /* The document has no line numbers. */
         return error_text(&error, why, sizeof(why));
     }
     struct sim_setup setup = {.experiment = &run->experiment,
@@ -93,7 +93,7 @@ EXPORT(destroy) void destroy(struct run *run)
 
 /* ---- queries --------------------------------------------------------------------------------- */
 
-/* The nearest moment of the run. */
+/* Converts milliseconds to simulator time, clamped to the run. */
 static uint64_t to_ns(const struct run *run, double ms)
 {
     double ns = rint(ms * NS_PER_MS) + (double)run->recording.result.start_ns;

@@ -23,7 +23,7 @@ $(WASM)/%.o: %.c $(STAMP)
 	$(call say,WASM,$<)mkdir -p $(@D) && $(WASM_CC) $(WASM_FLAGS) -O2 -std=c11 -Wall $(WERROR_FLAG) \
 	    $(OWN_CPPFLAGS) -include chaos/web/wasm/sort.h -MMD -MP -c $< -o $@
 
-# With the stack first, its overflow is a trap and spoils no data.
+# The stack comes first in memory, so an overflow traps instead of corrupting data.
 $(WASM)/sim.wasm: $(WASM_OBJECTS)
 	$(call say,LINK,$@)$(WASM_CC) $(WASM_FLAGS) -mexec-model=reactor $^ -o $@ \
 	    -Wl,--strip-all,--stack-first,-z,stack-size=1048576,--max-memory=2147483648
@@ -50,7 +50,7 @@ $(addprefix $(BUILD)/tests/browser/,test_scene test_page_command): | $(SIM_PAGE)
 
 $(BUILD)/bench/wasm.js: tests/bench/wasm.ts $(WEB_SOURCES) | $(WASM)/sim.wasm $(WASM)/examples.json
 	$(call say,BUNDLE,$<)$(call bundle,--platform=node)
-# Who has built the page has it measured, too.
+# The page is measured too, if it has been built.
 ifneq ($(wildcard $(SIM_PAGE)),)
 bench: $(BUILD)/bench/wasm.js
 endif

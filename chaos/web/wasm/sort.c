@@ -8,7 +8,7 @@
 #include "proxy/base/text.h"
 
 struct order {
-    int (*plain)(const void *, const void *); /* or else */
+    int (*plain)(const void *, const void *); /* qsort's comparator, or NULL for qsort_r */
     int (*compare)(const void *, const void *, void *);
     void *context;
 };
@@ -18,7 +18,7 @@ static int compare_by(const struct order *order, const void *a, const void *b)
     return order->plain ? order->plain(a, b) : order->compare(a, b, order->context);
 }
 
-/* Merges each two neighbouring runs of `width` items. */
+/* Merges each pair of adjacent runs of `width` items. */
 static void merge(const struct order *order, char **from, char **to, size_t count, size_t width)
 {
     for (size_t at = 0; at < count;) {

@@ -2,7 +2,7 @@
 // since the clients started, like `at` in a timeline, so the first election has negative times.
 // Nodes are indexes into `Summary.nodes`.
 
-/** A value of an experiment's file. Those of the examples are all strings: `nodes: "3"`. */
+/** A value in an experiment file. All scalars in the examples are strings, as in `nodes: "3"`. */
 export type Value = string | number | readonly Value[] | {readonly [key: string]: Value};
 
 /** As in a file: `{at: "3s", isolate: "leader", name: "brain"}`. */
@@ -21,12 +21,12 @@ export type Experiment = Readonly<{
 export interface Summary {
   system: 'raftkv' | 'apkv';
   nodes: string[];
-  /** The node that each client asks. */
+  /** The node that each client connects to. */
   clients: number[];
   /** When the servers were started. */
   begin: number;
   duration: number;
-  /** After the last answer, and the last read of a set. */
+  /** The time after the last response, including the final read of a set. */
   end: number;
   /** Why the run ended early ("n1 is down: it can't be paused"); else "". */
   obstacle: string;
@@ -45,31 +45,31 @@ export interface NodeState {
   /** A pre-candidate asks whether it could win. A node that is down keeps its last view. */
   role: 'follower' | 'pre-candidate' | 'candidate' | 'leader' | 'replica';
   term: number;
-  /** Whom it takes for the leader, and whom it has voted for in this term. */
+  /** The leader that it knows, and its vote in this term. */
   leader: number | null;
   vote: number | null;
-  /** False: it refuses, because it hears only `hears` nodes (itself included) and needs `needs`.
-   * A follower with a leader doesn't count: `hears` is 0. apkv needs 1. */
+  /** False if it refuses requests because it reaches only `hears` nodes (including itself) and
+   * needs `needs`. `hears` is 0 for a follower with a leader. apkv needs 1. */
   serves: boolean;
   hears: number;
   needs: number;
   /** The log, as runs of entries of one term; `commit` entries from its start are committed. */
   log: {term: number; count: number}[];
   commit: number;
-  /** Its snapshot covers so many entries. Those that it never had in its log have the term 0. */
+  /** The number of entries in its snapshot. Entries that were never in its log have term 0. */
   snapshot: number;
-  /** It has received so many snapshots since it started. */
+  /** The number of snapshots that it has received since it started. */
   installs: number;
   /** These make up the latest membership that it knows. apkv has none. */
   voters: number[];
   learners: number[];
-  /** What its own copy holds under the first keys of the workload; of a set, how many. */
+  /** Its local values for the workload's first keys. For a set, the value is its size. */
   values: Record<string, number | null>;
 }
 
-/** A partition (type "cut") or a fault ("latency", "loss", ...) in force. */
+/** An active partition (type "cut") or fault ("latency", "loss", ...). */
 export interface Fault {
-  /** For `heal` or `clear`. */
+  /** The name that `heal` or `clear` takes. */
   name: string;
   type: string;
   /** Index into the timeline. */
@@ -93,7 +93,7 @@ export interface Message {
   sent: number;
   /** When it arrived or was lost. Equal to `sent` on a link that was cut already. */
   ended: number;
-  /** "lost": to a fault. "refused": the node is down. */
+  /** "lost" means that a fault dropped it, and "refused" that the receiver is down. */
   fate: 'arrived' | 'cut' | 'lost' | 'refused';
 }
 
@@ -104,27 +104,27 @@ export interface Operation {
   /** As in a history: "read", "write", "cas", "add", "remove", "txn", ... */
   f: string;
   key: string;
-  /** What was read or written (null: nothing); of a set that was read, how many elements. */
+  /** The value read or written, or null. For a read of a set, the number of elements. */
   value: number | null;
-  /** Of a cas. */
+  /** The value that a cas expects. */
   expected: number | null;
-  /** Of a transaction: [["r", "k1", 100], ["add", "k2", -5]]. */
+  /** A transaction's steps, such as [["r", "k1", 100], ["add", "k2", -5]]. */
   parts?: [f: string, key: string, value: number | number[] | null][];
   began: number;
   /** When the client was answered or gave up: only then is the outcome known. */
   ended: number;
   outcome: 'ok' | 'fail' | 'mismatch' | 'unknown';
-  /** The server's words: "NOQUORUM n1 can't reach a majority (...)". */
+  /** The server's error message, such as "NOQUORUM n1 can't reach a majority (...)". */
   reason: string;
 }
 
 export interface Finding {
   expectation: string;
-  /** Before the end "pass" means so far, and "open" that only the end can tell. */
+  /** During the run, "pass" is provisional, and "open" means that it is decided at the end. */
   verdict: 'pass' | 'fail' | 'unknown' | 'open';
   summary: string;
   /** The few operations that show a failure. */
   evidence: Operation[];
-  /** Why no order fits them, of `linearizable`; else "". */
+  /** For `linearizable`, this explains why no valid order exists. Otherwise it is "". */
   why: string;
 }

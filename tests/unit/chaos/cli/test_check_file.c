@@ -53,7 +53,7 @@ static void check_examples(const struct example *examples, size_t count)
 }
 #define CHECK(examples) check_examples(examples, sizeof(examples) / sizeof((examples)[0]))
 
-static void registers_and_locks(void **state)
+static void register_and_lock_histories_get_the_expected_verdicts(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -115,7 +115,7 @@ static void a_verdict_must_hold_by_order_and_by_time(void **state)
     CHECK(examples);
 }
 
-static void sets_queues_and_counters(void **state)
+static void set_queue_and_counter_histories_get_the_expected_verdicts(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -158,7 +158,7 @@ static void sets_queues_and_counters(void **state)
     CHECK(examples);
 }
 
-static void banks(void **state)
+static void bank_histories_get_the_expected_verdicts(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -184,7 +184,7 @@ static void banks(void **state)
     WRITES(1, "[[:append :y 2]]")                                                                  \
     TXN(2, "[[:r :x nil] [:r :y nil]]", "[[:r :x nil] [:r :y [1 2]]]")
 
-static void transactions(void **state)
+static void transaction_histories_get_the_expected_verdicts(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -275,7 +275,7 @@ static void options_apply_or_are_refused(void **state)
     "INFO jepsen.print: 0 :invoke :read nil\nINFO jepsen.print: 0 :ok :read 1\n"
 #define AFTER_ERROR GOOD BY(2, "fail", "read", "nil", "nil :refused")
 
-static void nothing_that_may_matter_is_skipped(void **state)
+static void input_that_may_affect_the_verdict_is_not_ignored(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -387,13 +387,13 @@ static void values_need_not_be_integers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(registers_and_locks),
+        cmocka_unit_test(register_and_lock_histories_get_the_expected_verdicts),
         cmocka_unit_test(a_verdict_must_hold_by_order_and_by_time),
-        cmocka_unit_test(sets_queues_and_counters),
-        cmocka_unit_test(banks),
-        cmocka_unit_test(transactions),
+        cmocka_unit_test(set_queue_and_counter_histories_get_the_expected_verdicts),
+        cmocka_unit_test(bank_histories_get_the_expected_verdicts),
+        cmocka_unit_test(transaction_histories_get_the_expected_verdicts),
         cmocka_unit_test(options_apply_or_are_refused),
-        cmocka_unit_test(nothing_that_may_matter_is_skipped),
+        cmocka_unit_test(input_that_may_affect_the_verdict_is_not_ignored),
         cmocka_unit_test(a_pass_needs_a_final_read_of_everything),
         cmocka_unit_test(values_need_not_be_integers),
     };

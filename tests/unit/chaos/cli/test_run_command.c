@@ -30,7 +30,7 @@ static int parse(struct run_options *options, struct error *error, const char *c
 
 #define PARSE(...) parse(&options, &error, (const char *const[]){__VA_ARGS__, NULL})
 
-static void options_stand_anywhere(void **state)
+static void options_may_precede_or_follow_the_file(void **state)
 {
     (void)state;
     struct run_options options;
@@ -48,7 +48,7 @@ static void options_stand_anywhere(void **state)
     assert_null(options.out);
 }
 
-static void the_network_of_the_file_is_replaced(void **state)
+static void the_network_option_overrides_the_file(void **state)
 {
     (void)state;
     struct run_options options;
@@ -63,7 +63,7 @@ static void the_network_of_the_file_is_replaced(void **state)
     assert_false(options.has_network);
 }
 
-static void the_rest_goes_to_the_nodes(void **state)
+static void arguments_after_two_dashes_go_to_the_nodes(void **state)
 {
     (void)state;
     struct run_options options;
@@ -76,7 +76,7 @@ static void the_rest_goes_to_the_nodes(void **state)
     assert_int_equal(options.extra_count, 0);
 }
 
-static void mistakes_are_named(void **state)
+static void invalid_arguments_are_reported(void **state)
 {
     (void)state;
     struct run_options options;
@@ -99,7 +99,7 @@ static void mistakes_are_named(void **state)
     assert_int_equal(PARSE("a.yaml", "--out", "-h"), 0);
 }
 
-static void simulated_runs_have_a_search_and_no_network(void **state)
+static void sim_accepts_the_search_option_but_not_the_network_option(void **state)
 {
     (void)state;
     struct run_options options;
@@ -143,11 +143,11 @@ static void simulated_runs_have_a_search_and_no_network(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(options_stand_anywhere),
-        cmocka_unit_test(the_network_of_the_file_is_replaced),
-        cmocka_unit_test(the_rest_goes_to_the_nodes),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(simulated_runs_have_a_search_and_no_network),
+        cmocka_unit_test(options_may_precede_or_follow_the_file),
+        cmocka_unit_test(the_network_option_overrides_the_file),
+        cmocka_unit_test(arguments_after_two_dashes_go_to_the_nodes),
+        cmocka_unit_test(invalid_arguments_are_reported),
+        cmocka_unit_test(sim_accepts_the_search_option_but_not_the_network_option),
     };
     return cmocka_run_group_tests_name("options", tests, NULL, NULL);
 }

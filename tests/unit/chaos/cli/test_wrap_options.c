@@ -27,7 +27,7 @@ static int parse(const char *const *words)
 
 #define PARSE(...) parse((const char *const[]){__VA_ARGS__, NULL})
 
-static void options_and_command(void **state)
+static void options_and_the_node_command_are_parsed(void **state)
 {
     (void)state;
     assert_int_equal(PARSE("--nodes=a,b", "--port", "client=2379", "--port=2380", "--clients", "4",
@@ -59,7 +59,7 @@ static void options_and_command(void **state)
     assert_int_equal(PARSE("--help"), COMMAND_HELP);
 }
 
-static void mistakes_are_named(void **state)
+static void invalid_arguments_are_reported(void **state)
 {
     (void)state;
     static const char *const cases[][5] = {
@@ -87,7 +87,7 @@ static void mistakes_are_named(void **state)
     }
 }
 
-static void the_cluster_of_a_command_line(void **state)
+static void the_command_line_is_converted_to_a_cluster(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -127,7 +127,7 @@ static void the_cluster_of_a_command_line(void **state)
     experiment_free(&experiment);
 }
 
-static void what_no_cluster_can_be_is_refused(void **state)
+static void invalid_clusters_are_refused(void **state)
 {
     (void)state;
     static const char *const cases[][5] = {
@@ -167,10 +167,10 @@ static void each_node_is_published_under_its_own_address(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(options_and_command),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(the_cluster_of_a_command_line),
-        cmocka_unit_test(what_no_cluster_can_be_is_refused),
+        cmocka_unit_test(options_and_the_node_command_are_parsed),
+        cmocka_unit_test(invalid_arguments_are_reported),
+        cmocka_unit_test(the_command_line_is_converted_to_a_cluster),
+        cmocka_unit_test(invalid_clusters_are_refused),
         cmocka_unit_test(each_node_is_published_under_its_own_address),
     };
     return cmocka_run_group_tests_name("wrap_options", tests, NULL, NULL);

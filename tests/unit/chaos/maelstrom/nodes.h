@@ -1,7 +1,7 @@
-/* Nodes for every workload as objects, and a test of them under virtual time.
+/* Provides in-process nodes for every workload, and runs them in virtual time.
  *
- * --bin names how they behave: "right"; "wrong", with the usual mistake of that workload; or one of
- * the words that `is` is asked for below. A node takes 0.1 ms for each message. */
+ * --bin selects their behaviour: "right", "wrong" (the workload's typical bug), or another name
+ * that is passed to is() below. A node takes 0.1 ms per message. */
 #ifndef SEVER_TESTS_UNIT_CHAOS_MAELSTROM_NODES_H
 #define SEVER_TESTS_UNIT_CHAOS_MAELSTROM_NODES_H
 
@@ -16,7 +16,7 @@ struct job { /* a message to a node */
     struct node *node;
     struct job *older;
     char *line;
-    struct raw src, body, steps; /* steps: of a transaction, that are left */
+    struct raw src, body, steps; /* `steps` holds a transaction's remaining steps. */
     struct text done;
     int64_t sum;
 };
@@ -26,11 +26,11 @@ struct node {
     bool paused;
     struct clock_shift clock;
     int64_t count;
-    struct job *pending[PENDING]; /* by the msg_id of what was asked for it */
+    struct job *pending[PENDING]; /* indexed by the msg_id of the request that the job awaits */
     struct text values[KEYS];     /* ",1,2" */
     int64_t lengths[KEYS];
-    struct text own, all;             /* of a set, likewise */
-    size_t told[MAELSTROM_NODES_MAX]; /* bytes of `own` that each has */
+    struct text own, all;                   /* set elements, in the same format */
+    size_t sent_bytes[MAELSTROM_NODES_MAX]; /* how much of `own` each peer has */
 };
 
 static struct rig {
@@ -43,8 +43,8 @@ static struct rig {
     struct text screen, json;
 } rig;
 
-/* For the next test: the answers to such requests, after `spared` of them, have these members
- * instead; "" is no answer. */
+/* Falsifies responses in the next test. After `spared` requests of this type, the responses have
+ * these members instead. An empty string suppresses the response. */
 static struct lie {
     const char *type, *members;
     size_t spared, times;
@@ -77,8 +77,8 @@ static inline size_t key_of(struct raw key)
     return (size_t)number;
 }
 
-static inline __attribute__((format(printf, 3, 4))) void say(struct node *node, struct raw dest,
-                                                             const char *format, ...)
+static inline __attribute__((format(printf, 3, 4))) void
+send_message(struct node *node, struct raw dest, const char *format, ...)
 {
     struct text line = {0};
     va_list arguments;
@@ -92,14 +92,16 @@ static inline __attribute__((format(printf, 3, 4))) void say(struct node *node, 
     text_free(&line);
 }
 
-/* Of two members of one name the last counts: so what is passed on gets a new type or number. */
+/* The last duplicate member wins, so a forwarded body can override its type or ID. */
 #define MEMBERS(body) (int)(body).length - 2, (body).at + 1
 #define REPLY(job, format, ...)                                                                    \
-    say((job)->node, (job)->src, "\"type\":\"%.*s_ok\"" format ",\"in_reply_to\":%" PRId64,        \
-        RAW_PRINT(raw_inside(raw_member((job)->body, "type"))), __VA_ARGS__,                       \
-        number_in((job)->body, "msg_id"))
+    send_message((job)->node, (job)->src,                                                          \
+                 "\"type\":\"%.*s_ok\"" format ",\"in_reply_to\":%" PRId64,                        \
+                 RAW_PRINT(raw_inside(raw_member((job)->body, "type"))), __VA_ARGS__,              \
+                 number_in((job)->body, "msg_id"))
 #define ASK(job, dest, format, ...)                                                                \
-    say((job)->node, raw_of(dest), format ",\"msg_id\":%" PRId64, __VA_ARGS__, await_answer(job))
+    send_message((job)->node, raw_of(dest), format ",\"msg_id\":%" PRId64, __VA_ARGS__,            \
+                 await_answer(job))
 
 static inline int64_t await_answer(struct job *job)
 {
@@ -107,18 +109,18 @@ static inline int64_t await_answer(struct job *job)
     return job->node->count;
 }
 
-/* ---- sets: who gets a value tells all others ------------------------------------------------- */
+/* ---- sets: a node sends each new value to all others ----------------------------------------- */
 
 static inline void gossip(struct node *node)
 {
     for (size_t i = 0; i < rig.test->node_count; i++) {
-        if (i == node->index || node->told[i] >= node->own.length)
+        if (i == node->index || node->sent_bytes[i] >= node->own.length)
             continue;
-        say(node, raw_of(maelstrom_node_name(rig.test, i)),
-            "\"type\":\"gossip\",\"values\":[%s],\"to\":%zu,\"end\":%zu",
-            listed(&node->own, node->told[i]), i, node->own.length);
+        send_message(node, raw_of(maelstrom_node_name(rig.test, i)),
+                     "\"type\":\"gossip\",\"values\":[%s],\"to\":%zu,\"end\":%zu",
+                     listed(&node->own, node->sent_bytes[i]), i, node->own.length);
         if (is("wrong"))
-            node->told[i] = node->own.length;
+            node->sent_bytes[i] = node->own.length;
     }
 }
 
@@ -150,15 +152,15 @@ static inline void serve_set(struct node *node, struct job *job)
         for (struct raw values = raw_member(job->body, "values"); raw_next(&values, &value);)
             keep(node, value);
         if (!is("wrong"))
-            say(node, job->src, "%.*s,\"type\":\"heard\"", MEMBERS(job->body));
+            send_message(node, job->src, "%.*s,\"type\":\"heard\"", MEMBERS(job->body));
     } else if (has_type(job->body, "heard")) {
-        node->told[number_in(job->body, "to")] = (size_t)number_in(job->body, "end");
+        node->sent_bytes[number_in(job->body, "to")] = (size_t)number_in(job->body, "end");
     } else {
         REPLY(job, ",\"%s\":[%s]", broadcast ? "messages" : "value", listed(&node->all, 0));
     }
 }
 
-/* ---- counters: a sum in seq-kv, which reads change too so that they are fresh ---------------- */
+/* ---- counters: the sum is in seq-kv, and reads also write it to avoid stale values ----------- */
 
 static inline void serve_counter(struct job *job, struct raw answer)
 {
@@ -182,7 +184,7 @@ static inline void serve_counter(struct job *job, struct raw answer)
 
 /* ---- stores ---------------------------------------------------------------------------------- */
 
-/* written: the value plus 1, or 0. */
+/* *written is the stored value plus 1, or 0 for a missing key. */
 static inline void serve_from_memory(struct job *job, int64_t *written)
 {
     bool cas = has_type(job->body, "cas");
@@ -267,7 +269,7 @@ static inline void serve_kafka(struct node *node, struct job *job)
     }
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- dispatch -------------------------------------------------------------------------------- */
 
 static inline bool lies(struct job *job)
 {
@@ -291,7 +293,7 @@ static inline void serve_request(struct node *node, struct job *job)
               ((int64_t)rig.events.now_ns +
                clock_shift_at(&node->clock, (int64_t)rig.events.now_ns)) /
                   STEP_NS);
-    else if (workload == &maelstrom_unique_ids) /* of more than 64 bits */
+    else if (workload == &maelstrom_unique_ids) /* These IDs exceed 64 bits. */
         REPLY(job, ",\"id\":9%zu%030" PRId64, is("wrong") ? 0 : node->index, node->count++);
     else if (workload == &maelstrom_broadcast || workload == &maelstrom_g_set)
         serve_set(node, job);
@@ -337,7 +339,7 @@ static inline void deliver(void *context, size_t index, const char *line, size_t
     sim_events_add(&rig.events, rig.test->events.now_ns + STEP_NS, serve, job, 0);
 }
 
-static inline void obey(void *context, size_t index, enum maelstrom_order order)
+static inline void control_node(void *context, size_t index, enum maelstrom_order order)
 {
     struct node *node = &rig.nodes[index];
     (void)context;
@@ -362,7 +364,7 @@ static inline int rig_end(void **state)
 {
     (void)state;
     for (size_t i = 0; rig.test && i < rig.test->node_count; i++)
-        obey(NULL, i, MAELSTROM_DO_KILL);
+        control_node(NULL, i, MAELSTROM_DO_KILL);
     for (struct job *job; (job = rig.jobs); free(job)) {
         rig.jobs = job->older;
         text_free(&job->done);
@@ -407,7 +409,8 @@ static inline void rig_begin(const char *line)
     if (rig_parse(line, &error) < 0)
         fail_msg("%s: %s", line, error.message);
     rig.test = maelstrom_create(
-        &rig.options, &(struct maelstrom_hooks){.order = obey, .deliver = deliver, .shift = shift});
+        &rig.options,
+        &(struct maelstrom_hooks){.order = control_node, .deliver = deliver, .shift = shift});
     rig.nodes = memory_allocate_zeroed(rig.test->node_count, sizeof(*rig.nodes));
     for (size_t i = 0; i < rig.test->node_count; i++)
         sim_events_add(&rig.events, TICK_NS, tick, &rig.nodes[i], 0);

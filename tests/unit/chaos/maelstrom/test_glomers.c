@@ -1,5 +1,5 @@
-/* The command lines of the Gossip Glomers, with right and wrong nodes. Those with 1000 requests a
- * second have a tenth of their time. */
+/* Runs the command lines of the Gossip Glomers with correct and faulty nodes. Tests with 1000
+ * requests per second run for a tenth of their usual time. */
 #include "tests/unit/chaos/maelstrom/nodes.h"
 
 static void right_and_wrong(const char *line, const char *failure)
@@ -9,7 +9,7 @@ static void right_and_wrong(const char *line, const char *failure)
     assert_shown("sent at");
 }
 
-static void an_echo_must_be_what_was_said(void **state)
+static void echo_must_return_the_request_text(void **state)
 {
     (void)state;
     right_and_wrong("-w echo --node-count 1 --time-limit 10", "n0 did not echo \"Please echo ");
@@ -25,7 +25,7 @@ static void ids_must_not_repeat(void **state)
     assert_in_range(rig.test->operation_count, 2900, 3100);
 }
 
-static void a_broadcast_needs_no_second_try_without_faults(void **state)
+static void broadcast_needs_no_retries_without_faults(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "",
@@ -34,8 +34,8 @@ static void a_broadcast_needs_no_second_try_without_faults(void **state)
            "-w broadcast --bin wrong --node-count 5 --time-limit 20 --rate 10");
 }
 
-/* In Maelstrom it often passes: github.com/jepsen-io/maelstrom/issues/44 */
-static void a_broadcast_that_does_not_try_again_fails_with_every_seed(void **state)
+/* Maelstrom often misses this bug: github.com/jepsen-io/maelstrom/issues/44 */
+static void broadcast_without_retries_fails_a_partition_with_every_seed(void **state)
 {
     (void)state;
     const char *line = "-w broadcast --node-count 5 --time-limit 20 --rate 10 --nemesis partition";
@@ -47,7 +47,7 @@ static void a_broadcast_that_does_not_try_again_fails_with_every_seed(void **sta
     }
 }
 
-static void efficiency_is_told_as_it_is(void **state)
+static void broadcast_efficiency_is_reported_accurately(void **state)
 {
     (void)state;
     const char *line = "-w broadcast --node-count 25 --time-limit 20 --rate 100 --latency 100";
@@ -98,11 +98,11 @@ static void transactions_need_isolation_and_availability(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_echo_must_be_what_was_said),
+        cmocka_unit_test(echo_must_return_the_request_text),
         cmocka_unit_test(ids_must_not_repeat),
-        cmocka_unit_test(a_broadcast_needs_no_second_try_without_faults),
-        cmocka_unit_test(a_broadcast_that_does_not_try_again_fails_with_every_seed),
-        cmocka_unit_test(efficiency_is_told_as_it_is),
+        cmocka_unit_test(broadcast_needs_no_retries_without_faults),
+        cmocka_unit_test(broadcast_without_retries_fails_a_partition_with_every_seed),
+        cmocka_unit_test(broadcast_efficiency_is_reported_accurately),
         cmocka_unit_test(a_counter_needs_compare_and_set),
         cmocka_unit_test(logs_must_agree),
         cmocka_unit_test(transactions_need_isolation_and_availability),

@@ -5,7 +5,7 @@
 
 #define GOSSIP "-w broadcast --node-count 5 --time-limit 20 --rate 10"
 
-static void faults_that_lose_messages_need_a_second_try(void **state)
+static void faults_that_lose_messages_require_retries(void **state)
 {
     (void)state;
     const char *faults[] = {"one-way",  "loss",      "loss:model=every:every=3", "flap", "corrupt",
@@ -49,14 +49,14 @@ static void the_random_nemesis_finds_lost_messages(void **state)
     expect(MAELSTROM_VALID, "", "-w echo --bin right --nemesis random");
 }
 
-static void damage_is_delivered_with_repair(void **state)
+static void damaged_messages_are_delivered_when_repair_is_set(void **state)
 {
     (void)state;
     expect(MAELSTROM_INVALID, "lacks", GOSSIP " --bin wrong --nemesis truncate:repair=true");
     assert_int_equal(rig.test->of_servers.received, rig.test->of_servers.sent);
 }
 
-static void in_a_ring_each_reaches_a_majority_but_not_all(void **state)
+static void each_node_of_a_ring_partition_reaches_only_a_majority(void **state)
 {
     (void)state;
     for (size_t count = 4, seed = 0; count < 10; seed++) {
@@ -85,7 +85,7 @@ static void a_duplicate_arrives_twice(void **state)
                      rig.test->of_servers.received - rig.test->of_servers.sent);
 }
 
-static void a_one_way_cut_leaves_the_other_way(void **state)
+static void a_one_way_cut_drops_only_one_direction(void **state)
 {
     (void)state;
     size_t lost[2] = {0};
@@ -98,7 +98,7 @@ static void a_one_way_cut_leaves_the_other_way(void **state)
 }
 
 /* github.com/jepsen-io/maelstrom/issues/93 */
-static void a_killed_node_starts_again_with_nothing(void **state)
+static void a_killed_node_restarts_without_its_state(void **state)
 {
     (void)state;
     expect(MAELSTROM_INVALID, "given before",
@@ -172,7 +172,7 @@ static void topologies_have_their_neighbours(void **state)
     }
 }
 
-static void a_malformed_line_is_named_and_the_node_goes_on(void **state)
+static void a_malformed_line_is_reported_and_the_node_continues(void **state)
 {
     (void)state;
     const char *rows[][2] = {
@@ -198,7 +198,7 @@ static void a_malformed_line_is_named_and_the_node_goes_on(void **state)
     }
 }
 
-static void the_pace_of_the_nodes_changes_no_request(void **state)
+static void requests_do_not_depend_on_node_latency(void **state)
 {
     (void)state;
     struct text runs[2] = {0};
@@ -362,23 +362,23 @@ static void the_final_heal_also_ends_a_fault_that_met_no_traffic(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(faults_that_lose_messages_need_a_second_try),
+        cmocka_unit_test(faults_that_lose_messages_require_retries),
         cmocka_unit_test(faults_that_delay_messages_lose_none),
         cmocka_unit_test(the_random_nemesis_finds_lost_messages),
-        cmocka_unit_test(damage_is_delivered_with_repair),
-        cmocka_unit_test(in_a_ring_each_reaches_a_majority_but_not_all),
+        cmocka_unit_test(damaged_messages_are_delivered_when_repair_is_set),
+        cmocka_unit_test(each_node_of_a_ring_partition_reaches_only_a_majority),
         cmocka_unit_test(the_nemesis_plays_and_proves_a_timeline),
         cmocka_unit_test(a_step_that_the_cluster_cannot_do_is_refused),
         cmocka_unit_test(the_nemesis_plays_faults_on_128_nodes),
         cmocka_unit_test(the_final_heal_also_ends_a_fault_that_met_no_traffic),
         cmocka_unit_test(a_duplicate_arrives_twice),
-        cmocka_unit_test(a_one_way_cut_leaves_the_other_way),
-        cmocka_unit_test(a_killed_node_starts_again_with_nothing),
+        cmocka_unit_test(a_one_way_cut_drops_only_one_direction),
+        cmocka_unit_test(a_killed_node_restarts_without_its_state),
         cmocka_unit_test(latency_has_its_distribution_and_spares_clients),
         cmocka_unit_test(a_seed_repeats_every_message),
         cmocka_unit_test(topologies_have_their_neighbours),
-        cmocka_unit_test(a_malformed_line_is_named_and_the_node_goes_on),
-        cmocka_unit_test(the_pace_of_the_nodes_changes_no_request),
+        cmocka_unit_test(a_malformed_line_is_reported_and_the_node_continues),
+        cmocka_unit_test(requests_do_not_depend_on_node_latency),
         cmocka_unit_test(ids_made_of_the_wall_clock_repeat_when_it_goes_back),
     };
     return cmocka_run_group_tests(tests, NULL, rig_end);

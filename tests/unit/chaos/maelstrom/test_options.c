@@ -1,6 +1,6 @@
 #include "tests/unit/chaos/maelstrom/nodes.h"
 
-static void defaults_are_maelstroms(void **state)
+static void defaults_match_maelstrom(void **state)
 {
     (void)state;
     rig_begin("--bin x");
@@ -11,7 +11,7 @@ static void defaults_are_maelstroms(void **state)
     assert_true(rig.options.models[TXN_STRICT_SERIALIZABLE]);
 }
 
-static void words_may_come_in_any_order(void **state)
+static void arguments_may_come_in_any_order(void **state)
 {
     (void)state;
     rig_begin("--concurrency=3n one --bin x --node-count 2 --nodes a --no-ssh –-nemesis partition "
@@ -24,7 +24,7 @@ static void words_may_come_in_any_order(void **state)
     assert_int_equal(rig.test->node_count, 4);
 }
 
-static void what_is_wrong_is_named(void **state)
+static void errors_name_the_invalid_option(void **state)
 {
     (void)state;
     const char *rows[][2] = {
@@ -62,7 +62,7 @@ static void what_is_wrong_is_named(void **state)
 }
 
 /* As in github.com/jepsen-io/maelstrom/issues/56 */
-static void a_key_may_be_written_without_end(void **state)
+static void a_huge_write_limit_keeps_a_single_key(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "",
@@ -70,7 +70,7 @@ static void a_key_may_be_written_without_end(void **state)
     assert_int_equal(rig.test->names, 1);
 }
 
-static void short_and_empty_forms_are_taken(void **state)
+static void short_options_and_empty_settings_are_accepted(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "g-set on 2 nodes",
@@ -81,11 +81,11 @@ static void short_and_empty_forms_are_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(defaults_are_maelstroms),
-        cmocka_unit_test(words_may_come_in_any_order),
-        cmocka_unit_test(what_is_wrong_is_named),
-        cmocka_unit_test(a_key_may_be_written_without_end),
-        cmocka_unit_test(short_and_empty_forms_are_taken),
+        cmocka_unit_test(defaults_match_maelstrom),
+        cmocka_unit_test(arguments_may_come_in_any_order),
+        cmocka_unit_test(errors_name_the_invalid_option),
+        cmocka_unit_test(a_huge_write_limit_keeps_a_single_key),
+        cmocka_unit_test(short_options_and_empty_settings_are_accepted),
     };
     return cmocka_run_group_tests(tests, NULL, rig_end);
 }

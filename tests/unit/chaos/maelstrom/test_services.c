@@ -20,7 +20,8 @@ static int end(void **state)
     return 0;
 }
 
-/* members: with ' for ". The value or timestamp of the answer, or its error below 0; else 0. */
+/* Sends a request whose members use ' for ". Returns the response's value or timestamp, its negated
+ * error code, or 0. */
 static int64_t ask(enum maelstrom_service service, const char *sender, const char *members)
 {
     struct text request = {0}, answer = {0};
@@ -57,8 +58,8 @@ static void lin_kv_compares_values_and_not_their_spelling(void **state)
         assert_int_equal(ask(MAELSTROM_LIN_KV, "n1", rows[i].request), rows[i].result);
 }
 
-/* Once the last write was never read: github.com/jepsen-io/maelstrom/issues/47 */
-static void seq_kv_is_stale_never_goes_back_and_catches_up(void **state)
+/* Maelstrom once never returned the last write: github.com/jepsen-io/maelstrom/issues/47 */
+static void seq_kv_reads_are_stale_but_monotonic_and_converge(void **state)
 {
     (void)state;
     char write[64];
@@ -91,14 +92,14 @@ static void lww_kv_has_a_write_on_one_replica_of_two(void **state)
     assert_in_range(found, 35, 65);
 }
 
-static void lin_tso_counts(void **state)
+static void lin_tso_returns_increasing_timestamps(void **state)
 {
     (void)state;
     assert_int_equal(ask(MAELSTROM_LIN_TSO, "n1", "'ts'"), 0);
     assert_int_equal(ask(MAELSTROM_LIN_TSO, "n2", "'ts'"), 1);
 }
 
-static void what_is_stored_is_counted_once(void **state)
+static void stored_bytes_are_counted_once_per_key(void **state)
 {
     (void)state;
     size_t before = maelstrom_services_bytes(services);
@@ -113,10 +114,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lin_kv_compares_values_and_not_their_spelling),
-        cmocka_unit_test(seq_kv_is_stale_never_goes_back_and_catches_up),
+        cmocka_unit_test(seq_kv_reads_are_stale_but_monotonic_and_converge),
         cmocka_unit_test(lww_kv_has_a_write_on_one_replica_of_two),
-        cmocka_unit_test(lin_tso_counts),
-        cmocka_unit_test(what_is_stored_is_counted_once),
+        cmocka_unit_test(lin_tso_returns_increasing_timestamps),
+        cmocka_unit_test(stored_bytes_are_counted_once_per_key),
     };
     return cmocka_run_group_tests(tests, begin, end);
 }

@@ -1,4 +1,4 @@
-/* What each check finds, what it lets pass, and that nothing passes untested. */
+/* These tests cover what each checker rejects and accepts, and that untested runs never pass. */
 #include "tests/unit/chaos/maelstrom/nodes.h"
 
 #define ERROR(code) "\"type\":\"error\",\"code\":" #code
@@ -6,7 +6,7 @@
 #define ALONE " --bin right --node-count 1 --time-limit 5 --rate 100"
 #define NAME(row) maelstrom_##row.name
 
-/* Silence ends Maelstrom's check of kafka: github.com/jepsen-io/maelstrom/issues/79 */
+/* Silent nodes abort Maelstrom's kafka checker: github.com/jepsen-io/maelstrom/issues/79 */
 static void no_workload_passes_without_answers_or_requests(void **state)
 {
     (void)state;
@@ -34,8 +34,8 @@ static void registers_need_a_linearizable_store(void **state)
     expect(MAELSTROM_INVALID, "not linearizable", "-w lin-kv" ALONE);
 }
 
-/* Maelstrom can't draw one like it: github.com/jepsen-io/maelstrom/issues/92 */
-static void a_register_that_is_empty_again_is_explained(void **state)
+/* Maelstrom cannot draw this failure: github.com/jepsen-io/maelstrom/issues/92 */
+static void a_lost_register_value_is_explained(void **state)
 {
     (void)state;
     lie = (struct lie){"read", "\"value\":null", 50, 1};
@@ -46,7 +46,7 @@ static void a_register_that_is_empty_again_is_explained(void **state)
     expect(MAELSTROM_VALID, "warning: key 0 is not linearizable if errors", "-w lin-kv" ALONE);
 }
 
-static void errors_are_definite_or_open_by_their_code(void **state)
+static void the_error_code_decides_whether_a_failure_is_definite(void **state)
 {
     (void)state;
     lie = (struct lie){"write", ERROR(11), 5, 2};
@@ -65,7 +65,7 @@ static void errors_are_definite_or_open_by_their_code(void **state)
     expect(MAELSTROM_INVALID, "requires 90 %", "-w unique-ids --availability 0.9" ALONE);
 }
 
-static void an_answer_of_the_wrong_shape_does_not_count(void **state)
+static void a_malformed_response_is_not_a_success(void **state)
 {
     (void)state;
     lie = (struct lie){"broadcast", "\"message\":1", 0, SIZE_MAX};
@@ -81,7 +81,7 @@ static void an_answer_of_the_wrong_shape_does_not_count(void **state)
     expect(MAELSTROM_CRASHED, "n0 did not respond to topology within 10 s", "-w broadcast" ALONE);
 }
 
-static void a_set_may_be_stale_but_not_at_the_end(void **state)
+static void only_final_set_reads_must_be_complete(void **state)
 {
     (void)state;
     lie = (struct lie){"read", "\"value\":null", 50, 1};
@@ -99,8 +99,8 @@ static void a_set_may_be_stale_but_not_at_the_end(void **state)
            "-w g-set --bin wrong --nemesis loss:100%%:link=n1->n0" SMALL);
 }
 
-/* Against trying all subsets. */
-static void a_counter_may_have_any_of_its_open_additions(void **state)
+/* Compares the checker with a search of all subsets. */
+static void a_counter_may_include_any_indeterminate_additions(void **state)
 {
     (void)state;
     for (int64_t told = -12; told <= 12; told++) {
@@ -111,7 +111,7 @@ static void a_counter_may_have_any_of_its_open_additions(void **state)
         expect(MAELSTROM_VALID, "", "-w pn-counter --bin right --node-count 1 --time-limit 5");
         for (size_t i = 0, count = 0; i < rig.test->operation_count; i++)
             *(rig.test->operations[i].outcome == HISTORY_OK ? &sum : &open[count++]) +=
-                maelstrom_asked(&rig.test->operations[i], "delta");
+                maelstrom_request_integer(&rig.test->operations[i], "delta");
         for (int i = 0; i < 8; i++)
             possible |= told == (i & 1) * open[0] + (i >> 1 & 1) * open[1] + (i >> 2) * open[2];
         snprintf(members, sizeof(members), "%" PRId64, sum + told);
@@ -121,7 +121,7 @@ static void a_counter_may_have_any_of_its_open_additions(void **state)
     }
 }
 
-static void polls_may_be_short_but_must_go_on_from_their_offset(void **state)
+static void polls_may_be_short_but_must_continue_from_their_offset(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "though one had been committed",
@@ -144,7 +144,7 @@ static void polls_may_be_short_but_must_go_on_from_their_offset(void **state)
     expect(MAELSTROM_INVALID, "never sent", "-w kafka" ALONE);
 }
 
-static void transactions_are_held_to_each_model_that_is_named(void **state)
+static void transactions_are_checked_against_every_requested_model(void **state)
 {
     (void)state;
     expect(MAELSTROM_INVALID, "not strict-serializable", "-w txn-list-append --bin alone" SMALL);
@@ -173,7 +173,7 @@ static void a_fault_that_missed_all_messages_tested_nothing(void **state)
            "-w g-set --bin wrong --nemesis loss:0.0001%%" SMALL);
 }
 
-static void a_fault_excuses_only_the_silence_that_it_caused(void **state)
+static void a_fault_excuses_only_the_timeouts_that_it_caused(void **state)
 {
     (void)state;
     for (int seed = 0; seed < 10; seed++) {
@@ -204,7 +204,7 @@ static void a_store_must_outlive_a_kill(void **state)
     expect(MAELSTROM_UNKNOWN, "after its restart", "-w unique-ids --nemesis kill" ALONE);
 }
 
-static void what_maelstrom_lets_pass_does_not_under_other_faults(void **state)
+static void warnings_affect_the_verdict_under_faults_that_maelstrom_lacks(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "warning: partition never began", "--nemesis partition" ALONE);
@@ -227,7 +227,7 @@ static void what_maelstrom_lets_pass_does_not_under_other_faults(void **state)
     expect(MAELSTROM_INVALID, "n0 did not echo", "-w echo" ALONE);
 }
 
-static void maelstroms_other_models_are_checked_as_far_as_there(void **state)
+static void partial_models_are_checked_as_in_maelstrom(void **state)
 {
     (void)state;
     for (size_t i = 0; i < MAELSTROM_PARTIAL_MODELS; i++) {
@@ -250,18 +250,18 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_workload_passes_without_answers_or_requests),
         cmocka_unit_test(registers_need_a_linearizable_store),
-        cmocka_unit_test(a_register_that_is_empty_again_is_explained),
-        cmocka_unit_test(errors_are_definite_or_open_by_their_code),
-        cmocka_unit_test(an_answer_of_the_wrong_shape_does_not_count),
-        cmocka_unit_test(a_set_may_be_stale_but_not_at_the_end),
-        cmocka_unit_test(a_counter_may_have_any_of_its_open_additions),
-        cmocka_unit_test(polls_may_be_short_but_must_go_on_from_their_offset),
-        cmocka_unit_test(transactions_are_held_to_each_model_that_is_named),
+        cmocka_unit_test(a_lost_register_value_is_explained),
+        cmocka_unit_test(the_error_code_decides_whether_a_failure_is_definite),
+        cmocka_unit_test(a_malformed_response_is_not_a_success),
+        cmocka_unit_test(only_final_set_reads_must_be_complete),
+        cmocka_unit_test(a_counter_may_include_any_indeterminate_additions),
+        cmocka_unit_test(polls_may_be_short_but_must_continue_from_their_offset),
+        cmocka_unit_test(transactions_are_checked_against_every_requested_model),
         cmocka_unit_test(a_fault_that_missed_all_messages_tested_nothing),
-        cmocka_unit_test(a_fault_excuses_only_the_silence_that_it_caused),
+        cmocka_unit_test(a_fault_excuses_only_the_timeouts_that_it_caused),
         cmocka_unit_test(a_store_must_outlive_a_kill),
-        cmocka_unit_test(what_maelstrom_lets_pass_does_not_under_other_faults),
-        cmocka_unit_test(maelstroms_other_models_are_checked_as_far_as_there),
+        cmocka_unit_test(warnings_affect_the_verdict_under_faults_that_maelstrom_lacks),
+        cmocka_unit_test(partial_models_are_checked_as_in_maelstrom),
     };
     return cmocka_run_group_tests(tests, NULL, rig_end);
 }
