@@ -165,7 +165,8 @@ static bool names_prefix(const struct document_node *node)
     return false;
 }
 
-/* To find out later would be too late: the look whether a queue is empty takes its messages out. */
+/* This must be checked before the run, because testing whether a queue is empty consumes its
+ * messages. */
 int experiment_check_own_keys(const struct reader *reader, const struct document_node *cluster)
 {
     const struct experiment *experiment = reader->experiment;

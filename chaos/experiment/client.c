@@ -27,7 +27,7 @@ const char *experiment_pattern_name(enum experiment_pattern pattern)
     return patterns[pattern];
 }
 
-/* What stands for the operation in each. */
+/* These are the variables that each kind of request may use. */
 static const char *const variables[EXPERIMENT_REQUESTS][EXPERIMENT_VARIABLES_MAX] = {
     [EXPERIMENT_REQUEST_READ] = {"key"},
     [EXPERIMENT_REQUEST_WRITE] = {"key", "value"},
@@ -42,7 +42,7 @@ static const char *const variables[EXPERIMENT_REQUESTS][EXPERIMENT_VARIABLES_MAX
     [EXPERIMENT_REQUEST_REMOVE] = {"value"},
 };
 
-/* Not the shell's ${key}, nor {{key}}, which is written for a brace. */
+/* Searches for a variable, ignoring the shell's ${key} and the escaped form {{key}}. */
 static bool has_variable(const char *text, const char *variable)
 {
     for (const char *at = text; (at = strstr(at, variable)); at++)
@@ -51,14 +51,15 @@ static bool has_variable(const char *text, const char *variable)
     return false;
 }
 
-/* $v{value} is $v512 to the shell, which has no such variable. */
+/* Refuses forms such as $v{value}, which would expand to an undefined shell variable like $v512. */
 static int check_names(const struct reader *reader, const struct document_node *node,
                        const char *const *more)
 {
     static const char word[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
     char variable[24];
     for (const char *at = node->text; (at = strchr(at, '$')); at++) {
-        size_t length = strchr("0123456789", at[1]) ? 0 : strspn(at + 1, word); /* $1 is whole */
+        /* $1 ends after its digit. */
+        size_t length = strchr("0123456789", at[1]) ? 0 : strspn(at + 1, word);
         for (size_t i = 0; length && i < EXPERIMENT_VARIABLES_MAX && more[i]; i++) {
             snprintf(variable, sizeof(variable), "{%s}", more[i]);
             if (strncmp(at + 1 + length, variable, strlen(variable)) == 0)
@@ -71,7 +72,7 @@ static int check_names(const struct reader *reader, const struct document_node *
     return 0;
 }
 
-/* A variable of another question would stay as it is: each element would be the text {key}. */
+/* Refuses a variable of another kind of request, which would be sent as literal text. */
 static int check_operation(const struct reader *reader, const struct document_node *node,
                            const char *const *more)
 {
@@ -112,7 +113,7 @@ static int read_template(const struct reader *reader, const struct document_node
     return read_text(reader, node, what, more, text);
 }
 
-/* A map of templates. */
+/* Reads a map whose values are templates. */
 static int read_pairs(const struct reader *reader, const struct document_node *node,
                       const char *what, size_t most, const char *const *more,
                       struct experiment_pair **pairs, size_t *count)
@@ -196,7 +197,7 @@ static int read_program(const struct reader *reader, const struct document_node 
     return !result && shared ? read_shared(reader, shared) : result;
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static const char *const methods[] = {"get", "put", "post", "delete", "patch"};
 enum { METHODS = sizeof(methods) / sizeof(methods[0]) };
@@ -368,7 +369,7 @@ int experiment_read_client(const struct reader *reader, const struct document_no
     return result;
 }
 
-/* -EINVAL with what the client lacks for this workload. */
+/* Reports the request that the client lacks for this workload, and returns -EINVAL. */
 static int refuse_lack(const struct reader *reader, const struct document_node *workload,
                        const char *request_kind)
 {
@@ -390,8 +391,8 @@ static bool lacks_key(const struct reader *reader, unsigned request_kind)
            !request_uses(reader, request_kind, "key");
 }
 
-/* What clients do is what they are asked for. Without a mix, those of a register do what they can.
- */
+/* Checks that the client supports every operation in the mix. Without an explicit mix, a register
+ * workload uses only the supported operations. */
 static int check_mix(const struct reader *reader, const struct document_node *workload)
 {
     struct experiment_workload *here = &reader->experiment->workload;

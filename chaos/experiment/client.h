@@ -6,7 +6,7 @@
 
 #include "chaos/experiment/template.h"
 
-/* What a client of `system: client` can be asked: by the workload, and about its node. */
+/* These requests to an external client cover the workload's operations and the node's status. */
 #define EXPERIMENT_REQUEST_LIST(REQUEST)                                                           \
     REQUEST(READ, read), REQUEST(WRITE, write), REQUEST(CAS, cas), REQUEST(ADD, add),              \
         REQUEST(TXN, txn), REQUEST(ENQUEUE, enqueue), REQUEST(DEQUEUE, dequeue),                   \
@@ -18,19 +18,20 @@
 enum experiment_request_kind {
     EXPERIMENT_REQUEST_LIST(EXPERIMENT_REQUEST),
     EXPERIMENT_REQUESTS,
-    EXPERIMENT_REQUEST_FIRST_NAMED = EXPERIMENT_REQUEST_READY, /* not asked but when named */
+    /* Requests from here on are sent only if the file names them. */
+    EXPERIMENT_REQUEST_FIRST_NAMED = EXPERIMENT_REQUEST_READY,
 };
 const char *experiment_request_name(enum experiment_request_kind kind);
 
-struct experiment_request { /* how a question is put without a program: NULL where it is not */
-    char *command;          /* to sh -c; else */
-    char *method, *url;     /* of HTTP, and */
-    char *body;             /* NULL: none */
+struct experiment_request { /* A shell command or an HTTP request. Unused members are NULL. */
+    char *command;          /* the script for sh -c */
+    char *method, *url;     /* used for HTTP */
+    char *body;             /* the optional HTTP body */
     struct experiment_pair *headers;
     size_t header_count;
 };
 
-/* How an answer that was printed is read: extended regular expressions. */
+/* These extended regular expressions interpret the text of a response. */
 #define EXPERIMENT_PATTERN_LIST(PATTERN)                                                           \
     PATTERN(REFUSED, refused), PATTERN(MISSING, missing), PATTERN(MISMATCH, mismatch),             \
         PATTERN(FAILED, failed), PATTERN(VALUE, value)
@@ -39,10 +40,10 @@ enum experiment_pattern { EXPERIMENT_PATTERN_LIST(EXPERIMENT_PATTERN), EXPERIMEN
 const char *experiment_pattern_name(enum experiment_pattern pattern);
 
 struct experiment_client {
-    struct experiment_words command; /* of a program that speaks for itself; or, without one: */
+    struct experiment_words command; /* the client program; if empty, `requests` is used */
     struct experiment_request requests[EXPERIMENT_REQUESTS];
-    char *patterns[EXPERIMENT_PATTERNS]; /* NULL: none */
-    bool answers[EXPERIMENT_REQUESTS];   /* what can be asked */
+    char *patterns[EXPERIMENT_PATTERNS]; /* NULL if not given */
+    bool answers[EXPERIMENT_REQUESTS];   /* the requests that the client supports */
     bool shared;                         /* one program serves all clients of a node */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;

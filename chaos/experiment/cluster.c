@@ -45,7 +45,7 @@ static int read_nodes(const struct reader *reader, const struct document_node *n
     return 0;
 }
 
-/* Routes are made for ports; other networks need none. */
+/* Ports are required only with `network: routes`. */
 static int read_ports(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -269,7 +269,7 @@ static int read_privileged(const struct reader *reader, const struct document_no
     return 0;
 }
 
-/* What may be left out and has a reader of its own. */
+/* Reads the optional keys that have their own reader functions. */
 static int read_optional(const struct reader *reader, const struct document_node *cluster)
 {
     static const struct {
@@ -297,7 +297,7 @@ static int read_optional(const struct reader *reader, const struct document_node
     return result;
 }
 
-/* A node that nobody can ask is at work when its ports are open. */
+/* An ordered start must detect when a node is ready, by a request or by its open ports. */
 static int check_start(const struct reader *reader, const struct document_node *cluster)
 {
     const struct experiment_cluster *here = &reader->experiment->cluster;

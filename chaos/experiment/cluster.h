@@ -21,15 +21,14 @@ struct experiment_process {
 
 /* What runs on a node. */
 struct experiment_launch {
-    struct experiment_words command, init; /* init: count 0 when there is none */
-    struct experiment_words files;         /* paths from the experiment's directory, no templates */
+    struct experiment_words command, init; /* `init` may be empty. */
+    struct experiment_words files; /* literal paths, relative to the experiment's directory */
     struct experiment_process *also;
     size_t also_count;
     struct experiment_words joining; /* the command with the membership's `join` arguments */
 };
 
-/* What is between the nodes: routes of severd on loopback addresses, its lab, or the cables of
- * nodes that it has adopted. */
+/* Nodes communicate through severd's loopback routes, its lab, or their own adopted network. */
 enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
 struct experiment_membership {
@@ -50,29 +49,29 @@ struct experiment_kubernetes {
 
 struct experiment_cluster {
     enum experiment_system system;
-    bool speaks; /* Otherwise there is no `system`, and only ports show that a node is up. */
+    bool speaks; /* If false, there is no `system`, and only open ports show that a node is up. */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
-    size_t node_count;                  /* 0: they are yet to be adopted */
-    struct experiment_words targets;    /* of EXPERIMENT_ADOPT, as severd takes them */
-    char prefix[EXPERIMENT_PREFIX_MAX]; /* there: before each key and table of a run; else "" */
-    struct experiment_launch *launches; /* per node; NULL of adopted ones */
-    char first[RULESET_NAME_MAX];       /* "": all are started at once */
-    bool one_by_one;                    /* each answers before the next is started */
-    struct experiment_words once;       /* count 0: nothing is run when all have started */
-    struct experiment_client client;    /* of EXPERIMENT_CLIENT */
-    char user[RULESET_NAME_MAX];        /* "": as sever itself */
-    struct experiment_words private_directories; /* of a lab's nodes: each has its own; absolute */
-    char subnet[128];                            /* of a lab, as wrap's --subnet; "": the default */
+    size_t node_count;                  /* 0 while the nodes await adoption */
+    struct experiment_words targets;    /* the adoption targets, in severd's syntax */
+    char prefix[EXPERIMENT_PREFIX_MAX]; /* prefixes a run's keys and tables if adopted, or is "" */
+    struct experiment_launch *launches; /* one per node, or NULL for an adopted cluster */
+    char first[RULESET_NAME_MAX];       /* the node that starts first, or "" */
+    bool one_by_one;                    /* Each node must respond before the next one starts. */
+    struct experiment_words once;    /* an optional command to run after all nodes have started */
+    struct experiment_client client; /* used with EXPERIMENT_CLIENT */
+    char user[RULESET_NAME_MAX];     /* the user that runs the nodes, or "" for Sever's own */
+    struct experiment_words private_directories; /* absolute paths, private to each lab node */
+    char subnet[128];                            /* the lab's subnet, or "" for the default */
     char dns[RULESET_NAME_MAX]; /* In a lab, this node is the name server. "" means none. */
-    bool privileged; /* in a lab: programs keep capabilities that reach beyond the node */
+    bool privileged; /* Programs in a lab keep capabilities that reach beyond their node. */
     struct experiment_port ports[EXPERIMENT_PORTS_MAX];
     size_t port_count;
-    char *peer_template;                 /* NULL: {peers} is refused in the command */
+    char *peer_template;                 /* If NULL, commands cannot use {peers}. */
     struct experiment_pair *environment; /* values are templates */
     size_t environment_count;
-    char *leader_line;                        /* NULL: `leader` is refused in the timeline */
-    bool minority_exits[EXPERIMENT_STATUSES]; /* by exit status: as the file names them, no more */
+    char *leader_line;                        /* If NULL, the timeline cannot use `leader`. */
+    bool minority_exits[EXPERIMENT_STATUSES]; /* the exit statuses that the file lists */
     uint64_t ready_within_ns;
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
@@ -84,11 +83,11 @@ struct experiment_cluster {
 
 struct experiment_adoption {
     char nodes[EXPERIMENT_NODES_MAX][RULESET_NAME_MAX];
-    size_t node_count; /* not 0 */
+    size_t node_count; /* at least 1 */
     char prefix[EXPERIMENT_PREFIX_MAX];
 };
 
-/* "routes", "lab" or "adopt". -EINVAL. */
+/* Parses "routes", "lab" or "adopt". Returns 0 or -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,
                              struct error *error);
 const char *experiment_network_name(enum experiment_network network);

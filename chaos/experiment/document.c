@@ -79,7 +79,7 @@ static struct document_node *new_node(struct builder *builder, enum document_kin
     if (mark) {
         node->line = (unsigned)mark->line + 1;
         node->column = (unsigned)mark->column + 1 - back;
-    } else if (parent) { /* nothing was written: the place of the key before it */
+    } else if (parent) { /* An omitted value gets the position of its key. */
         const struct document_node *near =
             parent->count ? parent->items[parent->count - 1] : parent;
         node->line = near->line;
@@ -106,8 +106,7 @@ static int check_key(struct builder *builder, const struct document_node *map,
     return 0;
 }
 
-/* Puts a new value (or the target of an alias) under what is open. line, column: where it is used.
- */
+/* Attaches a value or an alias's target to the open list or map. Errors use `line` and `column`. */
 static int attach(struct builder *builder, struct document_node *node, unsigned line,
                   unsigned column)
 {
@@ -188,7 +187,8 @@ static int on_scalar(struct builder *builder, const struct fy_event *event)
     bool quoted = style == FYSS_SINGLE_QUOTED || style == FYSS_DOUBLE_QUOTED;
     size_t length = 0;
     const char *content = token ? fy_token_get_text(token, &length) : NULL;
-    bool written = length > 0 || style != FYSS_PLAIN; /* libfyaml 0.8 has a mark for nothing, too */
+    /* libfyaml 0.8 gives a position even to an omitted value. */
+    bool written = length > 0 || style != FYSS_PLAIN;
     struct document_node *node =
         new_node(builder, DOCUMENT_SCALAR, written ? fy_token_start_mark(token) : NULL, quoted);
     struct text copy = {0};

@@ -11,8 +11,8 @@
 #include "proxy/base/error.h"
 
 enum {
-    DOCUMENT_DEPTH_MAX = 16,     /* lists and maps inside each other */
-    DOCUMENT_VALUES_MAX = 65536, /* with every alias counted as what it stands for */
+    DOCUMENT_DEPTH_MAX = 16,     /* the nesting depth of lists and maps */
+    DOCUMENT_VALUES_MAX = 65536, /* the number of values after expanding aliases */
     DOCUMENT_MAP_MAX = 256,      /* entries of one map */
     DOCUMENT_ANCHORS_MAX = 256,
 };
@@ -21,16 +21,16 @@ enum document_kind { DOCUMENT_SCALAR, DOCUMENT_LIST, DOCUMENT_MAP };
 
 struct document_node {
     enum document_kind kind;
-    unsigned line, column; /* from 1; column in characters */
-    char *text;            /* scalar: NUL-terminated, without NUL inside; else NULL */
-    bool empty;            /* scalar: nothing was written (`key:`), "~" or null, unquoted */
-    bool merges;           /* scalar: the unquoted merge key, "<<" */
-    /* list: the values. map: key, value, key, value, ... (count is of both); keys are scalars, each
-     * once. An alias is the node itself, shared: never written to. */
+    unsigned line, column; /* Both start at 1, and columns count characters. */
+    char *text;            /* a scalar's text, which contains no NUL; otherwise NULL */
+    bool empty;            /* The scalar is omitted (`key:`), or is an unquoted ~ or null. */
+    bool merges;           /* The scalar is the unquoted merge key, "<<". */
+    /* A list holds its values. A map holds unique scalar keys and their values alternately, and
+     * `count` includes both. Aliases share their target node, so nodes must not be modified. */
     struct document_node **items;
     size_t count;
-    size_t weight, height; /* values in it with itself; lists and maps on the longest way down */
-    bool open;             /* while being read */
+    size_t weight, height; /* the subtree's number of values, and its nesting depth */
+    bool open;             /* It is still being parsed. */
 };
 
 struct document {
@@ -39,17 +39,17 @@ struct document {
     size_t node_count, node_capacity;
 };
 
-/* text: length bytes. file: for places. -EINVAL with place "file:line:column"; *document is then
- * empty. */
+/* Parses `length` bytes. On failure, returns -EINVAL with the location "file:line:column", and
+ * leaves *document empty. */
 int document_parse(const char *text, size_t length, const char *file, struct document *document,
                    struct error *error);
 void document_free(struct document *document);
 
-/* A new value, which the document owns; and how it gets into a list or map. */
+/* document_add creates a value that the document owns. document_append puts it in a list or map. */
 struct document_node *document_add(struct document *document, enum document_kind kind);
 void document_append(struct document_node *parent, struct document_node *node);
 
-/* The value of `key`, NULL when the map has none, or isn't a map. */
+/* Returns the value of `key`, or NULL if it is missing or `map` is not a map. */
 const struct document_node *document_get(const struct document_node *map, const char *key);
 
 #endif

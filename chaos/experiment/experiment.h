@@ -40,7 +40,7 @@ struct experiment {
     bool expected_to_fail;
     char *expected_failure;               /* the expectation that must fail; NULL accepts any */
     struct experiment_words requirements; /* shell commands, which are not templates */
-    size_t combination_count;             /* of the matrix; it is 1 without a matrix */
+    size_t combination_count;             /* the size of the matrix, or 1 without one */
     struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
     bool duration_given;                  /* The duration comes from --duration. */
     /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
@@ -50,12 +50,12 @@ struct experiment {
 
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 
-/* text: length bytes, need not be NUL-terminated. file: the name to show in places.
- * -EINVAL with *error; *experiment is then empty. */
+/* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On
+ * failure, returns -EINVAL and leaves *experiment empty. */
 int experiment_parse(const char *text, size_t length, const char *file,
                      struct experiment *experiment, struct error *error);
-/* A text with `adopt` has no nodes, and experiment_parse takes any name for one. This reads it
- * again, when they are known. */
+/* Parses a file with `adopt` again once its nodes are known. Before that, experiment_parse accepts
+ * any node name. */
 int experiment_parse_adopted(const char *text, size_t length, const char *file,
                              const struct experiment_adoption *adoption,
                              struct experiment *experiment, struct error *error);
@@ -64,12 +64,11 @@ int experiment_parse_with(const char *text, size_t length, const char *file,
                           const struct experiment_overrides *overrides,
                           const struct experiment_adoption *adoption, struct experiment *experiment,
                           struct error *error);
-/* As experiment_parse, of a text that is a tree already (document.h). */
+/* Works like experiment_parse on a parsed document (document.h). */
 struct document;
 int experiment_read(const struct document *document, const char *file,
                     struct experiment *experiment, struct error *error);
-/* The `cluster` section alone, and the name ("cluster" when there is none); what else is in the
- * file is not looked at. */
+/* Parses only the `cluster` section and the name, which defaults to "cluster". */
 int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error);
 void experiment_free(struct experiment *experiment);

@@ -13,7 +13,7 @@ enum { COMMAND_MAX = 256, FILE_MAX = 1024 };
 static const char *const parts[] = {"command", "init", "files", "also"};
 enum { PARTS = sizeof(parts) / sizeof(parts[0]) };
 
-/* The part as it is for this node; NULL: nowhere written. */
+/* Returns the node's override of a key, or else the cluster's value, or NULL. */
 static const struct document_node *find_part(const struct document_node *cluster, const char *name,
                                              const char *part)
 {

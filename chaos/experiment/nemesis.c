@@ -19,7 +19,7 @@ static const struct {
     const char *name;
     enum nemesis_need need;
     enum experiment_action action;
-    enum ruleset_fault_type type;         /* of EXPERIMENT_FAULT */
+    enum ruleset_fault_type type;         /* used with EXPERIMENT_FAULT */
     enum disk_fault_kind disk, last_disk; /* the range of its disk faults */
 } kinds[NEMESIS_KINDS] = {
     [NEMESIS_PARTITION] = {"partition", NEMESIS_NEEDS_LINKS, .action = EXPERIMENT_SPLIT},

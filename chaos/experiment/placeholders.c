@@ -29,7 +29,7 @@ static void free_variables(struct variables *variables)
     variables->count = 0;
 }
 
-/* What is the same in a node's command and in its entry of {peers}. */
+/* Adds the variables that a node's command and its entry in {peers} have in common. */
 static void add_common(struct variables *variables, const struct experiment_cluster *cluster,
                        size_t node, const char *address)
 {
@@ -48,7 +48,7 @@ static void add_common(struct variables *variables, const struct experiment_clus
     }
 }
 
-/* Where `node` reaches each node: itself where it binds. */
+/* Adds the address at which `node` reaches each node. For itself, that is its bind address. */
 static void add_addresses(struct variables *variables, const struct experiment_cluster *cluster,
                           const struct template_place *places, size_t node)
 {

@@ -9,14 +9,15 @@
 
 enum { TEMPLATE_ADDRESS_MAX = 64 };
 
-struct template_place {              /* of a node */
+struct template_place {              /* a node's addresses */
     char own[TEMPLATE_ADDRESS_MAX];  /* where it binds */
     char seen[TEMPLATE_ADDRESS_MAX]; /* where others reach it */
 };
 
-/* Expands words of node (from 0) into a NULL-terminated array, program name as written. places: per
- * node. directory: what {dir} is. what: "cluster.command" or the like, the place of an error. The
- * caller frees it with placeholders_free_words. Values in the script of `sh -c` are quoted. */
+/* Expands a node's command into a NULL-terminated array, without resolving the program's path.
+ * `places` has an entry per node, `directory` replaces {dir}, and `what` locates errors, as in
+ * "cluster.command". Values in a `sh -c` script are quoted. Free the result with
+ * placeholders_free_words. */
 int placeholders_expand_words(const struct experiment_cluster *cluster,
                               const struct template_place *places, size_t node,
                               const char *directory, const struct experiment_words *words,
@@ -26,21 +27,21 @@ int placeholders_expand_file(const struct experiment_cluster *cluster,
                              const struct template_place *places, size_t node,
                              const char *directory, const char *name, const char *text, char **out,
                              struct error *error);
-/* The values of `environment`, as "KEY=value" in a NULL-terminated array. */
+/* Expands the cluster's `environment` into a NULL-terminated array of "KEY=value" strings. */
 int placeholders_expand_environment(const struct experiment_cluster *cluster,
                                     const struct template_place *places, size_t node,
                                     const char *directory, char ***words, struct error *error);
-/* The same of a client's, and of any pairs. what: as above. */
+/* Does the same for any pairs, such as a client's environment. `what` locates errors. */
 int placeholders_expand_pairs(const struct experiment_cluster *cluster,
                               const struct template_place *places, size_t node,
                               const char *directory, const struct experiment_pair *pairs,
                               size_t count, const char *what, char ***words, struct error *error);
-/* All variables as one JSON object, for who expands later. */
+/* Encodes all of a node's variables as a JSON object, for later expansion. */
 int placeholders_encode_variables(const struct experiment_cluster *cluster,
                                   const struct template_place *places, size_t node,
                                   const char *directory, json_t **out, struct error *error);
 void placeholders_free_words(char **words);
-/* Adds one more at the end; takes ownership of word. */
+/* Appends `word` to the array, and takes ownership of it. */
 void placeholders_add_word(char ***words, char *word);
 
 #endif

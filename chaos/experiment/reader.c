@@ -29,8 +29,8 @@ int reader_refuse_as(const struct reader *reader, const struct document_node *no
     return error_set_at(reader->error, -EINVAL, place, "%s", cause->message);
 }
 
-/* Levenshtein's distance, where two neighbours that have changed places count once; `limit` when it
- * is that or more. Both texts under 64 bytes. */
+/* Returns the edit distance, capped at `limit`. Swapping two adjacent characters counts as one
+ * edit. Both strings must be shorter than 64 bytes. */
 static size_t distance(const char *a, const char *b, size_t limit)
 {
     enum { LENGTH_MAX = 64 };

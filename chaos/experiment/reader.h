@@ -13,33 +13,33 @@ struct reader {
     const char *file;
     struct error *error;
     struct experiment *experiment;
-    const struct experiment_adoption *adoption; /* NULL: none, or not yet */
+    const struct experiment_adoption *adoption; /* NULL unless nodes have been adopted */
 };
 
 int reader_refuse(const struct reader *reader, const struct document_node *node, const char *format,
                   ...) __attribute__((format(printf, 3, 4)));
-/* Gives the error that another parser filled (a unit, a template) the place of `node`. */
+/* Reports another parser's error, such as an invalid unit, at the position of `node`. */
 int reader_refuse_as(const struct reader *reader, const struct document_node *node,
                      const struct error *cause);
 
-/* The word of words[] nearest to `text`, NULL when none is near enough to be a slip of the pen. */
+/* Returns the word closest to `text`, or NULL if none is close enough to suggest a typo. */
 const char *reader_nearest(const char *text, const char *const *words, size_t count);
 
-/* A map with no other keys than `known`; the first `required` of them must be there.
- * what: "the cluster", for messages. */
+/* Checks that a map has only `known` keys, including the first `required` of them. `what` names the
+ * map in messages, as in "the cluster". */
 int reader_check_map(const struct reader *reader, const struct document_node *node,
                      const char *what, const char *const *known, size_t count, size_t required);
 int reader_check_list(const struct reader *reader, const struct document_node *node,
                       const char *what, size_t minimum, size_t maximum);
-/* A text that is not empty, on one line, of at most `maximum` bytes. The result lives as long as
- * the document. */
+/* Reads a non-empty, single-line string of at most `maximum` bytes. The document owns the
+ * result. */
 int reader_line(const struct reader *reader, const struct document_node *node, const char *what,
                 size_t maximum, const char **text);
 int reader_duration(const struct reader *reader, const struct document_node *node, const char *what,
                     uint64_t minimum_ns, uint64_t maximum_ns, uint64_t *duration_ns);
 int reader_integer(const struct reader *reader, const struct document_node *node, const char *what,
                    int64_t minimum, int64_t maximum, int64_t *value);
-/* Which of words[] a text is -> *index. what: "system", for the message that lists them. */
+/* Sets *index to the value's position in words[]. `what` names the value in error messages. */
 int reader_one_of(const struct reader *reader, const struct document_node *node, const char *what,
                   const char *const *words, size_t count, unsigned *index);
 /* Reads true or false. A node that is NULL gives false. */
@@ -49,34 +49,34 @@ int reader_flag(const struct reader *reader, const struct document_node *node, c
 const char *reader_append_choice(struct text *out, const char *const *words, size_t count);
 
 bool reader_adopts(const struct reader *reader);
-/* The nodes are yet to be adopted: any name may be one, and there may be any number of them. */
+/* Returns true before adoption, when any node name and any number of nodes are accepted. */
 bool reader_awaits_nodes(const struct reader *reader);
-/* host, peers or world, where nodes are adopted. */
+/* Returns true for host, peers and world in an adopted cluster. */
 bool reader_is_outside(const struct reader *reader, const char *name);
-/* Whether the word means something else where a node may stand. */
+/* Returns whether the word is reserved and therefore cannot name a node. */
 bool reader_is_reserved(const char *name);
-/* Whether one more node can have it. */
+/* Checks that the name is valid for a new node. */
 int reader_check_node_name(const struct reader *reader, const struct document_node *node,
                            const char *name);
 bool reader_is_node(const struct reader *reader, const char *name);
 /* Reads the name of one node of the cluster into `out`, which has RULESET_NAME_MAX bytes. */
 int reader_node_name(const struct reader *reader, const struct document_node *node, const char *key,
                      char *out);
-/* "n1, n2, n3" cut to fit; for messages. Returns buffer. */
+/* Formats the node names as "n1, n2, n3", truncated to fit, and returns `buffer`. */
 enum { READER_LIST_MAX = 160 };
 const char *reader_node_list(const struct reader *reader, char *buffer);
 
-/* One section each, in its own file. They fill reader->experiment, which the caller frees. */
+/* Each of these functions reads one section into reader->experiment, which the caller frees. */
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node);
-/* `adopt`, and the nodes if they are known; and whether the client of such a cluster, whose
- * workload is read, keeps away from what was there before. */
+/* The first function reads `adopt`, and the nodes if they are known. The second checks, after the
+ * workload is read, that the client will not touch the cluster's existing data. */
 int experiment_read_adopt(const struct reader *reader, const struct document_node *cluster);
 int experiment_check_own_keys(const struct reader *reader, const struct document_node *cluster);
-/* Command, init, files, also and overrides of the cluster, whose nodes and ports are known. */
+/* Reads `command`, `init`, `files`, `also` and `overrides`, after the nodes and ports. */
 enum { READER_ARGUMENT_MAX = 4096 };
 int experiment_read_launches(const struct reader *reader, const struct document_node *cluster);
-/* The client of `system: client`, whose cluster is known but for this; and whether it can do what
- * the workload, which is read, wants of it. */
+/* Reads the `client` section, after the rest of the cluster. Once the workload is read,
+ * experiment_check_client checks that the client supports it. */
 int experiment_read_client(const struct reader *reader, const struct document_node *cluster);
 int experiment_check_regex(const struct reader *reader, const struct document_node *node,
                            const char *text);
@@ -96,13 +96,13 @@ int experiment_read_retry(const struct reader *reader, const struct document_nod
                           struct experiment_retry *retry);
 int experiment_read_timeline(const struct reader *reader, const struct document_node *node);
 int experiment_read_expectations(const struct reader *reader, const struct document_node *node);
-/* Dry run of a template over the variables of a node's command. peers: whether {peers} is one. */
+/* Checks a template against the variables of a node's command. `peers` allows {peers}. */
 int experiment_check_template(const struct reader *reader, const struct document_node *node,
                               const char *template, bool peers);
-/* The same of a client's, with further variables: their names, up to a NULL, or NULL. */
+/* Checks a client's template. `more` is a NULL-terminated list of extra variables, or NULL. */
 int experiment_check_template_with(const struct reader *reader, const struct document_node *node,
                                    const char *template, const char *const *more);
-/* Whether expansion substitutes this variable of an operation. script: a shell runs the result. */
+/* Returns whether the template uses this variable. Set `script` if a shell runs the result. */
 bool experiment_template_uses(const struct reader *reader, const char *template, bool script,
                               const char *const *more, const char *name);
 

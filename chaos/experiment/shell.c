@@ -19,7 +19,7 @@ enum { NESTING_MAX = 8 };
 
 /* ---- scripts as arguments and files ---------------------------------------------------------- */
 
-/* names: each of them between two blanks. */
+/* Each name in `names` must have a space on both sides. */
 static bool is_one_of(const char *path, const char *names)
 {
     char name[16];
@@ -123,7 +123,7 @@ static void append_reference(struct text *out, struct text *assignments, const c
         text_append(out, quoting == SHELL_UNQUOTED ? "\"${%s}\"" : "${%s}", name);
 }
 
-/* assignments: NULL inside the script of another shell. */
+/* `assignments` is NULL inside a nested shell's script. */
 static int append_in_context(struct text *out, struct text *assignments, const char *value,
                              const struct shell_syntax *syntax, struct error *error)
 {

@@ -50,16 +50,16 @@ static int refuse_variable(const char *name, size_t length, const struct experim
     return -EINVAL;
 }
 
-/* How long the word is that a variable's name may be; 0: there is none. */
+/* Returns the length of the variable name that `text` could begin with, or 0. */
 static size_t word_length(const char *text)
 {
     static const char more[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_.-";
     return isalpha((unsigned char)text[0]) ? strspn(text, more) : 0;
 }
 
-/* A name that is one of ours somewhere, or that is nearly one here. */
-static bool is_meant(const char *name, size_t length, const struct experiment_pair *variables,
-                     size_t count)
+/* Returns true for a built-in variable's name, or a likely typo of an available variable. */
+static bool resembles_variable(const char *name, size_t length,
+                               const struct experiment_pair *variables, size_t count)
 {
     static const char *const ours[] = {"name", "id", "address", "dir", "peers", "port"};
     const char **words = memory_allocate_zeroed(count + 1, sizeof(*words));
@@ -87,7 +87,7 @@ struct expansion {
     const char *template, *at;
     const struct experiment_pair *variables;
     size_t count;
-    unsigned open; /* braces of the text's own */
+    unsigned open; /* the number of literal braces that are open */
     enum field_syntax syntax;
     struct text text, assignments;
 };
@@ -118,7 +118,7 @@ static int append_value(struct expansion *now, const struct experiment_pair *var
     return result;
 }
 
-/* At a single '{'. */
+/* Handles a single '{'. */
 static int take_opening(struct expansion *now, struct error *error)
 {
     const char *name = now->at + 1;
@@ -133,14 +133,14 @@ static int take_opening(struct expansion *now, struct error *error)
     if (known && !name[length])
         return refuse_brace('{', now->template, error);
     if (!is_shell && length && name[length] == '}' &&
-        is_meant(name, length, now->variables, now->count))
+        resembles_variable(name, length, now->variables, now->count))
         return refuse_variable(name, length, now->variables, now->count, error);
     text_append_bytes(&now->text, now->at++, 1);
     now->open++;
     return 0;
 }
 
-/* At a '}' that closes no variable. */
+/* Handles a '}' that closes no variable. */
 static int take_closing(struct expansion *now, struct error *error)
 {
     size_t before = (size_t)(now->at - now->template);
@@ -256,7 +256,7 @@ static int check(const struct reader *reader, const char *template, bool peers,
                  const char *const *more, struct error *error)
 {
     if (reader_awaits_nodes(reader))
-        return 0; /* their addresses are variables */
+        return 0; /* The address variables are unknown until the nodes are adopted. */
     char *expanded = NULL;
     int result = try_expand(reader, template, false, peers, more, &expanded, error);
     free(expanded);

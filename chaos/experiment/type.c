@@ -8,7 +8,7 @@
     [EXPERIMENT_LIST_APPEND] = true, [EXPERIMENT_RW_REGISTER] = true, [EXPERIMENT_BANK] = true,    \
     [EXPERIMENT_LONG_FORK] = true
 
-/* Tells its INFO: "role:leader". */
+/* A node reports its role in INFO, as in "role:leader". */
 static const struct system_type raftkv = {
     .name = "raftkv",
     .is_replicated = true,
@@ -25,8 +25,7 @@ static const struct system_type raftkv = {
     .leaves_with = 3 /* after --on-minority exit */,
 };
 
-/* Tells "role:leader" or "role:follower", and "term:N", from its status. Ready: it knows a leader.
- */
+/* A node's status gives its role and term. It is ready once it knows a leader. */
 static const struct system_type etcd = {
     .name = "etcd",
     .is_replicated = true,
@@ -36,8 +35,8 @@ static const struct system_type etcd = {
     .reports_ready = true,
 };
 
-/* Tells INFO replication: "role:master". Ready: who leads has all the others as replicas, the
- * others are in step, and every sentinel knows all. */
+/* A node reports its role in INFO replication. The cluster is ready when all other nodes are
+ * synchronized replicas of the master, and every sentinel knows all of them. */
 static const struct system_type redis = {
     .name = "redis",
     .is_replicated = true,
@@ -52,8 +51,8 @@ static const struct system_type redis = {
     .unordered_sets = true,
 };
 
-/* Tells "role:primary" or "role:standby". Ready: who leads has all the others as replicas, the
- * others are in step. */
+/* A node reports "role:primary" or "role:standby". The cluster is ready when all other nodes are
+ * synchronized replicas of the primary. */
 static const struct system_type postgres = {
     .name = "postgres",
     .is_replicated = true,
@@ -64,7 +63,7 @@ static const struct system_type postgres = {
     .unordered_sets = true,
 };
 
-/* Tells its INFO: "role:replica". Ready: all others have the same. */
+/* A node reports "role:replica" in INFO. It is ready when its peers have the same data. */
 static const struct system_type apkv = {
     .name = "apkv",
     .is_replicated = true,
@@ -73,11 +72,11 @@ static const struct system_type apkv = {
                   [EXPERIMENT_COUNTER] = true,
                   [EXPERIMENT_BANK] = true},
     .reports_ready = true,
-    .lacks = "cas", /* nobody can say what is there now */
+    .lacks = "cas", /* No replica knows the current value for certain. */
 };
 
-/* Tells what its `ready` and `role` say (chaos/doc/CLIENTS.md). Ready without them: it answers a
- * read, if it knows that. */
+/* The `ready` and `role` requests give a node's status (chaos/doc/CLIENTS.md). Without them, a node
+ * is ready when it responds to a read, if the client supports reads. */
 static const struct system_type client = {
     .name = "client",
     .workloads = {[EXPERIMENT_REGISTER] = true,
@@ -131,7 +130,7 @@ static const struct workload_type workload_rw_register = {
 static const struct workload_type workload_bank = {
     .name = "bank",
     .keys = {"mix", "keys", "sentinel"},
-    .keys_least = 2, /* from one account to another */
+    .keys_least = 2, /* A transfer needs two accounts. */
     .mix = {{"transfer", 50}, {"read", 50}},
     .transactions = true,
     .reads_lists = true,
@@ -184,7 +183,7 @@ static const struct workload_type workload_kv = {
 static const struct workload_type workload_long_fork = {
     .name = "long-fork",
     .keys = {"keys", "sentinel"},
-    .keys_least = 2, /* of which a reader sees one alone */
+    .keys_least = 2, /* A fork needs two keys, so that a reader can see only one write. */
     .mix = {{"txn", 100}},
     .transactions = true,
     .main_expectation = "transactions fit snapshot-isolation",

@@ -12,47 +12,47 @@
 #include "chaos/experiment/system.h"
 #include "chaos/experiment/workload.h"
 
-/* What is absent is false or 0. */
+/* Omitted members are false or 0. */
 struct system_type {
     const char *name;
-    bool workloads[EXPERIMENT_WORKLOADS]; /* for which its driver has clients */
-    bool has_terms;                       /* of which nodes tell */
-    bool has_sentinels;                   /* which say who leads */
-    bool reports_ready; /* a node says when it is at work; else an answer is enough */
-    /* Its clients are programs that connect themselves: they need no port of ours, and an answer
-     * may be theirs, not the node's. */
+    bool workloads[EXPERIMENT_WORKLOADS]; /* the workloads that its driver supports */
+    bool has_terms;                       /* Nodes report election terms. */
+    bool has_sentinels;                   /* Sentinels identify the leader. */
+    bool reports_ready; /* Nodes report readiness. Otherwise, any response counts as ready. */
+    /* Its clients are external programs that open their own connections. They need no declared
+     * port, and a response may come from the program rather than the node. */
     bool answers_by_program;
     bool is_replicated;      /* Every member holds all data. */
     bool has_standbys;       /* The other nodes copy the leader, and may refuse reads. */
-    bool unordered_sets;     /* a set is not told in the order of its additions */
-    const char *leader_line; /* of an adopted cluster whose file has none; NULL: none */
-    const char *lacks;       /* a part of mixes that its clients don't have; NULL: none */
+    bool unordered_sets;     /* A read does not return a set in insertion order. */
+    const char *leader_line; /* the default `leader` of an adopted cluster, or NULL */
+    const char *lacks;       /* an operation that its clients do not support, or NULL */
     bool has_sessions;       /* Its driver can send writes in a client session. */
     bool adds_one;           /* It can only increment a counter by 1. */
-    int leaves_with; /* status, besides 0, with which a server may end for want of a majority */
+    int leaves_with;         /* a non-zero exit status that is allowed after losing the majority */
 };
 
 struct workload_mix {
-    const char *name; /* of what a client can do, and is asked for; NULL: no more */
-    unsigned weight;  /* when the file has no mix */
+    const char *name; /* the operation's name; NULL ends the list */
+    unsigned weight;  /* the default weight */
 };
 
 enum { WORKLOAD_KEYS_MAX = 4 };
 
 struct workload_type {
     const char *name;
-    const char *keys[WORKLOAD_KEYS_MAX]; /* of the file, beside those of every workload */
+    const char *keys[WORKLOAD_KEYS_MAX]; /* the YAML keys specific to this workload */
     struct workload_mix mix[EXPERIMENT_MIX_MAX];
-    unsigned keys_least;          /* 0: one will do */
-    bool transactions;            /* all that clients do is a transaction */
-    bool reads_lists;             /* a read has all that is there */
-    bool reads_final;             /* all that is there is read at the end */
+    unsigned keys_least;          /* the minimum number of keys; 0 means 1 */
+    bool transactions;            /* Every operation is a transaction. */
+    bool reads_lists;             /* A read returns the whole collection. */
+    bool reads_final;             /* All data is read at the end. */
     bool drains;                  /* The final read removes what it returns, so it happens once. */
     bool overwrites;              /* A write can hide the loss of earlier ones. */
     const char *main_expectation; /* the expectation that it is made for */
 };
 
-/* Never NULL. */
+/* These functions never return NULL. */
 const struct system_type *system_type_of(enum experiment_system system);
 const struct workload_type *workload_type_of(enum experiment_workload_kind kind);
 
@@ -60,7 +60,7 @@ const struct workload_type *workload_type_of(enum experiment_workload_kind kind)
 bool workload_has_clients(const struct experiment_workload *workload);
 /* Whether this part of the mix of a workload only reads. */
 bool workload_part_reads(enum experiment_workload_kind kind, unsigned part);
-/* Whether the clients of a workload send operations that only read, and ones that don't. */
+/* These return whether the workload sends any reads, and any writes. */
 bool workload_has_reads(const struct experiment_workload *workload);
 bool workload_has_writes(const struct experiment_workload *workload);
 

@@ -8,7 +8,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
-/* The name of a port of the cluster. name: what stands when nothing is written. */
+/* Reads the name of one of the cluster's ports. `name` is the default. */
 static int read_port(const struct reader *reader, const struct document_node *workload,
                      const char *key, const char *name, char *port)
 {
@@ -38,7 +38,7 @@ static int read_port(const struct reader *reader, const struct document_node *wo
     return result;
 }
 
-/* Who connects himself may do so to any port; one of this name is meant all the same. */
+/* An external client needs no declared port, but uses the one named "client" if it exists. */
 static bool needs_port(const struct reader *reader)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -80,7 +80,7 @@ static int read_mix(const struct reader *reader, const struct document_node *nod
     return result;
 }
 
-/* An optional whole number: *value stays when the key isn't there. */
+/* Reads an optional integer, and leaves *value unchanged if the key is missing. */
 static int read_count(const struct reader *reader, const struct document_node *map, const char *key,
                       const char *what, int64_t minimum, int64_t maximum, unsigned *value)
 {
@@ -118,7 +118,7 @@ static bool client_answers(const struct experiment_cluster *cluster, const char 
     return true;
 }
 
-/* Readers come on top of the clients. */
+/* Readers are added to the number of clients. */
 static int read_readers(const struct reader *reader, const struct document_node *map)
 {
     struct experiment_workload *workload = &reader->experiment->workload;
@@ -165,7 +165,7 @@ static int read_resend(const struct reader *reader, const struct document_node *
     return result;
 }
 
-/* Of the workloads that the system has clients for, or of all. */
+/* Lists the workloads that the system supports, or all of them if `system` is NULL. */
 static size_t list_workloads(const struct system_type *system, const char **names)
 {
     size_t count = 0;
@@ -175,11 +175,11 @@ static size_t list_workloads(const struct system_type *system, const char **name
     return count;
 }
 
-/* What Jepsen and Maelstrom call otherwise. */
+/* These are Jepsen's and Maelstrom's names for the workloads. */
 static const struct alias {
     const char *name;
     enum experiment_workload_kind kind;
-    unsigned weights[EXPERIMENT_MIX_MAX]; /* where the file has no mix; none: those of its kind */
+    unsigned weights[EXPERIMENT_MIX_MAX]; /* the default mix; all zeros means the kind's default */
 } aliases[] = {{"cas-register", EXPERIMENT_REGISTER, {0}}, {"broadcast", EXPERIMENT_SET, {50, 50}}};
 
 static const struct alias *find_alias(const char *name)
@@ -228,7 +228,7 @@ static bool has_key(const struct workload_type *type, const char *key)
     return false;
 }
 
-/* Keys that `other` has and this workload has not. */
+/* Refuses keys that belong to `other` but not to this workload. */
 static int check_keys(const struct reader *reader, const struct document_node *workload,
                       const struct workload_type *other)
 {
@@ -258,7 +258,7 @@ static int check_sentinel(const struct reader *reader, const struct document_nod
     return result;
 }
 
-/* Keys that are for some workloads, or some systems, only. */
+/* Refuses keys that do not apply to this workload or system. */
 static int check_use(const struct reader *reader, const struct document_node *workload)
 {
     int result = 0;

@@ -29,13 +29,13 @@ enum experiment_client_side {
     EXPERIMENT_WITH_MAJORITY, /* They reach only the largest group. */
 };
 
-/* When what was refused, or not answered, is asked again. */
+/* The retry policy for requests that were refused or timed out. */
 struct experiment_retry {
-    uint64_t first_ns; /* 0: never */
+    uint64_t first_ns; /* the first delay, or 0 to disable retries */
     uint64_t
-        longest_ns; /* each pause is twice the last, up to this; 0: no pauses, but attempts that
-                          * begin `first_ns` after each other */
-    bool jitter;    /* any part of the pause will do, by seed */
+        /* The delay doubles up to this limit. With 0, attempts begin `first_ns` apart. */
+        longest_ns;
+    bool jitter; /* Each delay is shortened by a seeded random amount. */
 };
 
 /* Whether a retry repeats a write whose outcome is unknown, as part of the same operation. */
@@ -48,20 +48,20 @@ enum experiment_resend {
 struct experiment_workload {
     enum experiment_workload_kind kind;
     char port[RULESET_NAME_MAX];
-    char sentinel[RULESET_NAME_MAX]; /* name of a port, "": none */
-    char final[RULESET_NAME_MAX];    /* name of a node, "": who leads */
-    unsigned clients;                /* all of them, including the readers */
-    unsigned readers;                /* how many of them, the last ones, only read */
+    char sentinel[RULESET_NAME_MAX]; /* the name of the sentinels' port, or "" */
+    char final[RULESET_NAME_MAX];    /* the node for the final read, or "" for the leader */
+    unsigned clients;                /* the number of clients, including the readers */
+    unsigned readers;                /* the number of read-only clients, which come last */
     unsigned keys;
     unsigned rate_per_s;
     uint64_t timeout_ns;
     struct experiment_retry retry;
     enum experiment_resend resend;
     bool adds_one;                        /* The system can only increment a counter by 1. */
-    unsigned weights[EXPERIMENT_MIX_MAX]; /* of what its mix names (type.h), in that order */
+    unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
     bool fails_over;                 /* After a failure, a client turns to the next node. */
-    struct experiment_words command; /* of EXPERIMENT_COMMAND */
+    struct experiment_words command; /* used with EXPERIMENT_COMMAND */
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];
     uint64_t interval_ns;

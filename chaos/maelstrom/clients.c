@@ -116,7 +116,7 @@ static void ask_next(void *object)
     while (test->clients[index].waits)
         index = (index + 1) % options->concurrency;
     test->busy++;
-    test->workload->ask(test, &test->clients[index]);
+    test->workload->send_request(test, &test->clients[index]);
 }
 
 static void send_final(void *object, uint64_t number)
@@ -168,8 +168,8 @@ static void note_faults(struct maelstrom *test, struct maelstrom_operation *oper
     const struct maelstrom_node *node = &test->nodes[operation->node];
     bool killed = node->killer || (node->restarted_ns && node->restarted_ns >= operation->begun_ns);
     bool paused = node->pauser || node->resumed_ns + CHANCE_NS > operation->ended_ns;
-    operation->hindered &= !operation->answer && (killed || paused);
-    test->answered_after_restart |= operation->answer && node->restarted_ns;
+    operation->hindered &= !operation->response && (killed || paused);
+    test->answered_after_restart |= operation->response && node->restarted_ns;
 }
 
 /* Ends the client's operation after a response or a timeout. */
@@ -207,7 +207,7 @@ static void read_response(struct maelstrom *test, struct maelstrom_operation *op
 {
     char excerpt[MAELSTROM_EXCERPT_BYTES];
     const struct maelstrom_function *function = operation->function;
-    struct raw body = raw_of(operation->answer);
+    struct raw body = raw_of(operation->response);
     struct text why = {0};
     if (maelstrom_response_fits(function, body, &why)) {
         operation->outcome = HISTORY_OK;
@@ -239,7 +239,7 @@ void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw bo
         maelstrom_setup_take(test, node, body);
     } else if (answered == latest && client->waits && client->address == address) {
         struct maelstrom_operation *operation = &test->operations[client->operation];
-        operation->answer = memory_must(strndup(body.at, body.length));
+        operation->response = memory_must(strndup(body.at, body.length));
         operation->messages[1] = message;
         test->operation_bytes += body.length;
         read_response(test, operation);
@@ -289,7 +289,7 @@ void maelstrom_clients_destroy(struct maelstrom *test)
 {
     for (size_t i = 0; i < test->operation_count; i++) {
         free(test->operations[i].request);
-        free(test->operations[i].answer);
+        free(test->operations[i].response);
     }
     free(test->operations);
     free(test->clients);

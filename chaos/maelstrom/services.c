@@ -134,18 +134,18 @@ static bool ask_store(struct maelstrom_services *self, enum maelstrom_service se
 
 bool maelstrom_services_response(struct maelstrom_services *services,
                                  enum maelstrom_service service, const char *sender,
-                                 struct raw body, struct text *answer)
+                                 struct raw body, struct text *response)
 {
     if (service == MAELSTROM_LIN_TSO) {
         if (!raw_is_string(raw_member(body, "type"), "ts"))
             return false;
-        text_append(answer, "{\"type\":\"ts_ok\",\"ts\":%" PRIu64, services->timestamp++);
-    } else if (!ask_store(services, service, sender, body, answer)) {
+        text_append(response, "{\"type\":\"ts_ok\",\"ts\":%" PRIu64, services->timestamp++);
+    } else if (!ask_store(services, service, sender, body, response)) {
         return false;
     }
-    text_append(answer, ",\"in_reply_to\":");
-    raw_append_canonical(answer, raw_member(body, "msg_id"));
-    text_append(answer, "}");
+    text_append(response, ",\"in_reply_to\":");
+    raw_append_canonical(response, raw_member(body, "msg_id"));
+    text_append(response, "}");
     return true;
 }
 

@@ -19,7 +19,7 @@ void maelstrom_services_destroy(struct maelstrom_services *services);
 /* Appends the response body. Returns false for an unsupported request, which gets no response. */
 bool maelstrom_services_response(struct maelstrom_services *services,
                                  enum maelstrom_service service, const char *sender,
-                                 struct raw body, struct text *answer);
+                                 struct raw body, struct text *response);
 /* Estimates the memory used by the keys and their latest values. */
 size_t maelstrom_services_bytes(const struct maelstrom_services *services);
 

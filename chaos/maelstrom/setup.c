@@ -31,7 +31,7 @@ static const char *request_of(const struct maelstrom_node *node)
     return node->state == MAELSTROM_AT_INIT ? "init" : "topology";
 }
 
-static void ask(struct maelstrom *test, size_t index)
+static void send_request(struct maelstrom *test, size_t index)
 {
     struct maelstrom_node *node = &test->nodes[index];
     struct text body = {0};
@@ -77,7 +77,7 @@ void maelstrom_setup_take(struct maelstrom *test, size_t index, struct raw body)
         return;
     if (node->state == MAELSTROM_AT_INIT && test->workload->has_topology) {
         node->state = MAELSTROM_AT_TOPOLOGY;
-        ask(test, index);
+        send_request(test, index);
         return;
     }
     node->state = MAELSTROM_UP;
@@ -103,7 +103,7 @@ void maelstrom_node_start(struct maelstrom *test, size_t index)
     test->nodes[index].state = MAELSTROM_AT_INIT;
     test->hooks.order(test->hooks.context, index, MAELSTROM_DO_START);
     test->nodes[index].init = test->of_clients.sent + test->of_servers.sent;
-    ask(test, index);
+    send_request(test, index);
 }
 
 static void start(void *object, uint64_t index)

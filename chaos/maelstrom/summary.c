@@ -69,8 +69,8 @@ static void show_operation(const struct maelstrom *test,
                 maelstrom_node_name(test, operation->node),
                 maelstrom_excerpt(raw_of(operation->request), excerpt));
     text_append(out, "%8.3f s    and received ", maelstrom_seconds(operation->ended_ns));
-    append_plain(out, operation->answer ? maelstrom_excerpt(raw_of(operation->answer), excerpt)
-                                        : "no response");
+    append_plain(out, operation->response ? maelstrom_excerpt(raw_of(operation->response), excerpt)
+                                          : "no response");
     text_append(out, "\n");
 }
 
@@ -112,13 +112,13 @@ static void append_string(struct text *out, const char *before, const char *text
 }
 
 /* Appends the response verbatim, or as a string if it has bytes that a parser might reject. */
-static void append_response(struct text *out, const char *answer)
+static void append_response(struct text *out, const char *response)
 {
-    char *plain = plain_copy(answer, PLAIN_LINE);
-    if (strcmp(plain, answer) == 0)
-        text_append(out, "%s", answer);
+    char *plain = plain_copy(response, PLAIN_LINE);
+    if (strcmp(plain, response) == 0)
+        text_append(out, "%s", response);
     else
-        append_string(out, "", answer);
+        append_string(out, "", response);
     free(plain);
 }
 
@@ -136,7 +136,7 @@ static void append_operation(const struct maelstrom *test, size_t index, struct 
                 : operation->outcome == HISTORY_FAIL ? "fail"
                                                      : "info",
                 operation->request);
-    append_response(out, operation->answer ? operation->answer : "null");
+    append_response(out, operation->response ? operation->response : "null");
     text_append(out, "}");
 }
 

@@ -126,7 +126,7 @@ static void check_silence(struct maelstrom *test)
     const struct maelstrom_operation *first[MAELSTROM_NODES_MAX] = {0};
     for (size_t i = 0; i < test->operation_count; i++) {
         const struct maelstrom_operation *operation = &test->operations[i];
-        if (operation->answer)
+        if (operation->response)
             first[operation->node] = NULL;
         else if (!first[operation->node] && !operation->hindered)
             first[operation->node] = operation;

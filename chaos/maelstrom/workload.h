@@ -20,11 +20,11 @@ struct maelstrom_function {
 
 struct maelstrom_operation {
     const struct maelstrom_function *function;
-    size_t node, client;    /* addresses */
-    uint32_t process;       /* the process number in the history */
-    char *request, *answer; /* the bodies; the second is NULL without a response */
-    struct raw result;      /* the result member of a valid response */
-    int64_t code;           /* the error code, or -1 */
+    size_t node, client;      /* addresses */
+    uint32_t process;         /* the process number in the history */
+    char *request, *response; /* the bodies; the second is NULL without a response */
+    struct raw result;        /* the result member of a valid response */
+    int64_t code;             /* the error code, or -1 */
     enum history_outcome outcome;
     bool last;     /* It was sent after the recovery period. */
     bool hindered; /* A kill or pause prevented the node from responding. */
@@ -62,7 +62,7 @@ struct maelstrom_workload {
     bool has_history;   /* `sever check` can check its history. */
     void (*begin)(struct maelstrom *test); /* may set test->state */
     void (*free_state)(void *state);
-    void (*ask)(struct maelstrom *test, struct maelstrom_client *client);
+    void (*send_request)(struct maelstrom *test, struct maelstrom_client *client);
     /* Is called when an operation ends, and may send another request immediately. */
     void (*learn)(struct maelstrom *test, struct maelstrom_client *client,
                   const struct maelstrom_operation *operation);

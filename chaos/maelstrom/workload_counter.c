@@ -11,7 +11,7 @@ struct sums {
     bool *possible; /* span + 1 flags, indexed by sum - least */
 };
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     bool grows = test->workload == &maelstrom_g_counter;
     /* Maelstrom filters out negative deltas, which makes additions rarer. */
@@ -87,7 +87,7 @@ static void check(struct maelstrom *test)
         .name = called,                                                                            \
         .functions = {{"read", "value", raw_is_integer, "an integer", .reads = true},              \
                       {.type = "add", .never_fails = true}},                                       \
-        .ask = ask, .send_final = maelstrom_read_last, .check = check,                             \
+        .send_request = send_request, .send_final = maelstrom_read_last, .check = check,           \
     }
 const struct maelstrom_workload maelstrom_g_counter = COUNTER("g-counter");
 const struct maelstrom_workload maelstrom_pn_counter = COUNTER("pn-counter");

@@ -1,7 +1,7 @@
 /* A node must echo each text. Maelstrom ignores a request that got no response. */
 #include "chaos/maelstrom/world.h"
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     maelstrom_request(client, 0, "\"echo\":\"Please echo %zu\"", maelstrom_draw(test, 128));
 }
@@ -32,6 +32,6 @@ static void check(struct maelstrom *test)
 const struct maelstrom_workload maelstrom_echo = {
     .name = "echo",
     .functions = {{.type = "echo", .member = "echo"}},
-    .ask = ask,
+    .send_request = send_request,
     .check = check,
 };

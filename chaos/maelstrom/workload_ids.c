@@ -1,7 +1,7 @@
 /* No ID may be returned twice. An ID can be any JSON value. */
 #include "chaos/maelstrom/world.h"
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     (void)test;
     maelstrom_request(client, 0, "%s", "");
@@ -30,6 +30,6 @@ static void check(struct maelstrom *test)
 const struct maelstrom_workload maelstrom_unique_ids = {
     .name = "unique-ids",
     .functions = {{.type = "generate", .member = "id"}},
-    .ask = ask,
+    .send_request = send_request,
     .check = check,
 };

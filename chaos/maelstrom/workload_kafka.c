@@ -145,7 +145,7 @@ static void ask_send(struct maelstrom *test, struct maelstrom_client *client)
     ARRAY_APPEND(log->sent, log->count, (struct sent){.operation = client->operation});
 }
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     struct kafka *self = test->state;
     struct consumer *consumer = &self->consumers[client->index];
@@ -438,7 +438,7 @@ const struct maelstrom_workload maelstrom_kafka = {
                    .optional = true}},
     .begin = begin,
     .free_state = free_state,
-    .ask = ask,
+    .send_request = send_request,
     .learn = learn,
     .send_final = send_final,
     .check = check,

@@ -26,7 +26,7 @@ static struct group *group_of(struct maelstrom *test, const struct maelstrom_cli
     return (struct group *)test->state + client->index / (2 * test->node_count);
 }
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     struct group *group = group_of(test, client);
     size_t size = 2 * test->node_count, place = client->index % size;
@@ -125,7 +125,7 @@ const struct maelstrom_workload maelstrom_lin_kv = {
     .has_history = true,
     .begin = begin,
     .free_state = free,
-    .ask = ask,
+    .send_request = send_request,
     .learn = learn,
     .check = check,
 };

@@ -14,7 +14,7 @@ struct element {
     uint64_t known_ns;
 };
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     if (maelstrom_draw(test, 2))
         maelstrom_request(client, ADD, "\"%s\":%zu",
@@ -117,7 +117,7 @@ const struct maelstrom_workload maelstrom_broadcast = {
     .name = "broadcast",
     .functions = {{"read", "messages", is_list, "a list", .reads = true}, {.type = "broadcast"}},
     .has_topology = true,
-    .ask = ask,
+    .send_request = send_request,
     .send_final = maelstrom_read_last,
     .check = check,
 };
@@ -126,7 +126,7 @@ const struct maelstrom_workload maelstrom_g_set = {
     .name = "g-set",
     .functions = {{"read", "value", is_list, "a list", .reads = true},
                   {.type = "add", .never_fails = true}},
-    .ask = ask,
+    .send_request = send_request,
     .send_final = maelstrom_read_last,
     .check = check,
 };

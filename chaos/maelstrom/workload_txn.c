@@ -10,7 +10,7 @@ static const char *write_of(const struct maelstrom *test)
     return test->workload == &maelstrom_txn_list_append ? "append" : "w";
 }
 
-static void ask(struct maelstrom *test, struct maelstrom_client *client)
+static void send_request(struct maelstrom *test, struct maelstrom_client *client)
 {
     struct text steps = {0};
     for (size_t left = 1 + maelstrom_draw(test, test->options->max_txn_length); left > 0; left--) {
@@ -69,7 +69,7 @@ static bool add_transaction(struct maelstrom *test, size_t index)
     struct history_operation whole = maelstrom_history_operation(test, operation, HISTORY_TXN);
     struct raw request = raw_member(raw_of(operation->request), "txn"), step, asked[PARTS],
                returned[PARTS];
-    struct raw answer = operation->outcome == HISTORY_OK ? operation->result : request;
+    struct raw response = operation->outcome == HISTORY_OK ? operation->result : request;
     bool fits = true;
     whole.value = (int64_t)index;
     history_add(history, &whole);
@@ -79,11 +79,11 @@ static bool add_transaction(struct maelstrom *test, size_t index)
                                            .outcome = whole.outcome});
     while (raw_next(&request, &step)) {
         raw_tuple(step, asked, PARTS);
-        fits = fits && raw_next(&answer, &step) && raw_tuple(step, returned, PARTS) &&
+        fits = fits && raw_next(&response, &step) && raw_tuple(step, returned, PARTS) &&
                answers(asked, returned, test);
         add_step(test, fits ? returned : asked);
     }
-    return fits && !raw_next(&answer, &step);
+    return fits && !raw_next(&response, &step);
 }
 
 static void print_failure(struct maelstrom *test, const char *model,
@@ -168,7 +168,7 @@ static void check(struct maelstrom *test)
 #define TRANSACTIONS(called)                                                                       \
     {                                                                                              \
         .name = called, .functions = {{"txn", "txn", raw_is_array, .shape = "a list"}},            \
-        .has_history = true, .ask = ask, .check = check,                                           \
+        .has_history = true, .send_request = send_request, .check = check,                         \
     }
 const struct maelstrom_workload maelstrom_txn_list_append = TRANSACTIONS("txn-list-append");
 const struct maelstrom_workload maelstrom_txn_rw_register = TRANSACTIONS("txn-rw-register");

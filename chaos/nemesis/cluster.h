@@ -81,8 +81,8 @@ struct cluster_exit {
 
 /* What one node knows about the membership. */
 struct cluster_membership {
-    node_set voters, learners; /* of the latest one in its log. A spare has no voters. */
-    uint64_t index;            /* of that log entry, or 0 for the founders */
+    node_set voters, learners; /* from the latest membership in its log; a spare has no voters */
+    uint64_t index;            /* that entry's log index, or 0 for the initial members */
     uint64_t commit_index, snapshot_index;
 };
 

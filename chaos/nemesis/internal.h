@@ -33,15 +33,15 @@ struct nemesis_request {
     size_t record, subject;
     uint64_t deadline_ns; /* This is 0 once the request is closed. */
     uint64_t retry_ns;
-    uint64_t snapshot_index; /* that the subject had at first */
+    uint64_t snapshot_index; /* the subject's snapshot index before the request */
     int asked;               /* the node whose reply is awaited, or SELECT_NO_LEADER */
     bool was_accepted;
-    char outcome[200]; /* of the last attempt */
+    char outcome[200]; /* the result of the last attempt */
 };
 
 struct nemesis_membership {
     struct cluster_membership committed;
-    struct cluster_membership reports[EXPERIMENT_NODES_MAX]; /* the last one of each node */
+    struct cluster_membership reports[EXPERIMENT_NODES_MAX]; /* each node's latest report */
     struct nemesis_request requests[CLUSTER_REQUESTS_MAX];
     size_t slot_count; /* The later slots have never been used. */
     uint64_t calm_ns;  /* when the roles that the last change caused have surely been reported */
@@ -52,17 +52,17 @@ struct nemesis_membership {
 struct nemesis {
     struct nemesis_setup setup;
     const struct cluster_operations *cluster;
-    void *context; /* of the cluster */
+    void *context; /* the cluster's context */
 
     struct nemesis_record *records; /* The first `played` of them keep their indexes. */
     size_t record_count, played;
     size_t completed;            /* All records before this one are done. */
-    size_t step_count;           /* of the steps that are not automatic */
+    size_t step_count;           /* the number of steps, excluding automatic ones */
     uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
-    struct select_memory memory; /* of the experiment's own steps */
+    struct select_memory memory; /* what the experiment's own steps selected */
     struct generator *generator; /* the random nemesis, or NULL */
     struct nemesis_membership *membership; /* NULL unless the experiment describes it */
-    size_t command_count;                  /* of the commands that are still running */
+    size_t command_count;                  /* the number of commands that are still running */
 
     struct nemesis_rule *rules;
     size_t rule_count;
@@ -112,7 +112,7 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
 
 /* ---- step/command.c -------------------------------------------------------------------------- */
 
-/* Notes the commands that have ended. At the `last` look, those that have not count as failed. */
+/* Records the commands that have ended. If `last` is set, unfinished ones count as failed. */
 void nemesis_poll_commands(struct nemesis *nemesis, bool last);
 
 /* ---- step/disk.c ----------------------------------------------------------------------------- */
@@ -120,7 +120,7 @@ void nemesis_poll_commands(struct nemesis *nemesis, bool last);
 /* Replaces the lasting disk fault of a node for the step of a record. */
 int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t node,
                      const struct disk_fault *fault, struct error *error);
-/* Proves the steps whose damaged files have been read. At the `last` look, the others fail. */
+/* Proves the steps whose damaged files have been read. If `last` is set, the others fail. */
 void nemesis_poll_damage(struct nemesis *nemesis, bool last);
 /* Settles the proof of the node's lasting disk fault, if it has one, and forgets the fault. */
 void nemesis_settle_disk(struct nemesis *nemesis, size_t node);
@@ -130,8 +130,7 @@ bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
 /* ---- step/membership.c ----------------------------------------------------------------------- */
 
 void nemesis_begin_membership(struct nemesis *nemesis);
-/* Observes the membership and pursues the open requests, if it is time to. At the `last` look, it
- * closes all of them. */
+/* Polls the membership and retries open requests when due. If `last` is set, it closes them all. */
 int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *error);
 
 /* ---- network.c ------------------------------------------------------------------------------- */

@@ -29,7 +29,7 @@ struct minimizer {
     struct minimizer_attempt *attempts; /* The number of a run is an index into this batch. */
     size_t count;
     size_t enough; /* The batch ends after this many failures. SIZE_MAX runs every attempt. */
-    struct minimizer_tally tally; /* of the batch */
+    struct minimizer_tally tally; /* the results of the current batch */
 
     struct minimizer_tally original; /* the result of minimizer_measure */
     struct minimizer_tally baseline; /* the same, or that of the single fault that suffices */

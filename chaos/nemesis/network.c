@@ -40,7 +40,7 @@ void nemesis_derive_cuts(struct nemesis *nemesis)
     }
 }
 
-/* A rule that shows no effect at the last look before its end is unproved. */
+/* A rule is unproved if its final measurement shows no effect. */
 static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last,
                    struct error *error)
 {
@@ -113,7 +113,7 @@ int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name
                              partitions ? "partition" : "fault", name);
 }
 
-/* The removed rules end at the request, and the added ones begin at the answer. */
+/* Removed rules end when the change is requested, and added ones begin when it is confirmed. */
 static void note_change(struct nemesis *nemesis, const struct cluster_change *change,
                         uint64_t asked_ns)
 {

@@ -1,4 +1,4 @@
-/* Whether a fault had an effect: what severd's counters say before and after. Pure. */
+/* This pure module compares severd's counters to decide whether a cut had an effect. */
 #ifndef SEVER_CHAOS_NEMESIS_PROOF_H
 #define SEVER_CHAOS_NEMESIS_PROOF_H
 
@@ -19,9 +19,9 @@ struct proof_link {
     struct proof_counters before, now;
 };
 
-/* How many links have stopped something since the baseline. A cut with 0 proves nothing. */
+/* Counts the links that have blocked traffic since the baseline. With none, a cut is unproved. */
 size_t proof_count_effective(const struct proof_link *links, size_t count);
-/* "held 120 bytes and 2 new connections on 4 of 12 links", or that no traffic tried to cross. */
+/* Appends a summary such as "held 120 bytes and 2 new connections on 4 of 12 links". */
 void proof_describe_links(const struct proof_link *links, size_t count, struct text *out);
 
 #endif

@@ -16,7 +16,7 @@ enum nemesis_proof {
     NEMESIS_NOT_NEEDED, /* heal and clear */
     NEMESIS_PENDING,
     NEMESIS_PROVED,
-    NEMESIS_UNPROVED, /* ended without a sign that it did anything */
+    NEMESIS_UNPROVED, /* The step ended without evidence of an effect. */
 };
 const char *nemesis_proof_name(enum nemesis_proof proof);
 
@@ -28,7 +28,7 @@ struct nemesis_record {
     bool is_automatic;             /* The nemesis has added this step to end a fault. */
     size_t fault;                  /* the record of that fault */
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
-    node_set nodes;                /* those of a step that has one group */
+    node_set nodes;                /* the selected nodes, if the step has one group */
     node_set commands;          /* the set of nodes on which the command of a run has not ended */
     node_set subjects;          /* the set of nodes about which a request of the step is open */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
@@ -42,10 +42,10 @@ struct nemesis_record {
     char *evidence; /* owned; NULL while there is none */
 };
 
-/* Returns how reports call the proof of a step, such as "took effect" or "FAILED". */
+/* Returns the phrase that reports use for a step's proof, such as "took effect" or "FAILED". */
 const char *nemesis_proof_word(const struct nemesis_record *record);
 
-/* What the random nemesis has achieved. It repeats a missing kind, and a run can't end with one. */
+/* Counts the random faults. The nemesis retries a missing kind, because the run requires it. */
 struct nemesis_tally {
     size_t injected[NEMESIS_KINDS];
     unsigned missing; /* Bit k is set if the kind k is required, but has had no effect. */
@@ -53,7 +53,7 @@ struct nemesis_tally {
 struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *options,
                                          const struct nemesis_record *records, size_t count);
 
-/* A node, or a process of one that went on, that ended without being asked to. */
+/* An unrequested exit of a node or of one of its processes. */
 struct nemesis_exit {
     uint64_t at_ns;
     size_t node;
@@ -65,8 +65,8 @@ struct nemesis_exit {
  * with a status that the experiment allows, and with raftkv's 3, but never by a signal (-1). */
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status);
 
-/* The log of a node was so long when it was looked at: about 50 times a second, but not while a
- * step is played. Marks are in time order, each with another length than the one before. */
+/* A sample of the length of a node's log. Logs are sampled about 50 times a second, except during a
+ * step. Marks are in time order, and are added only when the length changes. */
 struct nemesis_log_mark {
     uint64_t at_ns, length;
 };
@@ -75,7 +75,7 @@ struct nemesis_log {
     size_t count;
 };
 
-/* What a node said of itself from this moment on. */
+/* The role and term that a node reported from this time on. */
 struct report_role_change {
     uint64_t at_ns;
     size_t node;

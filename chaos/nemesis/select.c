@@ -159,7 +159,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
                 kind == EXPERIMENT_NODE_FOLLOWERS;
     node_set recalled = recall(resolver->step, resolver->before, kind);
     if (recalled) {
-        /* A single node stays, so that the action can say what state it is in. */
+        /* A single node is kept even if it is ineligible, so that the error can name its state. */
         *nodes = node_set_count(recalled) == 1 ? recalled : recalled & resolver->eligible;
         return *nodes ? 0 : refuse_empty(resolver, selector);
     }
@@ -187,7 +187,7 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
         return pick_quorum(resolver, selector, group, nodes);
     default:
         *nodes = pick_set(resolver, kind);
-        /* Beside other members, an empty `rest` does no harm. */
+        /* An empty `rest` is allowed if the group has other members. */
         if (*nodes || (kind == EXPERIMENT_NODE_REST && resolver->step->groups[group].count > 1))
             return 0;
         return refuse_empty(resolver, selector);

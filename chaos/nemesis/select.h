@@ -28,7 +28,7 @@ struct select_view {
     size_t count;
     node_set running, paused;
     int leader;         /* an index, or SELECT_NO_LEADER */
-    node_set outsiders; /* These are no voters in the committed membership. */
+    node_set outsiders; /* nodes that are not voters in the committed membership */
 };
 
 /* What earlier steps selected. It is all zero at the start of a run. */
@@ -55,7 +55,7 @@ int select_step(const struct experiment_step *step, const struct select_view *vi
                 struct select_memory *memory, struct random_stream *stream,
                 struct selection *selection, struct error *error);
 
-/* ---- what a selection amounts to (selection.c) ----------------------------------------------- */
+/* ---- using a selection (selection.c) --------------------------------------------------------- */
 
 /* Adds the links that a split, isolate or cut cuts to the partition, without those of clients. */
 void selection_add_cuts(const struct experiment_step *step, const struct selection *selection,

@@ -124,10 +124,10 @@ function fuzz(name: string, usual: number, takes: (engine: Engine, link: string)
   });
 }
 
-fuzz('a link is refused, or is plain and reads back the same', 20_000,
+fuzz('a link is refused, or is safe and round-trips', 20_000,
   (engine, link) => read(link, engine.bugs) !== undefined);
 
-fuzz('a link that reads is refused by the simulator, or plays and is told', 300, (engine, link) => {
+fuzz('a parsed link is refused, or can be played and described', 300, (engine, link) => {
   const found = read(link, engine.bugs);
   return found !== undefined && plays(engine, found.scene);
 });

@@ -119,7 +119,7 @@ testSeverd('a cut by mouse stops real datagrams until it is healed', undefined, 
   await sees(page, '#status', 'does not respond');
 });
 
-testSeverd('the token is in no address, and names stay text', TOKEN, async (severd) => {
+testSeverd('URLs omit the token, and names are escaped', TOKEN, async (severd) => {
   for (const name of NODES) await severd.ask('POST', 'nodes', {name});
   const page = await open(severd.url, {phone: true});
   const addresses: string[] = [];

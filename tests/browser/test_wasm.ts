@@ -62,14 +62,14 @@ const STEPS: Step[] = [
   {pause: 'n3'}, {resume: 'n3'}, {heal: 'one way'}, {kill: 'n1'}, {restart: 'n1'},
 ];
 
-check('each example has the same history and verdict as natively', (engine) => {
+check('each example has the same history and verdict as a native run', (engine) => {
   assert.ok('split-brain/five' in engine.examples && 'apkv/cart' in engine.examples);
   for (const experiment of Object.values(engine.examples)) expectSame(engine, calm(experiment));
   expectSame(engine, engine.examples['split-brain/three'], ['--bug', 'half-quorum']);
   expectSame(engine, calm(engine.examples['ledger/clocks']), ['--clock', 'wall']);
 });
 
-check('each kind of step leaves the past as it was, and plays as natively', (engine) => {
+check('each kind of step preserves earlier history and matches a native run', (engine) => {
   for (const name of ['cap/consistent', 'cap/available']) {
     const cluster = {...engine.examples[name].cluster, network: 'lab'};
     const start = {...engine.examples[name], cluster, seed: '9007199254740993', duration: '7s'};
@@ -90,7 +90,7 @@ check('each kind of step leaves the past as it was, and plays as natively', (eng
   }
 });
 
-check('single steps go forth and back over the same moments', (engine) => {
+check('stepping forwards and backwards visits the same times', (engine) => {
   const run = engine.play(engine.examples['split-brain/three']);
   assert.equal(run.next(1000, 'change'), 3000);
   for (let at = 3000, i = 0; i < 200; i++) {
@@ -103,7 +103,7 @@ check('single steps go forth and back over the same moments', (engine) => {
   assert.equal(run.previous(NaN, 'change'), run.summary.begin);
 });
 
-check('what cannot be played is refused, and the engine goes on', (engine) => {
+check('an invalid experiment is refused, and the engine stays usable', (engine) => {
   const three = engine.examples['split-brain/three'];
   const having = (step: Step) => () => engine.play({...three, timeline: [{at: '1s', ...step}]});
   const deep = JSON.parse('['.repeat(99) + ']'.repeat(99)) as Value;
@@ -123,7 +123,7 @@ check('what cannot be played is refused, and the engine goes on', (engine) => {
   assert.equal(engine.bugs[0], 'half-quorum');
 });
 
-check('the commands for a terminal keep text as text', (engine) => {
+check('terminal commands quote their values', (engine) => {
   const name = '$(touch a) `touch b` \' " \\ # {x}: ü 😀';
   const short = {...engine.examples['cap/available'], duration: '1s', timeline: []};
   const {told, cwd} = playNatively({...short, name}, ['--data', name]);

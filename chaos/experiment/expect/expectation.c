@@ -22,7 +22,7 @@ static bool suits(const struct sentence *sentence, const struct expectation_type
     return !type->only || type->workloads[sentence->reader->experiment->workload.kind];
 }
 
-/* "WRONG: write 'linearizable', ... or 'writes wait within 1s'" */
+/* Reports the error `wrong`, followed by examples of the expectations that apply. */
 static int refuse_form(const struct sentence *sentence, const char *wrong)
 {
     char examples[EXPERIMENT_EXPECTATIONS][EXAMPLE_MAX];

@@ -36,7 +36,7 @@ enum experiment_side {
 enum experiment_part {
     EXPERIMENT_PART_ALL,
     EXPERIMENT_PART_READS,
-    EXPERIMENT_PART_WRITES, /* all that change something: cas and additions, too */
+    EXPERIMENT_PART_WRITES, /* all mutations, including cas and add */
 };
 enum experiment_phase {
     EXPERIMENT_PHASE_ALL,
@@ -49,15 +49,16 @@ struct experiment_expectation {
     enum experiment_expectation_kind kind;
     char *text; /* as written */
     uint64_t within_ns;
-    enum experiment_part part; /* availability */
+    enum experiment_part part; /* the operations that count for availability */
     enum experiment_side side;
     char node[RULESET_NAME_MAX];
     enum experiment_phase phase;
-    bool at_most; /* else at least */
+    bool at_most; /* If false, the bound is "at least". */
     uint32_t share_ppb;
-    uint64_t count;               /* terms, writes lost */
-    char model[RULESET_NAME_MAX]; /* of transactions */
-    unsigned clients; /* of the workload: higher client numbers are watchdogs. 0: there are none */
+    uint64_t count;               /* the bound on terms or lost writes */
+    char model[RULESET_NAME_MAX]; /* the consistency model for transactions */
+    /* Clients from this number on are watchdogs. With 0, there are no watchdogs. */
+    unsigned clients;
     bool random_faults, simulates_startup; /* as in the experiment */
     char *pattern;                         /* the regular expression of "logs never match" */
     bool in_simulation;                    /* A real run leaves this expectation out. */

@@ -11,7 +11,7 @@
 
 enum { KEYS_MAX = 32, KEY_MAX = 32 };
 
-/* The parameter of a fault as text, for the parser of its unit. */
+/* Reads a fault's parameter as text, which the caller parses with its unit. */
 static int read_parameter(const struct reader *reader, const struct document_node *map,
                           const char *key, const struct document_node **node, const char **text)
 {
@@ -128,7 +128,7 @@ static int read_rate(const struct reader *reader, const struct document_node *va
     return result ? result : check_ranges(reader, node, &step->fault);
 }
 
-/* "type", "link" and the names of what the type has; keys: room for KEYS_MAX, names: their text. */
+/* Lists "type", "link" and the type's parameters in `keys`. `names` stores the strings. */
 static size_t list_keys(enum ruleset_fault_type type, char names[KEYS_MAX][KEY_MAX],
                         const char *keys[KEYS_MAX])
 {
@@ -163,7 +163,7 @@ static int read_type(const struct reader *reader, const struct document_node *va
     return result;
 }
 
-/* One parameter, if it is there. A row of another loss model isn't the fault's. */
+/* Reads one parameter if it is present. The parameters of other loss models do not apply. */
 static int read_row(const struct reader *reader, const struct document_node *value,
                     const struct ruleset_parameter *row, struct ruleset_fault *fault)
 {

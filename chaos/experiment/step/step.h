@@ -45,7 +45,7 @@ enum experiment_shape {
 
 enum { EXPERIMENT_PROGRAMS_MAX = 8 };
 struct experiment_programs {
-    char names[EXPERIMENT_PROGRAMS_MAX][16]; /* cut as the kernel cuts the names of processes */
+    char names[EXPERIMENT_PROGRAMS_MAX][16]; /* truncated like the kernel's process names */
     size_t count;
 };
 
@@ -53,7 +53,8 @@ struct experiment_step {
     uint64_t at_ns;  /* from the start of the workload */
     uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
     enum experiment_action action;
-    /* of the partition or fault (never ""); for heal and clear: which, "" = all */
+    /* The partition's or fault's name, which is never empty. For heal and clear, it names what to
+     * end, and "" means all. */
     char name[RULESET_NAME_MAX];
     char *text; /* the step as written, for reports: "split: leader,+1 / rest" */
     /* A split or cut has two or more groups, and a fault has the two ends of its link. A shape has
@@ -69,7 +70,7 @@ struct experiment_step {
     struct ruleset_fault fault; /* type and parameters */
     struct clock_rule clock;
     struct disk_fault disk;
-    struct experiment_programs except; /* clock: who may keep true time */
+    struct experiment_programs except; /* the programs that a clock step may leave unaffected */
     unsigned line, column;             /* in the file */
 };
 

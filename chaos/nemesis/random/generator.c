@@ -329,7 +329,7 @@ static bool uses_reactions(const struct generator *generator)
     return false;
 }
 
-/* Asking real nodes gets at most a fifth of the run. Returns whether it has taken any time. */
+/* Polls the nodes' roles, using at most a fifth of the run. Returns whether any time passed. */
 static bool poll_roles(struct generator *generator)
 {
     struct nemesis *nemesis = generator->nemesis;
@@ -367,7 +367,7 @@ static void note_exits(struct generator *generator)
     }
 }
 
-/* Does what is due for a node, and returns the time of what is left. Only a restart may fall into
+/* Runs a node's due actions, and returns the time of its next one. Only a restart may happen during
  * the quiet time. */
 static uint64_t follow_plans(struct generator *generator, size_t index)
 {

@@ -42,12 +42,12 @@ struct generator {
     /* These describe the present turn. */
     uint64_t now_ns, limit_ns;  /* A new fault has to end before the limit. */
     node_set all, healthy;      /* A healthy node runs, responds, and has no signal coming. */
-    node_set voters, outsiders; /* These nodes are certainly members, or certainly none. */
+    node_set voters, outsiders; /* nodes that are known to be members, and known not to be */
     bool needs_proof;           /* The next fault should be certain to have an effect. */
     bool has_started;           /* This is false in the first turn. */
 
     uint64_t next_fault_ns, next_poll_ns;
-    size_t exit_count;                   /* of the exits that it has seen */
+    size_t exit_count;                   /* the number of exits handled so far */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
     void (*on_election)(struct generator *generator, size_t node); /* It replaces one reaction. */
     uint64_t on_election_until_ns;

@@ -1,5 +1,5 @@
-/* What experiment_parse must refuse: a good file in which `from` is `to`, and the error that says
- * where (line:column) and what to write instead. */
+/* Replaces `from` with `to` in a valid file, and checks the position and message of the error that
+ * experiment_parse reports. */
 #ifndef SEVER_TESTS_EXPERIMENT_REFUSALS_H
 #define SEVER_TESTS_EXPERIMENT_REFUSALS_H
 

@@ -1,4 +1,4 @@
-/* Files that adopt their nodes: before these are known, and after. */
+/* Tests files with `adopt`, both before and after their nodes are known. */
 #include "tests/unit/chaos/experiment/refusals.h"
 
 static const char good[] = "name: a\n"
@@ -37,7 +37,7 @@ static void a_project_a_system_and_a_port_are_enough(void **state)
     experiment_free(&experiment);
 }
 
-static void the_file_is_held_against_the_nodes_that_there_are(void **state)
+static void the_file_is_validated_against_the_adopted_nodes(void **state)
 {
     (void)state;
     static const struct {
@@ -59,7 +59,7 @@ static void the_file_is_held_against_the_nodes_that_there_are(void **state)
     }
 }
 
-static void what_can_not_be_is_refused_before_anything_is_adopted(void **state)
+static void invalid_settings_are_refused_before_adoption(void **state)
 {
     (void)state;
     static const struct refusal refusals[] = {
@@ -134,8 +134,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_project_a_system_and_a_port_are_enough),
-        cmocka_unit_test(the_file_is_held_against_the_nodes_that_there_are),
-        cmocka_unit_test(what_can_not_be_is_refused_before_anything_is_adopted),
+        cmocka_unit_test(the_file_is_validated_against_the_adopted_nodes),
+        cmocka_unit_test(invalid_settings_are_refused_before_adoption),
         cmocka_unit_test(pods_are_adopted_nodes_with_further_settings),
     };
     return cmocka_run_group_tests_name("adopt", tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Clients that are not ours: a program, or questions as commands and requests. */
+/* Tests the external clients: programs, shell commands and HTTP requests. */
 #include "tests/unit/chaos/experiment/refusals.h"
 
 static const char program[] = "name: test\n"
@@ -16,7 +16,7 @@ static const char program[] = "name: test\n"
                               "workload: {kind: register, clients: 6}\n"
                               "expect: [linearizable, new leader within 2s]\n";
 
-static const char questions[] =
+static const char requests[] =
     "name: test\n"
     "duration: 20s\n"
     "cluster:\n"
@@ -35,7 +35,7 @@ static const char questions[] =
     "workload: {kind: set, clients: 6}\n"
     "expect: [no acknowledged write lost]\n";
 
-static void a_program_speaks_for_a_system(void **state)
+static void a_client_program_is_parsed(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -49,17 +49,17 @@ static void a_program_speaks_for_a_system(void **state)
     assert_true(client->answers[EXPERIMENT_REQUEST_READY]);
     assert_false(client->answers[EXPERIMENT_REQUEST_SETUP]);
     assert_string_equal(client->environment[0].value, "{id}");
-    /* Who tells roles has a leader. */
+    /* A client that reports roles gets a default leader line. */
     assert_string_equal(experiment.cluster.leader_line, "role:leader");
     experiment_free(&experiment);
 }
 
-static void questions_are_commands_and_requests(void **state)
+static void shell_and_http_requests_are_parsed(void **state)
 {
     (void)state;
     struct experiment experiment;
     struct error error = {0};
-    assert_int_equal(parse(questions, &experiment, &error), 0);
+    assert_int_equal(parse(requests, &experiment, &error), 0);
     const struct experiment_cluster *cluster = &experiment.cluster;
     const struct experiment_request *requests = cluster->client.requests;
     assert_non_null(strstr(requests[EXPERIMENT_REQUEST_ADD].command, "({value})"));
@@ -72,8 +72,7 @@ static void questions_are_commands_and_requests(void **state)
     experiment_free(&experiment);
 }
 
-/* What a client can't do its workload doesn't ask. */
-static void the_mix_is_what_the_client_can(void **state)
+static void the_default_mix_omits_unsupported_operations(void **state)
 {
     (void)state;
     static const char text[] =
@@ -91,8 +90,7 @@ static void the_mix_is_what_the_client_can(void **state)
     experiment_free(&experiment);
 }
 
-/* But strings are nothing without the three. */
-static void a_store_of_strings_is_asked_for_all(void **state)
+static void the_kv_workload_requires_read_write_and_append(void **state)
 {
     (void)state;
     static const char text[] =
@@ -123,7 +121,7 @@ static const struct refusal bad_programs[] = {
      "14:24: 'one' is not a valid number: write a whole number from 0 to 9223372036854775807"},
 };
 
-static const struct refusal bad_questions[] = {
+static const struct refusal bad_requests[] = {
     {"ERROR (1047|1213)", "ERROR (1047|1213",
      "9:14: 'ERROR (1047|1213' is not a valid extended regular expression: Unmatched ( or \\("},
     {"{get: \"", "{fetch: \"",
@@ -181,24 +179,24 @@ static void an_operation_must_use_its_variables(void **state)
         assert_refused(text, &refusals[i]);
 }
 
-static void refuses_with_place_and_advice(void **state)
+static void client_errors_give_a_position_and_advice(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof(bad_programs) / sizeof(bad_programs[0]); i++)
         assert_refused(program, &bad_programs[i]);
-    for (size_t i = 0; i < sizeof(bad_questions) / sizeof(bad_questions[0]); i++)
-        assert_refused(questions, &bad_questions[i]);
+    for (size_t i = 0; i < sizeof(bad_requests) / sizeof(bad_requests[0]); i++)
+        assert_refused(requests, &bad_requests[i]);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_program_speaks_for_a_system),
-        cmocka_unit_test(questions_are_commands_and_requests),
-        cmocka_unit_test(the_mix_is_what_the_client_can),
-        cmocka_unit_test(a_store_of_strings_is_asked_for_all),
+        cmocka_unit_test(a_client_program_is_parsed),
+        cmocka_unit_test(shell_and_http_requests_are_parsed),
+        cmocka_unit_test(the_default_mix_omits_unsupported_operations),
+        cmocka_unit_test(the_kv_workload_requires_read_write_and_append),
         cmocka_unit_test(an_operation_must_use_its_variables),
-        cmocka_unit_test(refuses_with_place_and_advice),
+        cmocka_unit_test(client_errors_give_a_position_and_advice),
     };
     return cmocka_run_group_tests_name("client", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* The cluster section by itself, and what is between its nodes. */
+/* Tests parsing of the cluster section alone, including its network. */
 #include "chaos/experiment/experiment.h"
 #include "tests/lib/test.h"
 
@@ -22,7 +22,7 @@ static void refused(const char *text, const char *place, const char *message)
         fail_msg("'%s' is not in: %s", message, error.message);
 }
 
-static void only_the_cluster_is_looked_at(void **state)
+static void sections_other_than_the_cluster_are_ignored(void **state)
 {
     (void)state;
     assert_int_equal(parse_cluster("workload: what\nname: mine\nnext: [year]\n"
@@ -59,7 +59,7 @@ static void routes_need_ports_and_a_lab_does_not(void **state)
     refused("cluster: {nodes: 2, command: [true], network: [lab]}", "a.yaml:1:47", "a list");
 }
 
-static void networks_have_names(void **state)
+static void network_names_round_trip(void **state)
 {
     (void)state;
     enum experiment_network network;
@@ -70,7 +70,7 @@ static void networks_have_names(void **state)
     assert_int_equal(experiment_parse_network("", &network, &error), -EINVAL);
 }
 
-static void folders_and_privilege(void **state)
+static void private_directories_and_privileges_are_parsed(void **state)
 {
     (void)state;
     assert_int_equal(
@@ -93,10 +93,10 @@ static void folders_and_privilege(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_cluster_is_looked_at),
+        cmocka_unit_test(sections_other_than_the_cluster_are_ignored),
         cmocka_unit_test(routes_need_ports_and_a_lab_does_not),
-        cmocka_unit_test(folders_and_privilege),
-        cmocka_unit_test(networks_have_names),
+        cmocka_unit_test(private_directories_and_privileges_are_parsed),
+        cmocka_unit_test(network_names_round_trip),
     };
     return cmocka_run_group_tests_name("cluster", tests, NULL, NULL);
 }

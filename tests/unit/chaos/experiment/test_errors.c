@@ -5,8 +5,7 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-/* `good` with the first `from` replaced by `to` is refused with `error` (place without file name,
- * message). */
+/* Each row replaces the first `from` in `good` with `to`, and gives the expected error. */
 static const struct refusal bad[] = {
     {"seed: 7", "seed: [7", "4:8: invalid YAML: missing comma in flow sequence"},
     {"seed: 7", "seed: 7\n	x: 1", "2:7: invalid YAML: invalid multiline plain key"},
@@ -356,7 +355,7 @@ static const struct refusal bad[] = {
      "  []\n", "23:3: expect has 0 entries, but must have 1 to 64"},
 };
 
-static void refuses_with_place_and_advice(void **state)
+static void errors_give_a_position_and_advice(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
@@ -366,7 +365,7 @@ static void refuses_with_place_and_advice(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refuses_with_place_and_advice),
+        cmocka_unit_test(errors_give_a_position_and_advice),
     };
     return cmocka_run_group_tests_name("errors", tests, NULL, NULL);
 }

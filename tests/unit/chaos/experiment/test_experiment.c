@@ -21,7 +21,7 @@ static struct experiment_retry read_retry(const char *sentence)
     return retry;
 }
 
-static void retries_are_sentences(void **state)
+static void retry_policies_are_parsed(void **state)
 {
     (void)state;
     struct experiment_retry retry = read_retry("never");
@@ -38,7 +38,7 @@ static void retries_are_sentences(void **state)
     assert_true(retry.jitter);
 }
 
-static void reads_all_of_a_good_file(void **state)
+static void every_field_of_a_valid_file_is_parsed(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -91,7 +91,7 @@ static char *with_line(const char *line)
     return text.data;
 }
 
-static void reads_statuses_of_a_minority(void **state)
+static void minority_exit_statuses_are_parsed(void **state)
 {
     (void)state;
     static const struct {
@@ -113,7 +113,7 @@ static void reads_statuses_of_a_minority(void **state)
     }
 }
 
-static void reads_what_availability_is_of(void **state)
+static void availability_qualifiers_are_parsed(void **state)
 {
     (void)state;
     static const struct {
@@ -185,7 +185,7 @@ static void expands_templates(void **state)
     }
 }
 
-/* The experiments that are shipped: they parse, and say what they are about. */
+/* Checks that the shipped examples parse and have the expected nodes and steps. */
 static void examples_parse(void **state)
 {
     (void)state;
@@ -222,10 +222,10 @@ static void examples_parse(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(retries_are_sentences),
-        cmocka_unit_test(reads_all_of_a_good_file),
-        cmocka_unit_test(reads_statuses_of_a_minority),
-        cmocka_unit_test(reads_what_availability_is_of),
+        cmocka_unit_test(retry_policies_are_parsed),
+        cmocka_unit_test(every_field_of_a_valid_file_is_parsed),
+        cmocka_unit_test(minority_exit_statuses_are_parsed),
+        cmocka_unit_test(availability_qualifiers_are_parsed),
         cmocka_unit_test(expands_templates),
         cmocka_unit_test(examples_parse),
     };

@@ -46,7 +46,7 @@ static void each_node_gets_its_own_command(void **state)
     assert_string_equal(words[0], "kv");
     assert_string_equal(words[1], "--id=2:n2");
     assert_string_equal(words[2], "127.20.7.2:6379");
-    /* Others where severd listens for them, itself where it binds. */
+    /* Peers are listed at severd's addresses, and the node itself at its bind address. */
     assert_string_equal(words[3],
                         "n1=127.20.7.101:16379,n2=127.20.7.2:16379,n3=127.20.7.103:16379");
     assert_string_equal(words[4], "/d/n2");
@@ -73,7 +73,7 @@ static void environment_values_are_templates(void **state)
     placeholders_free_words(words);
 }
 
-static void unknown_names_are_refused_with_their_place(void **state)
+static void unknown_placeholders_are_refused_with_their_location(void **state)
 {
     (void)state;
     char *command[] = {(char[]){"kv"}, (char[]){"{port.nothing}"}};
@@ -87,7 +87,7 @@ static void unknown_names_are_refused_with_their_place(void **state)
                      -EINVAL);
     assert_non_null(strstr(error.place, "cluster.init"));
     assert_null(words);
-    cluster = cluster_of((char[]){"{dir}"}); /* others' folders are not told */
+    cluster = cluster_of((char[]){"{dir}"}); /* A peer's directory is not available. */
     assert_int_equal(
         placeholders_expand_words(&cluster, places, 0, "/d", &peers, "x", &words, &error), -EINVAL);
     assert_non_null(strstr(error.place, "cluster.peers"));
@@ -119,7 +119,7 @@ static void scripts_get_their_values_as_data(void **state)
     (void)state;
     static const struct {
         const char *words[7];
-        size_t script; /* 0: there is none */
+        size_t script; /* the index of the script, or 0 */
     } cases[] = {
         {{"sh", "-c", "{dir}", "{dir}"}, 2},
         {{"env", "A={dir}", "/bin/bash", "-eo", "pipefail", "-c", "{dir}"}, 6},
@@ -164,7 +164,7 @@ int main(void)
         cmocka_unit_test(each_node_gets_its_own_command),
         cmocka_unit_test(environment_values_are_templates),
         cmocka_unit_test(texts_of_files_are_templates),
-        cmocka_unit_test(unknown_names_are_refused_with_their_place),
+        cmocka_unit_test(unknown_placeholders_are_refused_with_their_location),
     };
     return cmocka_run_group_tests_name("template", tests, NULL, NULL);
 }

@@ -1,5 +1,4 @@
-/* Clusters of other systems: what runs on their nodes, their workloads, and what can be expected of
- * them. */
+/* Tests the node commands, workloads and expectations of systems other than raftkv. */
 #include "tests/unit/chaos/experiment/refusals.h"
 
 #include "proxy/base/monotonic.h"
@@ -63,7 +62,7 @@ static void nodes_differ_where_they_are_overridden(void **state)
     experiment_free(&experiment);
 }
 
-static void expectations_of_sets_and_leaders(void **state)
+static void set_and_leader_expectations_are_parsed(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -152,14 +151,14 @@ static const struct refusal bad[] = {
      "27:5: redis does not report election terms: remove this expectation"},
 };
 
-static void refuses_with_place_and_advice(void **state)
+static void system_errors_give_a_position_and_advice(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_refused(good, &bad[i]);
 }
 
-static void terms_are_counted(void **state)
+static void a_bound_on_terms_is_parsed(void **state)
 {
     (void)state;
     static const char etcd[] =
@@ -180,7 +179,7 @@ static void terms_are_counted(void **state)
                                      "has applied an entry: remove this expectation"});
 }
 
-static void workloads_have_the_names_of_other_tools_too(void **state)
+static void jepsen_and_maelstrom_workload_aliases_are_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -211,10 +210,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(nodes_differ_where_they_are_overridden),
-        cmocka_unit_test(expectations_of_sets_and_leaders),
-        cmocka_unit_test(refuses_with_place_and_advice),
-        cmocka_unit_test(terms_are_counted),
-        cmocka_unit_test(workloads_have_the_names_of_other_tools_too),
+        cmocka_unit_test(set_and_leader_expectations_are_parsed),
+        cmocka_unit_test(system_errors_give_a_position_and_advice),
+        cmocka_unit_test(a_bound_on_terms_is_parsed),
+        cmocka_unit_test(jepsen_and_maelstrom_workload_aliases_are_accepted),
     };
     return cmocka_run_group_tests_name("system", tests, NULL, NULL);
 }

@@ -138,7 +138,7 @@ static void reads_every_action(void **state)
     text_free(&text);
 }
 
-static void cuts_and_splits_have_ways(void **state)
+static void cuts_and_splits_can_be_one_way_or_two_way(void **state)
 {
     (void)state;
     static const struct {
@@ -169,7 +169,7 @@ int main(void)
         cmocka_unit_test(reads_steps),
         cmocka_unit_test(reads_a_fault_by_its_parameters),
         cmocka_unit_test(reads_every_action),
-        cmocka_unit_test(cuts_and_splits_have_ways),
+        cmocka_unit_test(cuts_and_splits_can_be_one_way_or_two_way),
     };
     return cmocka_run_group_tests_name("timeline", tests, NULL, NULL);
 }

@@ -72,7 +72,7 @@ static void the_command_line_overrides_the_file(void **state)
     }
 }
 
-static void a_value_stays_text(void **state)
+static void a_variable_value_is_not_parsed_as_yaml(void **state)
 {
     (void)state;
     assert_command(good, "flag=a b, c: [d] # 'e $f\n- *g",
@@ -130,7 +130,7 @@ static void a_matrix_has_every_combination(void **state)
                         (const char *[]){"<a=1><b=x>", "<a=2><b=x>", "<a=1><b=y>"}, 3);
 }
 
-static void mistakes_are_refused_with_their_place(void **state)
+static void variable_errors_give_their_position(void **state)
 {
     (void)state;
 #define TEN "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]"
@@ -250,10 +250,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_command_line_overrides_the_file),
-        cmocka_unit_test(a_value_stays_text),
+        cmocka_unit_test(a_variable_value_is_not_parsed_as_yaml),
         cmocka_unit_test(other_braces_and_dollars_keep_their_meaning),
         cmocka_unit_test(a_matrix_has_every_combination),
-        cmocka_unit_test(mistakes_are_refused_with_their_place),
+        cmocka_unit_test(variable_errors_give_their_position),
         cmocka_unit_test(names_do_not_change_the_quoting),
         cmocka_unit_test(an_empty_value_stays_an_argument),
         cmocka_unit_test(a_value_cannot_break_an_http_request),

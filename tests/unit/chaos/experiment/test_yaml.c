@@ -5,8 +5,8 @@
 #include <stdbool.h>
 #include <stdlib.h>
 
-/* Brackets that close under their key, tabs between values, as other readers of YAML take them. */
-static void reads_flows_as_people_indent_them(void **state)
+/* Like other YAML parsers, this accepts unindented closing brackets and tabs between values. */
+static void flow_collections_accept_loose_indentation(void **state)
 {
     (void)state;
     static const char *const flows[][2] = {
@@ -31,14 +31,15 @@ static void reads_flows_as_people_indent_them(void **state)
     }
 }
 
-static void aliases_are_counted(void **state)
+static void alias_expansion_counts_towards_the_size_limit(void **state)
 {
     (void)state;
     static const char fair[] = "a: &a [x, y]\nb: [*a, *a]\n";
     struct text text = {0};
     struct experiment experiment;
     struct error error = {0};
-    assert_int_equal(parse(fair, &experiment, &error), -EINVAL); /* for what it says, not the *a */
+    /* The keys are invalid, but the alias is not. */
+    assert_int_equal(parse(fair, &experiment, &error), -EINVAL);
     assert_string_equal(error.place, "f.yaml:1:1");
     text_append(&text, "a0: &a0 [x,x,x,x,x,x,x,x,x,x]\n");
     for (int i = 1; i < 10; i++) {
@@ -53,7 +54,7 @@ static void aliases_are_counted(void **state)
     text_free(&text);
 }
 
-static void aliases_that_are_fair_work(void **state)
+static void aliases_within_the_limits_are_expanded(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -70,7 +71,7 @@ static void aliases_that_are_fair_work(void **state)
     text_free(&text);
 }
 
-static void limits(void **state)
+static void files_beyond_the_limits_are_refused(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -101,9 +102,9 @@ static void limits(void **state)
     assert_int_equal(parse("x", &experiment, NULL), -EINVAL);
 }
 
-/* Every prefix of a good file, and every single byte changed: no crash, no leak, an error with a
- * place or a good experiment. */
-static void torn_files(void **state)
+/* Truncates and corrupts a valid file at every byte. Each result must parse or give an error with a
+ * position, and must not crash or leak. */
+static void damaged_files_parse_or_fail_cleanly(void **state)
 {
     (void)state;
     size_t length = strlen(good);
@@ -124,11 +125,11 @@ static void torn_files(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_flows_as_people_indent_them),
-        cmocka_unit_test(aliases_are_counted),
-        cmocka_unit_test(aliases_that_are_fair_work),
-        cmocka_unit_test(limits),
-        cmocka_unit_test(torn_files),
+        cmocka_unit_test(flow_collections_accept_loose_indentation),
+        cmocka_unit_test(alias_expansion_counts_towards_the_size_limit),
+        cmocka_unit_test(aliases_within_the_limits_are_expanded),
+        cmocka_unit_test(files_beyond_the_limits_are_refused),
+        cmocka_unit_test(damaged_files_parse_or_fail_cleanly),
     };
     return cmocka_run_group_tests_name("yaml", tests, NULL, NULL);
 }

@@ -162,12 +162,12 @@ static inline void serve_set(struct node *node, struct job *job)
 
 /* ---- counters: the sum is in seq-kv, and reads also write it to avoid stale values ----------- */
 
-static inline void serve_counter(struct job *job, struct raw answer)
+static inline void serve_counter(struct job *job, struct raw response)
 {
-    struct raw old = raw_member(answer, "value");
-    if (!answer.length || number_in(answer, "code") == MAELSTROM_OTHER_VALUE) {
+    struct raw old = raw_member(response, "value");
+    if (!response.length || number_in(response, "code") == MAELSTROM_OTHER_VALUE) {
         ASK(job, "seq-kv", "%s", "\"type\":\"read\",\"key\":0");
-    } else if (old.length || has_type(answer, "error")) {
+    } else if (old.length || has_type(response, "error")) {
         old = old.length ? old : raw_of("null");
         job->sum = number_in(old, "sum") + number_in(job->body, "delta");
         ASK(job, "seq-kv",

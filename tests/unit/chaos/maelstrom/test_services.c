@@ -22,20 +22,20 @@ static int end(void **state)
 
 /* Sends a request whose members use ' for ". Returns the response's value or timestamp, its negated
  * error code, or 0. */
-static int64_t ask(enum maelstrom_service service, const char *sender, const char *members)
+static int64_t send_request(enum maelstrom_service service, const char *sender, const char *members)
 {
-    struct text request = {0}, answer = {0};
+    struct text request = {0}, response = {0};
     text_append(&request, "{'msg_id':7,'type':%s}", members);
     for (char *quote; (quote = strchr(request.data, '\''));)
         *quote = '"';
     assert_true(
-        maelstrom_services_response(services, service, sender, raw_of(request.data), &answer));
-    struct raw body = raw_parse(answer.data, answer.length);
+        maelstrom_services_response(services, service, sender, raw_of(request.data), &response));
+    struct raw body = raw_parse(response.data, response.length);
     assert_int_equal(raw_integer(raw_member(body, "in_reply_to"), 0), 7);
     int64_t result = raw_integer(raw_member(body, service == MAELSTROM_LIN_TSO ? "ts" : "value"),
                                  -raw_integer(raw_member(body, "code"), 0));
     text_free(&request);
-    text_free(&answer);
+    text_free(&response);
     return result;
 }
 
@@ -55,7 +55,7 @@ static void lin_kv_compares_values_and_not_their_spelling(void **state)
         {"'read','key':'1'", -20},
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        assert_int_equal(ask(MAELSTROM_LIN_KV, "n1", rows[i].request), rows[i].result);
+        assert_int_equal(send_request(MAELSTROM_LIN_KV, "n1", rows[i].request), rows[i].result);
 }
 
 /* Maelstrom once never returned the last write: github.com/jepsen-io/maelstrom/issues/47 */
@@ -65,19 +65,19 @@ static void seq_kv_reads_are_stale_but_monotonic_and_converge(void **state)
     char write[64];
     for (int value = 1; value <= 100; value++) {
         snprintf(write, sizeof(write), "'write','key':1,'value':%d", value);
-        ask(MAELSTROM_SEQ_KV, "n1", write);
-        assert_int_equal(ask(MAELSTROM_SEQ_KV, "n1", "'read','key':1"), value);
+        send_request(MAELSTROM_SEQ_KV, "n1", write);
+        assert_int_equal(send_request(MAELSTROM_SEQ_KV, "n1", "'read','key':1"), value);
     }
-    int64_t seen = ask(MAELSTROM_SEQ_KV, "n2", "'read','key':1");
+    int64_t seen = send_request(MAELSTROM_SEQ_KV, "n2", "'read','key':1");
     assert_in_range(seen, 69, 99);
     for (int i = 0; i < 30; i++) {
-        int64_t next = ask(MAELSTROM_SEQ_KV, "n2", "'read','key':1");
+        int64_t next = send_request(MAELSTROM_SEQ_KV, "n2", "'read','key':1");
         assert_compare(next, >=, seen);
         seen = next;
     }
     assert_int_equal(seen, 100);
-    ask(MAELSTROM_SEQ_KV, "n3", "'write','key':2,'value':1");
-    assert_int_equal(ask(MAELSTROM_SEQ_KV, "n3", "'read','key':1"), 100);
+    send_request(MAELSTROM_SEQ_KV, "n3", "'write','key':2,'value':1");
+    assert_int_equal(send_request(MAELSTROM_SEQ_KV, "n3", "'read','key':1"), 100);
 }
 
 static void lww_kv_has_a_write_on_one_replica_of_two(void **state)
@@ -85,28 +85,29 @@ static void lww_kv_has_a_write_on_one_replica_of_two(void **state)
     (void)state;
     int found = 0;
     assert_int_equal(
-        ask(MAELSTROM_LWW_KV, "n1", "'cas','key':1,'to':1,'create_if_not_exists':true"), -20);
-    ask(MAELSTROM_LWW_KV, "n1", "'write','key':1,'value':5");
+        send_request(MAELSTROM_LWW_KV, "n1", "'cas','key':1,'to':1,'create_if_not_exists':true"),
+        -20);
+    send_request(MAELSTROM_LWW_KV, "n1", "'write','key':1,'value':5");
     for (int i = 0; i < 100; i++)
-        found += ask(MAELSTROM_LWW_KV, "n1", "'read','key':1") == 5;
+        found += send_request(MAELSTROM_LWW_KV, "n1", "'read','key':1") == 5;
     assert_in_range(found, 35, 65);
 }
 
 static void lin_tso_returns_increasing_timestamps(void **state)
 {
     (void)state;
-    assert_int_equal(ask(MAELSTROM_LIN_TSO, "n1", "'ts'"), 0);
-    assert_int_equal(ask(MAELSTROM_LIN_TSO, "n2", "'ts'"), 1);
+    assert_int_equal(send_request(MAELSTROM_LIN_TSO, "n1", "'ts'"), 0);
+    assert_int_equal(send_request(MAELSTROM_LIN_TSO, "n2", "'ts'"), 1);
 }
 
 static void stored_bytes_are_counted_once_per_key(void **state)
 {
     (void)state;
     size_t before = maelstrom_services_bytes(services);
-    ask(MAELSTROM_LIN_KV, "n1", "'write','key':77,'value':12345");
+    send_request(MAELSTROM_LIN_KV, "n1", "'write','key':77,'value':12345");
     size_t after = maelstrom_services_bytes(services);
     assert_compare(after, >, before + 7);
-    ask(MAELSTROM_LIN_KV, "n1", "'write','key':77,'value':1");
+    send_request(MAELSTROM_LIN_KV, "n1", "'write','key':77,'value':1");
     assert_int_equal(maelstrom_services_bytes(services), after - 4);
 }
 

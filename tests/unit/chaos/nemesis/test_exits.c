@@ -4,7 +4,7 @@
 
 #include "chaos/nemesis/record.h"
 
-static void a_minority_may_leave_but_not_crash(void **state)
+static void a_minority_node_may_exit_but_not_crash(void **state)
 {
     (void)state;
     static const struct experiment_cluster raftkv = {.system = EXPERIMENT_RAFTKV},
@@ -16,12 +16,13 @@ static void a_minority_may_leave_but_not_crash(void **state)
     assert_true(nemesis_excuses_status(&redis, 42));
     assert_false(nemesis_excuses_status(&redis, 3));
     assert_false(nemesis_excuses_status(&raftkv, 1));
-    assert_false(nemesis_excuses_status(&raftkv, 128 + SIGSEGV)); /* told by a shell */
-    assert_false(nemesis_excuses_status(&raftkv, -1));            /* ended by a signal */
+    /* A shell reports a crash this way. */
+    assert_false(nemesis_excuses_status(&raftkv, 128 + SIGSEGV));
+    assert_false(nemesis_excuses_status(&raftkv, -1)); /* ended by a signal */
 }
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(a_minority_may_leave_but_not_crash)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(a_minority_node_may_exit_but_not_crash)};
     return cmocka_run_group_tests_name("exits", tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ struct fake {
     bool only_says_ok;   /* Requests are accepted, but change nothing. */
     const char *more;    /* further sections of the experiment */
     uint64_t now_ms, due_ms;
-    enum experiment_action action; /* of the request that is due */
+    enum experiment_action action; /* the action of the pending request */
     size_t subject, leader, sent, wipes;
     struct cluster_membership committed;
     enum cluster_node_state states[NODES];
@@ -213,7 +213,7 @@ static const struct check_period *expect_period(const struct fake *fake, uint64_
     return period;
 }
 
-static void spares_join_and_are_no_peers(void **state)
+static void spares_get_join_arguments_and_are_omitted_from_peers(void **state)
 {
     struct template_place places[NODES] = {[3] = {"private", "public"}};
     struct fake fake = {0};
@@ -291,7 +291,7 @@ static void a_positive_reply_alone_proves_nothing(void **state)
 }
 
 /* n1 and n2 are a majority of three voters, but not of four. */
-static void an_uncertain_membership_owes_only_what_both_would(void **state)
+static void an_uncertain_membership_needs_a_majority_of_both_configurations(void **state)
 {
     struct fake fake = {.commit_ms = 2000};
     (void)state;
@@ -332,7 +332,7 @@ static void a_side_holds_for_every_possible_membership(void **state)
     }
 }
 
-static void words_stand_for_members(void **state)
+static void node_selectors_follow_the_current_membership(void **state)
 {
     struct fake fake = {.commit_ms = 100};
     (void)state;
@@ -369,13 +369,13 @@ static void a_member_is_never_wiped(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(spares_join_and_are_no_peers),
+        cmocka_unit_test(spares_get_join_arguments_and_are_omitted_from_peers),
         cmocka_unit_test(incomplete_descriptions_are_refused),
         cmocka_unit_test(each_step_proves_its_effect),
         cmocka_unit_test(a_positive_reply_alone_proves_nothing),
-        cmocka_unit_test(an_uncertain_membership_owes_only_what_both_would),
+        cmocka_unit_test(an_uncertain_membership_needs_a_majority_of_both_configurations),
         cmocka_unit_test(a_side_holds_for_every_possible_membership),
-        cmocka_unit_test(words_stand_for_members),
+        cmocka_unit_test(node_selectors_follow_the_current_membership),
         cmocka_unit_test(a_member_is_never_wiped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

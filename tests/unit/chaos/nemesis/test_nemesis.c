@@ -282,7 +282,7 @@ static void expect_calls(struct fake fake, const char *timeline, const char *cal
 #define DELAY "delay: {link: n1->n2, by: 1ms}"
 #define SHIFT "clock: {node: n3, offset: 1s}"
 
-static void every_fault_ends_by_itself(void **state)
+static void every_fault_ends_after_its_duration(void **state)
 {
     (void)state;
     expect_calls((struct fake){0},
@@ -295,7 +295,7 @@ static void every_fault_ends_by_itself(void **state)
                  10000);
 }
 
-static void an_end_is_a_record_of_its_own(void **state)
+static void an_automatic_end_gets_its_own_record(void **state)
 {
     (void)state;
     struct fake fake = {0};
@@ -311,7 +311,7 @@ static void an_end_is_a_record_of_its_own(void **state)
     forget(&fake);
 }
 
-static void an_end_leaves_later_faults_alone(void **state)
+static void an_automatic_end_does_not_affect_later_faults(void **state)
 {
     (void)state;
     expect_calls((struct fake){0},
@@ -335,7 +335,7 @@ static void steps_of_one_instant_happen_together(void **state)
                  "1000 pause n1; 1000 pause n2; 1000 kill n3; 1060 restart n3", 10000);
 }
 
-static void a_word_includes_a_node_that_restarts_at_the_same_instant(void **state)
+static void a_selector_includes_a_node_that_restarts_at_the_same_instant(void **state)
 {
     (void)state;
     expect_calls((struct fake){0}, "{at: 1s, kill: n1, for: 1s}, {at: 2s, pause: all}",
@@ -364,7 +364,7 @@ static void a_late_step_keeps_the_length_of_its_fault(void **state)
                  "1000 stop n1; 5000 restart n1", 13000);
 }
 
-static void a_waiting_step_holds_back_no_end(void **state)
+static void a_waiting_step_does_not_prolong_other_faults(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
@@ -391,7 +391,7 @@ static void a_waiting_step_holds_back_no_end(void **state)
                  "1000 +a; 2000 stop n2; 3000 -a", 13000);
 }
 
-static void an_end_stays_behind_a_step_that_redefines_its_word(void **state)
+static void a_restart_does_not_overtake_a_step_that_redefines_its_selector(void **state)
 {
     (void)state;
     expect_calls((struct fake){.stall_at_ms = 2000, .stall_ms = 3000},
@@ -430,7 +430,7 @@ static uint64_t starved(void *context, size_t node)
     return ((struct fake *)context)->now_ms / 1000 == 3 ? 5 * NS_PER_S : 100 * NS_PER_MS;
 }
 
-static void starved_nodes_are_one_stall(void **state)
+static void simultaneously_starved_nodes_count_as_one_stall(void **state)
 {
     (void)state;
     struct fake fake = {.starves = starved};
@@ -475,7 +475,7 @@ static void a_step_that_cannot_be_played_ends_the_run(void **state)
     forget(&leaderless);
 }
 
-static void a_wrong_length_is_refused(void **state)
+static void an_invalid_fault_duration_is_refused(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -526,7 +526,7 @@ static void expect_proof(struct fake fake, const char *timeline, enum nemesis_pr
     forget(&fake);
 }
 
-static void a_disk_fault_has_to_touch_something(void **state)
+static void a_disk_fault_is_proved_only_if_it_affects_an_operation(void **state)
 {
     (void)state;
     const char *damage =
@@ -585,7 +585,7 @@ static void only_a_failed_disk_excuses_an_exit(void **state)
         assert_int_equal(play(&fake, cases[i].timeline), 0);
         if ((nemesis_check_exits(fake.nemesis, &fake.error) == 0) != cases[i].excused)
             fail_msg("%s", cases[i].timeline);
-        /* The other nodes owe no recovery while this one is down. */
+        /* The other nodes are not required to recover while this one is down. */
         const struct periods *periods = nemesis_periods(fake.nemesis);
         assert_true(periods->items[periods->count - 1].faulty);
         forget(&fake);
@@ -731,30 +731,30 @@ int main(void)
         cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
-        cmocka_unit_test(every_fault_ends_by_itself),
+        cmocka_unit_test(every_fault_ends_after_its_duration),
         cmocka_unit_test(disk_faults_begin_and_end),
-        cmocka_unit_test(a_disk_fault_has_to_touch_something),
+        cmocka_unit_test(a_disk_fault_is_proved_only_if_it_affects_an_operation),
         cmocka_unit_test(a_cluster_is_disturbed_during_a_disk_fault),
         cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
         cmocka_unit_test(one_exit_does_not_excuse_the_next),
         cmocka_unit_test(random_disk_faults_are_replayed_exactly),
         cmocka_unit_test(a_random_power_loss_leaves_the_nodes_of_the_timeline_alone),
         cmocka_unit_test(a_node_is_restarted_after_a_disk_error_but_not_after_damage),
-        cmocka_unit_test(an_end_is_a_record_of_its_own),
-        cmocka_unit_test(an_end_leaves_later_faults_alone),
+        cmocka_unit_test(an_automatic_end_gets_its_own_record),
+        cmocka_unit_test(an_automatic_end_does_not_affect_later_faults),
         cmocka_unit_test(steps_of_one_instant_happen_together),
-        cmocka_unit_test(a_word_includes_a_node_that_restarts_at_the_same_instant),
+        cmocka_unit_test(a_selector_includes_a_node_that_restarts_at_the_same_instant),
         cmocka_unit_test(a_node_that_is_stopping_is_a_fault_after_other_faults_have_ended),
         cmocka_unit_test(a_late_step_keeps_the_length_of_its_fault),
-        cmocka_unit_test(a_waiting_step_holds_back_no_end),
-        cmocka_unit_test(an_end_stays_behind_a_step_that_redefines_its_word),
+        cmocka_unit_test(a_waiting_step_does_not_prolong_other_faults),
+        cmocka_unit_test(a_restart_does_not_overtake_a_step_that_redefines_its_selector),
         cmocka_unit_test(a_stall_is_recorded_with_its_time),
         cmocka_unit_test(a_slow_start_of_a_process_is_a_stall),
-        cmocka_unit_test(starved_nodes_are_one_stall),
+        cmocka_unit_test(simultaneously_starved_nodes_count_as_one_stall),
         cmocka_unit_test(steps_can_be_added_while_the_timeline_plays),
         cmocka_unit_test(a_fault_without_effect_is_unproved),
         cmocka_unit_test(a_step_that_cannot_be_played_ends_the_run),
-        cmocka_unit_test(a_wrong_length_is_refused),
+        cmocka_unit_test(an_invalid_fault_duration_is_refused),
     };
     return cmocka_run_group_tests_name("nemesis", tests, NULL, NULL);
 }

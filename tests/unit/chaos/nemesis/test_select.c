@@ -13,14 +13,14 @@ struct trial {
     const char *nodes;
     uint64_t seed, down, paused;
     struct experiment experiment;
-    struct selection selection; /* of the last step */
-    struct text said, yaml;     /* its description or the error, and the step with names */
+    struct selection selection;    /* the last step's selection */
+    struct text description, yaml; /* its description or the error, and the step with names */
 };
 
 static void end(struct trial *trial)
 {
     experiment_free(&trial->experiment);
-    text_free(&trial->said);
+    text_free(&trial->description);
     text_free(&trial->yaml);
 }
 
@@ -59,24 +59,24 @@ static const char *play(struct trial *trial, const char *steps)
         struct random_stream stream = select_stream(trial->seed, i);
         if (select_step(&trial->experiment.steps[i], &view, &memory, &stream, &trial->selection,
                         &error) < 0) {
-            text_append(&trial->said, "%s", error.message);
-            return text_get(&trial->said);
+            text_append(&trial->description, "%s", error.message);
+            return text_get(&trial->description);
         }
     }
-    selection_describe(last_step(trial), &trial->selection, view.nodes, &trial->said);
+    selection_describe(last_step(trial), &trial->selection, view.nodes, &trial->description);
     struct experiment_step *named =
         selection_name_step(last_step(trial), &trial->selection, view.nodes);
     step_format(named, &trial->yaml);
     experiment_free_step(named);
     free(named);
-    return text_get(&trial->said);
+    return text_get(&trial->description);
 }
 
-static void words_select_what_the_reference_says(void **state)
+static void selectors_choose_the_documented_nodes(void **state)
 {
     (void)state;
     static const struct {
-        const char *steps, *said;
+        const char *steps, *description;
         uint64_t down, paused;
     } cases[] = {
         {"kill: [n4, leader]", "n3,n4", 0, 0},
@@ -112,7 +112,7 @@ static void words_select_what_the_reference_says(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         trial.down = cases[i].down;
         trial.paused = cases[i].paused;
-        assert_string_equal(play(&trial, cases[i].steps), cases[i].said);
+        assert_string_equal(play(&trial, cases[i].steps), cases[i].description);
     }
     trial.nodes = "[a, followers, c]";
     assert_string_equal(play(&trial, "kill: followers"), "followers");
@@ -255,7 +255,7 @@ static void only_some_steps_wait_for_a_leader(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_select_what_the_reference_says),
+        cmocka_unit_test(selectors_choose_the_documented_nodes),
         cmocka_unit_test(seeded_choices_have_their_size_and_vary),
         cmocka_unit_test(a_fault_has_each_link_once),
         cmocka_unit_test(a_step_with_names_cuts_the_same_links_with_any_seed),

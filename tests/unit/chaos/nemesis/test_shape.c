@@ -101,13 +101,13 @@ static void check_reach(struct shape shape, const bool *cut, size_t links)
         assert_in_range(smallest, count / 2 + 1, count / 2 + 2);
 }
 
-static void nodes_reach_what_the_shape_promises(void **state)
+static void each_shape_has_the_expected_connectivity(void **state)
 {
     (void)state;
     for_each_shape(check_reach);
 }
 
-static void the_seed_decides_the_row(void **state)
+static void the_seed_determines_the_node_order(void **state)
 {
     uint64_t isolated = 0;
     (void)state;
@@ -159,8 +159,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_way_cuts_one_direction_of_each_link),
-        cmocka_unit_test(nodes_reach_what_the_shape_promises),
-        cmocka_unit_test(the_seed_decides_the_row),
+        cmocka_unit_test(each_shape_has_the_expected_connectivity),
+        cmocka_unit_test(the_seed_determines_the_node_order),
         cmocka_unit_test(shapes_become_text_and_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -97,7 +97,7 @@ static void only_lasting_disk_faults_get_an_end(void **state)
                               "{at: 3s, disk: {node: \"n2\", fault: write-error}, for: 3s}\n");
 }
 
-static void separate_ends_join_their_faults(void **state)
+static void ending_steps_are_merged_into_fault_durations(void **state)
 {
     (void)state;
     struct fixture fixture = create("- {at: 1s, isolate: leader, name: a}\n"
@@ -137,7 +137,7 @@ static bool needs_kill_and_pause(const struct experiment *experiment)
     return paused && experiment->workload.rate_per_s >= 50;
 }
 
-static void two_faults_remain_of_a_hundred(void **state)
+static void a_hundred_faults_shrink_to_the_two_that_matter(void **state)
 {
     (void)state;
     struct text timeline = {0};
@@ -245,8 +245,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_lasting_disk_faults_get_an_end),
-        cmocka_unit_test(separate_ends_join_their_faults),
-        cmocka_unit_test(two_faults_remain_of_a_hundred),
+        cmocka_unit_test(ending_steps_are_merged_into_fault_durations),
+        cmocka_unit_test(a_hundred_faults_shrink_to_the_two_that_matter),
         cmocka_unit_test(a_failure_may_need_no_fault),
         cmocka_unit_test(roles_replace_names),
         cmocka_unit_test(a_single_node_keeps_its_name),

@@ -99,7 +99,7 @@ static void every_lasting_fault_can_be_ended(void **state)
     }
 }
 
-static void every_step_reads_what_it_writes(void **state)
+static void every_step_round_trips_through_yaml(void **state)
 {
     (void)state;
     for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++) {
@@ -157,7 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_step_states_all_of_its_properties),
         cmocka_unit_test(every_lasting_fault_can_be_ended),
-        cmocka_unit_test(every_step_reads_what_it_writes),
+        cmocka_unit_test(every_step_round_trips_through_yaml),
         cmocka_unit_test(rest_is_accepted_exactly_where_it_can_be_resolved),
         cmocka_unit_test(every_random_kind_has_a_need_and_a_pattern),
     };
