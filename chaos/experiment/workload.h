@@ -32,9 +32,8 @@ enum experiment_client_side {
 /* The retry policy for requests that were refused or timed out. */
 struct experiment_retry {
     uint64_t first_ns; /* the first delay, or 0 to disable retries */
-    uint64_t
-        /* The delay doubles up to this limit. With 0, attempts begin `first_ns` apart. */
-        longest_ns;
+    /* The delay doubles up to this limit. With 0, attempts begin `first_ns` apart. */
+    uint64_t longest_ns;
     bool jitter; /* Each delay is shortened by a seeded random amount. */
 };
 

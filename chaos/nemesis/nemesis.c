@@ -315,9 +315,9 @@ static void check_starvation(struct nemesis *nemesis, size_t node)
 
 static int check_cluster(struct nemesis *nemesis, struct error *error)
 {
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     int code = nemesis->cluster->check ? nemesis->cluster->check(nemesis->context, error) : 0;
-    nemesis_note_stall(nemesis, asked_ns);
+    nemesis_note_stall(nemesis, requested_ns);
     return code;
 }
 

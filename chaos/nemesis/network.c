@@ -46,10 +46,10 @@ static int measure(struct nemesis *nemesis, struct nemesis_rule *rule, bool last
 {
     assert(rule->stage != RULE_STAGED);
     struct text evidence = {0};
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     rule->rule.is_ending = last;
     int effect = nemesis->cluster->measure(nemesis->context, &rule->rule, &evidence, error);
-    nemesis_note_stall(nemesis, asked_ns);
+    nemesis_note_stall(nemesis, requested_ns);
     bool is_stopping = nemesis->setup.stop && *nemesis->setup.stop;
     if (effect >= 0 && (last || (effect == CLUSTER_AVOIDED ? is_stopping : effect > 0)))
         nemesis_set_proof(nemesis, rule->record, effect ? NEMESIS_PROVED : NEMESIS_UNPROVED,
@@ -115,13 +115,13 @@ int nemesis_stage_end(struct nemesis *nemesis, bool partitions, const char *name
 
 /* Removed rules end when the change is requested, and added ones begin when it is confirmed. */
 static void note_change(struct nemesis *nemesis, const struct cluster_change *change,
-                        uint64_t asked_ns)
+                        uint64_t requested_ns)
 {
     size_t kept = 0;
     if (change->removed_count) {
         bool was_changing = nemesis->state.changing;
         nemesis->state.changing |= change->added_count > 0;
-        nemesis_state_changed(nemesis, asked_ns);
+        nemesis_state_changed(nemesis, requested_ns);
         nemesis->state.changing = was_changing;
     }
     for (size_t i = 0; i < nemesis->rule_count; i++) {
@@ -152,11 +152,11 @@ int nemesis_commit(struct nemesis *nemesis, struct error *error)
     }
     int code = 0;
     if (change.removed_count || change.added_count) {
-        uint64_t asked_ns = nemesis_now(nemesis);
+        uint64_t requested_ns = nemesis_now(nemesis);
         code = nemesis->cluster->change_network(nemesis->context, &change, error);
-        nemesis_note_stall(nemesis, asked_ns);
+        nemesis_note_stall(nemesis, requested_ns);
         if (code == 0)
-            note_change(nemesis, &change, asked_ns);
+            note_change(nemesis, &change, requested_ns);
     }
     free(rules);
     return code;

@@ -4,7 +4,7 @@ import {spawnSync} from 'node:child_process';
 import {join} from 'node:path';
 import {pathToFileURL} from 'node:url';
 import {drag, outward, sees} from 'tests/browser/hands';
-import {folder, open, type Page, program, source, test} from 'tests/browser/rig';
+import {directory, open, type Page, program, source, test} from 'tests/browser/rig';
 
 async function save(page: Page, name: string, height: number): Promise<void> {
   const width = page.viewportSize()?.width ?? 0;
@@ -24,7 +24,7 @@ test('split-brain.png', async () => {
 });
 
 test('report.png', async () => {
-  const out = join(folder, 'run');
+  const out = join(directory, 'run');
   const experiment = 'examples/split-brain/three.yaml';
   const words = ['sim', experiment, '--out', out, '--', '--bug', 'half-quorum'];
   assert.equal(spawnSync(program('sever'), words, {cwd: source}).status, 1);

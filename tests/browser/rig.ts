@@ -20,7 +20,7 @@ export interface View {
 /** The root of the sources. */
 export const source = resolve(process.env.SEVER_SOURCE_DIR ?? '.');
 /** For the tests' files: removed at the end, unless SEVER_KEEP is set. */
-export const folder = mkdtempSync(join(tmpdir(), 'sever-browser-'));
+export const directory = mkdtempSync(join(tmpdir(), 'sever-browser-'));
 
 const tests = new Map<string, () => Promise<void> | void>();
 const problems: string[] = [];
@@ -115,8 +115,8 @@ async function runAll(): Promise<void> {
   const failed: string[] = [];
   for (const [name, body] of chosen) if (!await passes(name, body)) failed.push(name);
   await browser?.close();
-  if (process.env.SEVER_KEEP) console.log(`kept: ${folder}`);
-  else rmSync(folder, {recursive: true});
+  if (process.env.SEVER_KEEP) console.log(`kept: ${directory}`);
+  else rmSync(directory, {recursive: true});
   console.log(`[  PASSED  ] ${chosen.length - failed.length} test(s).`);
   if (failed.length === 0) return;
   console.log(`[  FAILED  ] ${failed.length} test(s), listed below:\n${failed.join('\n')}`);

@@ -8,7 +8,7 @@ import {type AddressInfo, createServer} from 'node:net';
 import {join} from 'node:path';
 import {across, cable, card, choose, download, drag, outward, press, sees, seesCuts, server}
   from 'tests/browser/hands';
-import {expectFits, folder, open, program, source, test} from 'tests/browser/rig';
+import {expectFits, directory, open, program, source, test} from 'tests/browser/rig';
 
 const NODES = ['n1', 'n2', 'n3'];
 const TOKEN = 'a-token-for-this-test-alone';
@@ -150,7 +150,7 @@ testSeverd('URLs omit the token, and names are escaped', TOKEN, async (severd) =
 });
 
 test('in a wrapped cluster, a capture has the packet that a dragged-out node lost', async () => {
-  const out = join(folder, 'wrap');
+  const out = join(directory, 'wrap');
   const wrap = spawn(program('sever'),
     ['wrap', '--page', String(await freePort()), '--out', out, '--', 'sleep', '600']);
   await beside(wrap, async (url) => {
@@ -180,7 +180,7 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
 
 test('the page marks the leader, and both leaders of a split brain', async () => {
   const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/three.yaml'),
-    '--page', String(await freePort()), '--out', join(folder, 'leader'), '--',
+    '--page', String(await freePort()), '--out', join(directory, 'leader'), '--',
     '--bug', 'no-check-quorum', '--election-timeout', '1s']); // The first leader must stay.
   await beside(wrap, async (url) => {
     const page = await open(url, {reducedMotion: true});

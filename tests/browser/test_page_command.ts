@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import {execFileSync, spawnSync} from 'node:child_process';
 import {existsSync, readFileSync, realpathSync, rmSync, statSync} from 'node:fs';
 import {join} from 'node:path';
-import {folder, program, source, test} from 'tests/browser/rig';
+import {directory, program, source, test} from 'tests/browser/rig';
 
 const built = realpathSync(program('../share/sever/page.html'));
 
@@ -19,19 +19,19 @@ test('the page is small', () => {
 test('sever page prints the path and opens an available browser', () => {
   assert.equal(page([]).stdout, `${built}\n`);
   assert.equal(page([], {BROWSER: 'echo'}).stdout, `${built}\n${built}\n`);
-  assert.match(page([], {DISPLAY: ':0', PATH: folder}).stderr, /xdg-open: .*open this file/);
+  assert.match(page([], {DISPLAY: ':0', PATH: directory}).stderr, /xdg-open: .*open this file/);
 });
 
 test('--out writes a copy, or says why not', () => {
-  const copy = join(folder, 'copy.html');
+  const copy = join(directory, 'copy.html');
   assert.equal(page(['--out', copy], {BROWSER: 'echo'}).stdout, `${copy}\n`);
   assert.ok(readFileSync(copy).equals(readFileSync(built)));
-  assert.match(page(['--out', folder]).stderr, /cannot write the file: Is a directory/);
+  assert.match(page(['--out', directory]).stderr, /cannot write the file: Is a directory/);
   assert.equal(page(['--out']).status, 2);
 });
 
 test('the page is installed, and a missing page gives build instructions', () => {
-  const root = join(realpathSync(folder), 'root');
+  const root = join(realpathSync(directory), 'root');
   const [sever, installed] = [join(root, 'bin/sever'), join(root, 'share/sever/page.html')];
   execFileSync('.ci/install', ['install', program('..'), root], {cwd: source});
   assert.equal(page([], {}, sever).stdout, `${installed}\n`);

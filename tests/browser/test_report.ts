@@ -6,13 +6,14 @@ import {readFileSync, writeFileSync} from 'node:fs';
 import {join} from 'node:path';
 import {LEFT, WIDE} from 'chaos/web/report/view';
 import {
-  contrast, expectFits, folder, open, type Page, program, source, test,
+  contrast, expectFits, directory, open, type Page, program, source, test,
 } from 'tests/browser/rig';
 
 const run = spawnSync(program('sever'), ['sim', join(source, 'examples/split-brain/three.yaml'),
-  '--seed', '1', '--out', join(folder, 'split'), '--', '--bug', 'half-quorum'], {encoding: 'utf8'});
+  '--seed', '1', '--out', join(directory, 'split'), '--', '--bug', 'half-quorum'],
+  {encoding: 'utf8'});
 assert.equal(run.status, 1, run.stdout + run.stderr);
-const report = join(folder, 'split/report.html');
+const report = join(directory, 'split/report.html');
 
 /** The point at a share of the first chart's time axis. */
 async function point(page: Page, share: number): Promise<[number, number]> {
@@ -107,7 +108,7 @@ test('the report is readable on a phone in light and dark mode', async () => {
 });
 
 test('charts remain visible when scripts and styles are blocked', async () => {
-  const strict = join(folder, 'strict.html');
+  const strict = join(directory, 'strict.html');
   writeFileSync(strict, readFileSync(report, 'utf8').replace('<head>',
     '<head><meta http-equiv="Content-Security-Policy" content="default-src \'none\'">'));
   const page = await open(strict);

@@ -8,7 +8,7 @@ import {pathToFileURL} from 'node:url';
 import {LESSONS} from 'chaos/web/simulator/lessons';
 import {across, cable, card, choose, drag, outward, press, sees, seesCuts, server, swipe}
   from 'tests/browser/hands';
-import {contrast, expectFits, folder, open, type Page, program, test, type View}
+import {contrast, expectFits, directory, open, type Page, program, test, type View}
   from 'tests/browser/rig';
 
 async function openScene(hash: string, view: View = {}): Promise<Page> {
@@ -39,7 +39,7 @@ async function expectSameInTerminal(page: Page): Promise<(number | null)[]> {
   if (await page.isHidden('pre')) await page.click('#terminal summary');
   const statuses = [];
   for (const [i, commands] of (await page.locator('pre', {hasText: 'sever sim'}).all()).entries()) {
-    const cwd = mkdtempSync(join(folder, 'run-'));
+    const cwd = mkdtempSync(join(directory, 'run-'));
     const script = `sever() { shift; "$0" sim --out out "$@"; }\n${await commands.innerText()}`;
     statuses.push(spawnSync('sh', ['-c', script, program('sever')], {cwd}).status);
     const [file] = await Promise.all(

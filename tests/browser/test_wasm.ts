@@ -7,7 +7,7 @@ import {join} from 'node:path';
 import {Engine} from 'chaos/web/wasm/engine';
 import {terminal} from 'chaos/web/wasm/terminal';
 import type {Experiment, Step, Value} from 'chaos/web/wasm/types';
-import {folder, program, test} from 'tests/browser/rig';
+import {directory, program, test} from 'tests/browser/rig';
 
 const loading = Engine.load(readFileSync(program('../wasm/sim.wasm')),
   readFileSync(program('../wasm/examples.json'), 'utf8'));
@@ -24,7 +24,7 @@ interface Native {
 
 function playNatively(experiment: Experiment, args: string[]): {told: Native; cwd: string} {
   const {file, sim} = terminal(experiment, args);
-  const cwd = mkdtempSync(join(folder, 'run-'));
+  const cwd = mkdtempSync(join(directory, 'run-'));
   const script = `${file}\n${sim.replace('sever sim', 'exec "$0" sim --json --out out')}`;
   const done = spawnSync('sh', ['-c', script, program('sever')],
     {cwd, encoding: 'utf8', timeout: 120_000});

@@ -333,7 +333,7 @@ static bool uses_reactions(const struct generator *generator)
 static bool poll_roles(struct generator *generator)
 {
     struct nemesis *nemesis = generator->nemesis;
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     if (!nemesis->cluster->leads || !nemesis->setup.experiment->cluster.leader_line ||
         generator->now_ns < generator->next_poll_ns || !uses_reactions(generator))
         return false;
@@ -348,8 +348,8 @@ static bool poll_roles(struct generator *generator)
         node->leads = leads;
         node->term = term > node->term ? term : node->term;
     }
-    generator->next_poll_ns = generator->now_ns + 5 * (nemesis_now(nemesis) - asked_ns);
-    return nemesis_now(nemesis) > asked_ns;
+    generator->next_poll_ns = generator->now_ns + 5 * (nemesis_now(nemesis) - requested_ns);
+    return nemesis_now(nemesis) > requested_ns;
 }
 
 /* A node may shut down when it has no majority. Like an operator, the generator starts it again. */

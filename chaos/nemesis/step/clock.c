@@ -17,14 +17,14 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
 int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule,
                       struct error *error)
 {
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     int code = nemesis->cluster->set_clock(nemesis->context, node, rule, error);
     if (code < 0)
         return code;
     nemesis_note_clock(nemesis, node, rule);
     node_set_put(&nemesis->state.shifted, node, !clock_rule_is_true(rule));
     nemesis_state_changed(nemesis, node_set_has(nemesis->state.shifted, node) ? nemesis_now(nemesis)
-                                                                              : asked_ns);
+                                                                              : requested_ns);
     return 0;
 }
 

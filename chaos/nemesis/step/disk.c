@@ -50,7 +50,7 @@ int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t index,
 {
     assert(disk_fault_lasts(fault->kind));
     struct text unused = {0};
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     nemesis_settle_disk(nemesis, index);
     int code = nemesis->cluster->set_disk(nemesis->context, index, fault, &unused, error);
     text_free(&unused);
@@ -60,7 +60,7 @@ int nemesis_set_disk(struct nemesis *nemesis, size_t record, size_t index,
     nemesis->nodes[index].disk_record = record;
     if (fault->kind)
         nemesis->records[record].proof = NEMESIS_PENDING;
-    nemesis_state_changed(nemesis, fault->kind ? nemesis_now(nemesis) : asked_ns);
+    nemesis_state_changed(nemesis, fault->kind ? nemesis_now(nemesis) : requested_ns);
     return 0;
 }
 

@@ -10,10 +10,10 @@ _Static_assert(STEP_DOWN == 1 << CLUSTER_DOWN && STEP_RUNNING == 1 << CLUSTER_RU
                "enum step_states has one bit for each state of a node");
 
 /* Signalling or starting a process takes long only if the machine is overloaded. */
-static void note_slow_signal(struct nemesis *nemesis, uint64_t asked_ns)
+static void note_slow_signal(struct nemesis *nemesis, uint64_t requested_ns)
 {
     if (!nemesis->setup.cluster.signals_are_slow)
-        nemesis_note_stall(nemesis, asked_ns);
+        nemesis_note_stall(nemesis, requested_ns);
 }
 
 /* Until a slow signal is confirmed, its node counts for its side but may have stopped. */
@@ -62,10 +62,10 @@ int nemesis_send_signal(struct play *play, struct error *error)
     nemesis->state.changing = is_stopping_slowly(nemesis);
     if (nemesis->state.changing)
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
-    uint64_t asked_ns = nemesis_now(nemesis);
+    uint64_t requested_ns = nemesis_now(nemesis);
     int code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
                                         play->record->nodes, error);
-    note_slow_signal(nemesis, asked_ns);
+    note_slow_signal(nemesis, requested_ns);
     return code;
 }
 
@@ -107,11 +107,11 @@ int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error)
         struct cluster_outcome outcome = {0};
         if (!nemesis->nodes[i].unconfirmed || nemesis->nodes[i].process_record != record)
             continue;
-        uint64_t asked_ns = nemesis_now(nemesis);
+        uint64_t requested_ns = nemesis_now(nemesis);
         int code = nemesis->cluster->confirm(
             nemesis->context, signalled_step(&nemesis->records[record]), i, &outcome, error);
         if (step_starts_nodes(nemesis->records[record].step->action))
-            note_slow_signal(nemesis, asked_ns);
+            note_slow_signal(nemesis, requested_ns);
         if (code == 0)
             note_outcome(nemesis, i, &outcome);
         text_free(&outcome.evidence);

@@ -16,7 +16,7 @@ static const char program[] = "name: test\n"
                               "workload: {kind: register, clients: 6}\n"
                               "expect: [linearizable, new leader within 2s]\n";
 
-static const char requests[] =
+static const char with_requests[] =
     "name: test\n"
     "duration: 20s\n"
     "cluster:\n"
@@ -59,7 +59,7 @@ static void shell_and_http_requests_are_parsed(void **state)
     (void)state;
     struct experiment experiment;
     struct error error = {0};
-    assert_int_equal(parse(requests, &experiment, &error), 0);
+    assert_int_equal(parse(with_requests, &experiment, &error), 0);
     const struct experiment_cluster *cluster = &experiment.cluster;
     const struct experiment_request *requests = cluster->client.requests;
     assert_non_null(strstr(requests[EXPERIMENT_REQUEST_ADD].command, "({value})"));
@@ -185,7 +185,7 @@ static void client_errors_give_a_position_and_advice(void **state)
     for (size_t i = 0; i < sizeof(bad_programs) / sizeof(bad_programs[0]); i++)
         assert_refused(program, &bad_programs[i]);
     for (size_t i = 0; i < sizeof(bad_requests) / sizeof(bad_requests[0]); i++)
-        assert_refused(requests, &bad_requests[i]);
+        assert_refused(with_requests, &bad_requests[i]);
 }
 
 int main(void)
