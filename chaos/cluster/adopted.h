@@ -8,33 +8,33 @@
 
 struct adopted_node {
     struct runtime_container container;
-    bool ephemeral;         /* as runtime_state has it */
-    size_t devices;         /* the most that it has had since it was started */
+    bool ephemeral;         /* The runtime removes the container when it exits. */
+    size_t devices;         /* the largest number of network devices since its start */
     bool is_changing;       /* A step has begun on it, and is not complete. */
     enum runtime_verb verb; /* the last request of that step */
     pid_t started_pid;      /* This is set while severd has yet to adopt the restarted container. */
-    uint64_t deadline_ns;   /* for that adoption */
+    uint64_t deadline_ns;   /* the time limit for that adoption */
 };
 
 struct adopted {
-    int cleanup_process; /* negative: none */
+    int cleanup_process; /* the socket to the cleanup process, or a negative number */
     struct cleanup_result results[EXPERIMENT_NODES_MAX];
     json_t *status;    /* This is the last response to GET /v1/adopted. */
     json_int_t lapses; /* Counts the fail-open intervals that were already checked. */
     struct adopted_node nodes[EXPERIMENT_NODES_MAX];
 };
 
-/* adopted.c. Asks severd anew. */
+/* Fetches severd's current report about the adopted nodes. */
 int adopted_refresh(struct real_cluster *cluster, struct error *error);
 /* These return severd's report about a node (borrowed), a string in it ("" if absent) and its
  * PID. */
 json_t *adopted_reported(const struct real_cluster *cluster, size_t node);
 const char *adopted_text(const struct real_cluster *cluster, size_t node, const char *key);
 pid_t adopted_pid(const struct real_cluster *cluster, size_t node);
-/* -ECHILD, for a node that is down and runs. */
+/* Reports that a node is running although no step has restarted it. Returns -ECHILD. */
 int adopted_blame_restart(const struct real_cluster *cluster, size_t node, struct error *error);
 
-/* network_adopt.c. Adopts the experiment's targets, and makes them its nodes. */
+/* Adopts the experiment's targets, and makes them its nodes. */
 int adopted_take_nodes(struct real_cluster *cluster, struct error *error);
 /* Fails with -EREMOTE unless severd has reported the node as adopted. */
 int adopted_require(const struct real_cluster *cluster, size_t node, struct error *error);

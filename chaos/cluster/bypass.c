@@ -35,7 +35,7 @@ struct bypass {
     size_t node; /* The processes of this node are being examined. */
 };
 
-static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
+static int report_direct(struct bypass *bypass, size_t from, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,
                      "%s and %s are connected directly and bypass severd, so a partition would not "
@@ -44,7 +44,7 @@ static int accuse_direct(struct bypass *bypass, size_t from, size_t to)
                      cluster_node_name(bypass->cluster, to));
 }
 
-static int accuse_unbound(struct bypass *bypass, size_t to)
+static int report_unbound(struct bypass *bypass, size_t to)
 {
     return error_set(bypass->error, -EREMOTE,
                      "a process connected to %s from 127.0.0.1: each node must connect from its "
@@ -66,7 +66,7 @@ static bool has_external_clients(const struct real_cluster *cluster)
 }
 
 /* External clients do not bind to a client address, so the socket's owner decides for them. */
-static bool look_at_connection(void *context, const struct sock_diag_socket *connection)
+static bool check_connection(void *context, const struct sock_diag_socket *connection)
 {
     struct bypass *bypass = context;
     const struct real_cluster *cluster = bypass->cluster;
@@ -80,13 +80,13 @@ static bool look_at_connection(void *context, const struct sock_diag_socket *con
     case SUBNET_NO_BYPASS:
         break;
     case SUBNET_DIRECT:
-        bypass->code = accuse_direct(bypass, from, to);
+        bypass->code = report_direct(bypass, from, to);
         break;
     case SUBNET_UNKNOWN_SOURCE:
         if (has_external_clients(cluster))
             suspect(bypass, connection, to, true);
         else
-            bypass->code = accuse_unbound(bypass, to);
+            bypass->code = report_unbound(bypass, to);
         break;
     case SUBNET_ASK_OWNER:
         suspect(bypass, connection, to, false);
@@ -95,15 +95,15 @@ static bool look_at_connection(void *context, const struct sock_diag_socket *con
     return bypass->code == 0;
 }
 
-static bool look_at_socket(void *context, uint32_t inode)
+static bool check_socket(void *context, uint32_t inode)
 {
     struct bypass *bypass = context;
     for (size_t i = 0; bypass->code == 0 && i < bypass->suspect_count; i++) {
         const struct suspect *suspect = &bypass->suspects[i];
         if (suspect->inode != inode || suspect->to == bypass->node)
             continue;
-        bypass->code = suspect->unbound ? accuse_unbound(bypass, suspect->to)
-                                        : accuse_direct(bypass, bypass->node, suspect->to);
+        bypass->code = suspect->unbound ? report_unbound(bypass, suspect->to)
+                                        : report_direct(bypass, bypass->node, suspect->to);
     }
     return bypass->code == 0;
 }
@@ -117,7 +117,7 @@ static bool is_of_node(const struct cluster_node *node, pid_t reaper)
     return is;
 }
 
-static void ask_owners(struct bypass *bypass)
+static void check_owners(struct bypass *bypass)
 {
     const struct real_cluster *cluster = bypass->cluster;
     const pid_t self = getpid();
@@ -127,7 +127,7 @@ static void ask_owners(struct bypass *bypass)
         for (size_t node = 0; node < cluster->node_count; node++) {
             bypass->node = node;
             if (is_of_node(&cluster->nodes[node], tree.items[i].top))
-                proc_each_socket(tree.items[i].stat.pid, look_at_socket, bypass);
+                proc_each_socket(tree.items[i].stat.pid, check_socket, bypass);
         }
     }
     proc_tree_free(&tree);
@@ -136,12 +136,12 @@ static void ask_owners(struct bypass *bypass)
 int bypass_check(struct real_cluster *cluster, struct error *error)
 {
     struct bypass bypass = {.cluster = cluster, .error = error};
-    int code = sock_diag_list(1u << TCP_ESTABLISHED, look_at_connection, &bypass);
+    int code = sock_diag_list(1u << TCP_ESTABLISHED, check_connection, &bypass);
     if (code < 0)
         bypass.code = error_set(error, code, "can't list the connections of this machine: %s",
                                 strerror(-code));
     if (bypass.code == 0 && bypass.suspect_count > 0)
-        ask_owners(&bypass);
+        check_owners(&bypass);
     free(bypass.suspects);
     return bypass.code;
 }

@@ -27,9 +27,9 @@
 
 #define END_PATIENCE_NS (10 * NS_PER_S)
 #define END_PAUSE_NS (20 * NS_PER_MS)
-enum { ORDERS_FD = 3 };
+enum { REQUESTS_FD = 3 };
 
-struct order {
+struct request {
     size_t node;
     struct runtime_container container;
     enum runtime_verb verb;
@@ -39,7 +39,7 @@ struct reply {
     size_t node;
     struct runtime_state state;
     struct error error;
-    bool last; /* of all that was undone */
+    bool last; /* This reply reports the result of restoring the containers. */
 };
 
 static bool receive(int fd, void *message, size_t size)
@@ -56,29 +56,29 @@ static bool transmit(int fd, const void *message, size_t size)
 
 /* A runtime's success counts only once the container is in the requested state. Some respond to a
  * kill as soon as the signal is sent, and a start would then do nothing. */
-static int carry_out(const struct order *order, struct runtime_state *state, struct error *error)
+static int execute(const struct request *request, struct runtime_state *state, struct error *error)
 {
-    int code = runtime_do(&order->container, order->verb, state, error);
+    int code = runtime_do(&request->container, request->verb, state, error);
     uint64_t deadline_ns = monotonic_now_ns() + END_PATIENCE_NS;
-    while (code == 0 && order->verb == RUNTIME_KILL && state->pid) {
+    while (code == 0 && request->verb == RUNTIME_KILL && state->pid) {
         if (monotonic_now_ns() >= deadline_ns)
             return error_set(error, -EBUSY,
                              "%s was killed but is running: check whether something restarts it",
-                             order->container.name);
+                             request->container.name);
         monotonic_sleep_until(monotonic_now_ns() + END_PAUSE_NS);
-        code = runtime_do(&order->container, RUNTIME_INSPECT, state, error);
+        code = runtime_do(&request->container, RUNTIME_INSPECT, state, error);
     }
-    if (code < 0 || order->verb == RUNTIME_INSPECT)
+    if (code < 0 || request->verb == RUNTIME_INSPECT)
         return code;
-    if (order->verb == RUNTIME_START && !state->pid)
+    if (request->verb == RUNTIME_START && !state->pid)
         return error_set(error, -ECHILD,
                          "container %s exited immediately after it was started: see its logs",
-                         order->container.name);
-    if (state->paused != (order->verb == RUNTIME_PAUSE))
+                         request->container.name);
+    if (state->paused != (request->verb == RUNTIME_PAUSE))
         return error_set(
             error, -EBUSY,
             "the request had no effect: the container runtime reports that container %s %s",
-            order->container.name, runtime_describe(state));
+            request->container.name, runtime_describe(state));
     return 0;
 }
 
@@ -87,18 +87,18 @@ static void undo(const struct runtime_container *container, struct error *error)
     struct runtime_state state = {0};
     struct error cause = {0};
     int code = runtime_do(container, RUNTIME_INSPECT, &state, &cause);
-    struct order order = {.container = *container,
-                          .verb = state.paused ? RUNTIME_UNPAUSE : RUNTIME_START};
+    struct request request = {.container = *container,
+                              .verb = state.paused ? RUNTIME_UNPAUSE : RUNTIME_START};
     if (code == 0 && (state.paused || !state.pid))
-        code = carry_out(&order, &state, &cause);
+        code = execute(&request, &state, &cause);
     if (code < 0)
         error_set(error, code, "%s is still killed or paused, and you must restore it yourself: %s",
                   container->name, cause.message);
 }
 
 struct worker {
-    struct order order;
-    struct runtime_container owed; /* the container to restore, unless its ID is empty */
+    struct request request;
+    struct runtime_container to_restore; /* the container to restore, unless its ID is empty */
     pthread_t thread;
     bool has_thread;
 };
@@ -106,14 +106,14 @@ struct worker {
 static void *work(void *context)
 {
     struct worker *worker = context;
-    const struct order *order = &worker->order;
-    struct reply reply = {.node = order->node};
-    bool mends = order->verb == RUNTIME_UNPAUSE || order->verb == RUNTIME_START;
-    if (order->verb == RUNTIME_KILL || order->verb == RUNTIME_PAUSE)
-        worker->owed = order->container;
-    if (carry_out(order, &reply.state, &reply.error) == 0 && mends)
-        worker->owed.id[0] = '\0';
-    transmit(ORDERS_FD, &reply, sizeof(reply));
+    const struct request *request = &worker->request;
+    struct reply reply = {.node = request->node};
+    bool restores = request->verb == RUNTIME_UNPAUSE || request->verb == RUNTIME_START;
+    if (request->verb == RUNTIME_KILL || request->verb == RUNTIME_PAUSE)
+        worker->to_restore = request->container;
+    if (execute(request, &reply.state, &reply.error) == 0 && restores)
+        worker->to_restore.id[0] = '\0';
+    transmit(REQUESTS_FD, &reply, sizeof(reply));
     return NULL;
 }
 
@@ -126,11 +126,11 @@ static void await_worker(struct worker *worker)
 static void serve(void)
 {
     static struct worker workers[EXPERIMENT_NODES_MAX];
-    struct order order;
-    while (receive(ORDERS_FD, &order, sizeof(order))) {
-        struct worker *worker = &workers[order.node];
+    struct request request;
+    while (receive(REQUESTS_FD, &request, sizeof(request))) {
+        struct worker *worker = &workers[request.node];
         await_worker(worker);
-        worker->order = order;
+        worker->request = request;
         worker->has_thread = pthread_create(&worker->thread, NULL, work, worker) == 0;
         if (!worker->has_thread)
             work(worker);
@@ -138,15 +138,15 @@ static void serve(void)
     struct reply last = {.last = true};
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         await_worker(&workers[i]);
-        if (workers[i].owed.id[0])
-            undo(&workers[i].owed, &last.error);
+        if (workers[i].to_restore.id[0])
+            undo(&workers[i].to_restore, &last.error);
     }
-    if (!transmit(ORDERS_FD, &last, sizeof(last)) && last.error.code)
+    if (!transmit(REQUESTS_FD, &last, sizeof(last)) && last.error.code)
         dprintf(STDERR_FILENO, "sever: %s\n", plain_copy(last.error.message, PLAIN_LINE));
 }
 
 /* Runs the intermediate process, and then the cleanup process. */
-static void __attribute__((noreturn)) detach(int orders)
+static void __attribute__((noreturn)) detach(int requests)
 {
     sigset_t all;
     sigfillset(&all);
@@ -154,11 +154,12 @@ static void __attribute__((noreturn)) detach(int orders)
     setsid();
     if (fork() != 0)
         _exit(0);
-    prctl(PR_SET_NAME, "steward"); /* not hit by pkill sever */
+    /* The name does not contain "sever", so `pkill sever` spares this process. */
+    prctl(PR_SET_NAME, "steward");
     int null = open("/dev/null", O_RDWR);
     if (null >= 0 && dup2(null, STDIN_FILENO) >= 0 && dup2(null, STDOUT_FILENO) >= 0 &&
-        dup2(orders, ORDERS_FD) >= 0 && fcntl(ORDERS_FD, F_SETFD, FD_CLOEXEC) == 0 &&
-        kernel_close_from(ORDERS_FD + 1) == 0)
+        dup2(requests, REQUESTS_FD) >= 0 && fcntl(REQUESTS_FD, F_SETFD, FD_CLOEXEC) == 0 &&
+        kernel_close_from(REQUESTS_FD + 1) == 0)
         serve();
     _exit(0);
 }
@@ -200,8 +201,8 @@ static int outcome(const struct error *cause, struct error *error)
 void cleanup_process_send(int cleanup_process, size_t node,
                           const struct runtime_container *container, enum runtime_verb verb)
 {
-    struct order order = {.node = node, .container = *container, .verb = verb};
-    if (!transmit(cleanup_process, &order, sizeof(order)))
+    struct request request = {.node = node, .container = *container, .verb = verb};
+    if (!transmit(cleanup_process, &request, sizeof(request)))
         shutdown(cleanup_process, SHUT_RD);
 }
 

@@ -14,8 +14,8 @@ struct cleanup_result {
     struct error error;
 };
 
-/* Returns the descriptor that leads to it, or -errno. Call with one thread, before process_init and
- * before any namespace is entered. */
+/* Starts the cleanup process, and returns the socket to it or a negative errno. Call this while
+ * there is only one thread, before process_init, and before entering any namespace. */
 int cleanup_process_start(struct error *error);
 /* Sends a request, and does not wait for it. `node` identifies the container and is below
  * EXPERIMENT_NODES_MAX. Collect the result before you send another request for that node. */

@@ -39,7 +39,7 @@ static char *join(const char *a, const char *between, const char *b)
     return result;
 }
 
-/* ---- words ----------------------------------------------------------------------------------- */
+/* ---- commands and environments --------------------------------------------------------------- */
 
 char *cluster_find_client_program(const struct real_cluster *cluster, const char *name,
                                   const char *what, struct error *error)
@@ -73,9 +73,10 @@ static int expand_command(const struct real_cluster *cluster, const struct templ
 }
 
 /* Uses sever itself as the client program, with the operations in its environment. */
-static int add_answerer(const struct real_cluster *cluster, const struct experiment_client *client,
-                        const struct template_place *places, size_t node, char ***words,
-                        char ***environment, struct error *error)
+static int use_builtin_client(const struct real_cluster *cluster,
+                              const struct experiment_client *client,
+                              const struct template_place *places, size_t node, char ***words,
+                              char ***environment, struct error *error)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     char self[PATH_MAX];
@@ -88,12 +89,12 @@ static int add_answerer(const struct real_cluster *cluster, const struct experim
                                              &variables, error);
     if (code < 0)
         return code;
-    char *questions = answer_encode(
+    char *requests = answer_encode(
         client, variables, workload_type_of(cluster->experiment->workload.kind)->reads_lists);
     placeholders_add_word(words, memory_copy_text(self));
     placeholders_add_word(words, memory_copy_text(ANSWER_COMMAND));
-    placeholders_add_word(environment, join(ANSWER_ENVIRONMENT, "=", questions));
-    free(questions);
+    placeholders_add_word(environment, join(ANSWER_ENVIRONMENT, "=", requests));
+    free(requests);
     return 0;
 }
 
@@ -120,7 +121,7 @@ static int check_visible(const struct real_cluster *cluster, const struct experi
     return code;
 }
 
-/* places: where this node is, for who runs there. */
+/* `places` has the addresses of the nodes as this program must use them. */
 static int prepare_place(const struct real_cluster *cluster, const struct experiment_client *client,
                          const struct template_place *places, size_t node, const char *log_path,
                          struct programs_place *place, struct error *error)
@@ -133,7 +134,7 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
     if (code == 0)
         code = client->command.count
                    ? expand_command(cluster, places, node, &words, error)
-                   : add_answerer(cluster, client, places, node, &words, &environment, error);
+                   : use_builtin_client(cluster, client, places, node, &words, &environment, error);
     if (code == 0)
         code = check_visible(cluster, client, words, error);
     cluster_add_client_environment(&environment);
@@ -147,7 +148,7 @@ static int prepare_place(const struct real_cluster *cluster, const struct experi
     return code;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the programs of all nodes --------------------------------------------------------------- */
 
 static int prepare_node(struct real_cluster *cluster, const struct experiment_client *client,
                         size_t i, struct programs_node *node, struct error *error)

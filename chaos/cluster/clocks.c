@@ -16,7 +16,7 @@ struct survey {
     char page[PATH_MAX];
     uint64_t deadline_ns;
     struct text fine, missed;
-    bool lacks_vdso; /* one of the missed is static or Go */
+    bool lacks_vdso; /* A process that is not shifted is static or written in Go. */
 };
 
 static bool is_excepted(const struct survey *survey, const struct clock_process *process)
@@ -27,7 +27,8 @@ static bool is_excepted(const struct survey *survey, const struct clock_process 
     return false;
 }
 
-/* One that is in the middle of an exec has its clock a moment later. False: it has ended. */
+/* Retries for a while, because a process in the middle of an exec gets its clock a moment later.
+ * Returns false if the process has exited. */
 static bool inspect(const struct survey *survey, pid_t pid, struct clock_process *process)
 {
     while (clock_process_inspect(pid, process)) {
@@ -64,7 +65,7 @@ static void note(struct survey *survey, pid_t pid)
         text_append(text, "is shifted by %s (timed waits by %s)", process.readings, process.waits);
 }
 
-/* orphans: also those that the node's first process has adopted. This frees the tree. */
+/* Inspects the processes and frees the tree. `orphans` includes the children of the node init. */
 static void note_tree(struct survey *survey, struct proc_tree *tree, bool orphans)
 {
     for (size_t i = 0; i < tree->count; i++)

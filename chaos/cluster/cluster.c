@@ -24,7 +24,7 @@
 
 extern char **environ;
 
-#define LEFT_PATIENCE_NS (2 * NS_PER_S) /* Limits the wait for what reapers have left. */
+#define ORPHAN_TIMEOUT_NS (2 * NS_PER_S) /* This limits the wait for orphaned processes. */
 
 enum { SOCKET_PATH_MAX = 107, SEVERD_START_S = 20, SEVERD_END_S = 2, START_PAUSE_MS = 10 };
 
@@ -145,7 +145,7 @@ static void end_severd(struct real_cluster *cluster)
     process_end(&cluster->severd, SEVERD_END_S * NS_PER_S);
 }
 
-/* ---- the whole ------------------------------------------------------------------------------- */
+/* ---- the cluster ----------------------------------------------------------------------------- */
 
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
                    struct error *error)
@@ -209,7 +209,7 @@ void cluster_destroy(struct real_cluster *cluster)
     cluster_free_nodes(cluster);
     wire_client_destroy(cluster->client);
     end_severd(cluster);
-    proc_kill_children(LEFT_PATIENCE_NS);
+    proc_kill_children(ORPHAN_TIMEOUT_NS);
     cluster->network->give_back(cluster);
     json_decref(cluster->status);
     free(cluster->places);

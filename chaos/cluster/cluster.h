@@ -1,7 +1,6 @@
-/* A run's cluster consists of severd, its ruleset and the nodes. The nodes are processes on private
- * loopback addresses (subnet.h) or in a lab (network.h), or they already run and severd adopts
- * them. Only the thread that created the cluster may call these functions, except for
- * cluster_node_state, cluster_query_info and cluster_go_to_*. */
+/* A run's cluster consists of severd, its ruleset and the nodes. Sever either starts the nodes or
+ * adopts running ones (backend.h). Only the thread that created the cluster may call these
+ * functions, except for cluster_node_state, cluster_query_info and cluster_go_to_*. */
 #ifndef SEVER_CHAOS_CLUSTER_CLUSTER_H
 #define SEVER_CHAOS_CLUSTER_CLUSTER_H
 
@@ -21,30 +20,31 @@
 
 struct experiment;
 
-/* Every two seconds of something that takes long: what, and for how long it has by now. */
+/* This is called every two seconds during a long wait, with its subject and its duration so far. */
 typedef void (*cluster_progress_fn)(void *context, const char *what, double seconds);
 
-/* Nodes have been adopted: the experiment is to be read again, in place, with them. */
+/* This is called once the adopted nodes are known. It must parse the experiment again with their
+ * names, into the same struct. */
 typedef int (*cluster_adoption_fn)(void *context, const struct experiment_adoption *adoption,
                                    struct error *error);
 
 struct cluster_setup {
-    const struct experiment *experiment; /* must outlive the cluster */
-    const char *directory;               /* absolute; exists; everything goes below it */
+    const struct experiment *experiment; /* It must outlive the cluster. */
+    const char *directory; /* the absolute path of the run's directory, which must exist */
     /* This descriptor of the directory must outlive the cluster. Sever opens its own files
      * through it, so that renaming a parent directory cannot redirect them. */
     int directory_fd;
-    const char *file_directory; /* the experiment's: `files` are found from there */
+    const char *file_directory; /* the experiment's directory, to which `files` are relative */
     uint64_t seed;
     char *const *extra_arguments; /* appended to every node's command */
     size_t extra_count;
-    int abort_fd; /* readable: waits end with -ECANCELED */
+    int abort_fd; /* Once this is readable, waits fail with -ECANCELED. */
     const char
-        *subnet; /* of network: lab, "10.77.0.0/24" or "10.77.0.0/24,fd77::/64"; NULL: these */
-    unsigned control_port;        /* of 127.0.0.1, for severd's API beside its socket; 0: none */
-    cluster_progress_fn progress; /* of making the lab and starting its nodes; NULL: nobody asks */
-    cluster_adoption_fn on_adoption; /* of network: adopt */
-    void *context;                   /* of both */
+        *subnet; /* a lab's subnets, such as "10.77.0.0/24,fd77::/64", or NULL for the default */
+    unsigned control_port;           /* an additional port on 127.0.0.1 for severd's API, or 0 */
+    cluster_progress_fn progress;    /* This may be NULL. */
+    cluster_adoption_fn on_adoption; /* This is required if the nodes are adopted. */
+    void *context;                   /* the argument of both callbacks */
     const char *namespace, *ruleset; /* On Kubernetes, these name the run's Ruleset resource. */
 };
 
@@ -55,8 +55,8 @@ struct real_cluster;
  * behind. */
 int cluster_create(const struct cluster_setup *setup, struct real_cluster **cluster,
                    struct error *error);
-/* Of adopted nodes, last before cluster_destroy, which else does it in silence: their cables are
- * whole, and what steps have killed or paused runs. */
+/* Restores the connectivity of adopted nodes, and runs those that steps have killed or paused. Call
+ * it just before cluster_destroy, which otherwise does the same but cannot report a failure. */
 int cluster_leave(struct real_cluster *cluster, struct error *error);
 /* Ends everything that was started, and waits until it is gone. */
 void cluster_destroy(struct real_cluster *cluster);
@@ -71,31 +71,32 @@ void cluster_ask_to_end(struct real_cluster *cluster);
  * or -ECHILD and the log tail if a node or severd exited. */
 int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
                        struct error *error);
-/* Asked now, directly. */
+/* Returns whether the node responds to a ping that bypasses severd. */
 bool cluster_node_answers(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
-/* What a node says of itself (driver.h), asked directly. 0 or negative errno. */
+/* Requests the node's status (driver.h), bypassing severd. Returns 0 or a negative errno. */
 int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
                        struct text *info);
 
 struct wire_client *cluster_client(struct real_cluster *cluster);
-/* What requests to the control port must carry. */
+/* Returns the token that requests to the control port must carry. */
 const char *cluster_token(const struct real_cluster *cluster);
-/* "127.20.7.0/24", "10.77.0.0/24, each in a network of its own" */
+/* Appends a description such as "127.20.7.0/24". */
 void cluster_describe_network(const struct real_cluster *cluster, struct text *out);
 size_t cluster_node_count(const struct real_cluster *cluster);
 const char *cluster_node_name(const struct real_cluster *cluster, size_t node);
-/* Any thread. */
 enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, size_t node);
-/* The workload's port of a node: as clients reach it, and the process itself. */
+/* Returns the address at which clients reach each node, with the workload's port. */
 const struct address *cluster_public_addresses(const struct real_cluster *cluster);
-uint16_t cluster_sentinel_port(const struct real_cluster *cluster); /* 0: none */
+/* Returns 0 if there is none. */
+uint16_t cluster_sentinel_port(const struct real_cluster *cluster);
 /* Returns the client programs of `system: client`, and otherwise NULL. */
 struct programs *cluster_programs(const struct real_cluster *cluster);
-/* What they last wrote to standard error, a line for each node where that is anything. */
+/* Appends the last line that the client programs of each node wrote to standard error. */
 void cluster_append_client_words(const struct real_cluster *cluster, struct text *out);
-/* Any thread. Another pointer once an adopted node was started again: its network is new. */
+/* Returns the address at which the node itself listens. Any thread may call this. The pointer
+ * changes when an adopted node restarts, because the node then has a new network namespace. */
 const struct address *cluster_private_address(const struct real_cluster *cluster, size_t node);
-/* Per client of the workload: where it dials from; NULL: any address, from where it is. */
+/* Returns the source address of each client, or NULL if clients need not bind to one. */
 const struct address *cluster_client_addresses(const struct real_cluster *cluster);
 /* From now on, sockets that the calling thread and its later threads open belong to this node,
  * which they reach directly, or to this client. Any thread may call these. They matter only in a
@@ -104,24 +105,26 @@ int cluster_go_to_node(const struct real_cluster *cluster, size_t node, struct e
 int cluster_go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error);
 /* Adds the node, and the clients that are cut with it, to a group of a partition. */
 void cluster_append_side(const struct real_cluster *cluster, size_t node, json_t *group);
-/* Where processes of the node bind and are reached; borrowed. */
+/* Returns the IP address to which the node's processes bind. The cluster owns the string. */
 const char *cluster_node_address(const struct real_cluster *cluster, size_t node);
 int64_t cluster_node_log_size(const struct real_cluster *cluster,
-                              size_t node); /* in bytes; -1 without a log */
-pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node); /* of its command */
-/* Wait status of its command, or of the further process whose end was the node's, once it is
- * CLUSTER_DOWN. */
+                              size_t node); /* Returns bytes, or -1 if there is no log. */
+/* the PID of its command */
+pid_t cluster_node_pid(const struct real_cluster *cluster, size_t node);
+/* Returns the wait status of a node that is CLUSTER_DOWN. It is that of the node's command, or of
+ * the sidecar process whose exit ended the node. */
 int cluster_node_status(const struct real_cluster *cluster, size_t node);
-/* Why a fault can do nothing on this kind of network; NULL when it can. */
+/* Returns why a fault can have no effect in this kind of cluster, or NULL. */
 const char *cluster_fault_useless(enum experiment_network network,
                                   const struct ruleset_fault *fault);
-/* Why severd can't do it on this machine; NULL when it can. */
+/* Returns why severd cannot inject a fault on this machine, or NULL. */
 const char *cluster_fault_unavailable(const struct real_cluster *cluster,
                                       const struct ruleset_fault *fault);
-/* -EOPNOTSUPP when a kill, pause, resume or restart can't be done to a node that it may mean. */
+/* Fails with -EOPNOTSUPP if the step may select a node that cannot be killed, paused, resumed or
+ * restarted as it requires. Also checks that the step's program exists. */
 int cluster_check_step(const struct real_cluster *cluster, const struct experiment_step *step,
                        struct error *error);
-/* What severd said about itself at start (GET /v1/status); borrowed. */
+/* Returns severd's response to GET /v1/status at its start. The cluster owns it. */
 json_t *cluster_severd_status(const struct real_cluster *cluster);
 
 /* These implement `signal` and `confirm` of chaos/nemesis/cluster.h. A signal reaches everything
@@ -135,10 +138,11 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
 /* Starts a node again, and first kills it if it runs. The node must not be an adopted one. It is
  * ready when cluster_node_answers says so. */
 int cluster_restart(struct real_cluster *cluster, size_t node, struct error *error);
-/* Whether a process of the node listens on the workload's port. If not, evidence says so. */
+/* Returns whether a process of the node listens on the workload's port. If none does, it appends
+ * that to `evidence`. */
 bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence);
-/* Whether each of its processes reads the node's clock, or is one of `except`. evidence: by which
- * means each does, or why not. */
+/* Returns whether each process of the node reads the node's clock or is listed in `except`. Appends
+ * to `evidence` how each one is shifted, or why it is not. */
 bool cluster_reads_clock(const struct real_cluster *cluster, size_t index,
                          const struct experiment_programs *except, struct text *evidence);
 /* This does the same without a cluster, for the descendants of `root` and this clock page. */
@@ -149,8 +153,8 @@ bool cluster_descendants_read_clock(pid_t root, const char *page,
 /* Returns a node that exited by itself since the last call, or -1. `what` (CLUSTER_EXIT_TEXT_MAX
  * bytes) gets how it exited and its log tail. cluster_node_status returns the status. */
 int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size);
-/* Kills all nodes that are not adopted, for the run is over. Those that had ended by themselves
- * until then are for cluster_poll_exit to find: nobody ends unseen. */
+/* Kills all nodes at the end of the run, unless they are adopted. cluster_poll_exit still reports
+ * those that had already exited by themselves. */
 void cluster_end_nodes(struct real_cluster *cluster);
 /* Works like cluster_poll_exit, but finds a process that crashed (by SIGSEGV, SIGABRT or the like)
  * while the node's command kept running, because it is one of several or was restarted. This needs
@@ -158,12 +162,12 @@ void cluster_end_nodes(struct real_cluster *cluster);
 int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size);
 /* Fails with -ECHILD if severd has ended, and with -EIO if the server of a disk has. */
 int cluster_check_severd(struct real_cluster *cluster, struct error *error);
-/* Looks for traffic that goes around severd: a node's process that reaches another node's private
- * address, from whatever address, or that dials a route from an address that is not its own.
- * -EREMOTE with who, to whom. It sees what is established now, over TCP. Nothing can in a lab. */
+/* Fails with -EREMOTE if an established TCP connection bypasses severd. On routes, that is one from
+ * a node to another node's private address, or to a route from an address that is not the node's
+ * own. A lab cannot be bypassed. */
 int cluster_check_bypass(struct real_cluster *cluster, struct error *error);
 /* Appends a line for each Unix socket or written file that several nodes have open at this moment,
- * unless `warnings` has that line already. */
+ * unless an earlier call has reported it. */
 void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings);
 /* Appends a line for each log that has exceeded its size limit. Sets intact_bytes[node] to the
  * length of the part that has kept its offsets, if that node's own log is one of them. */

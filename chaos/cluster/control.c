@@ -17,7 +17,7 @@
 #include "proxy/wire/codec.h"
 
 #define INFO_TIMEOUT_NS (300 * NS_PER_MS)
-#define SILENT_AFTER_NS (250 * NS_PER_MS) /* The observer asks up to 50 ms later than we do. */
+#define SILENT_AFTER_NS (250 * NS_PER_MS) /* The observer's query may start 50 ms later. */
 #define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
 #define HOLD_INTERVAL_NS (200 * NS_PER_MS)
 #define BYPASS_INTERVAL_NS NS_PER_S
@@ -46,13 +46,13 @@ static enum cluster_node_state state(void *context, size_t node)
     return cluster_node_state(cluster_of(context), node);
 }
 
-/* The observer asks every node all the time, so it knows which ones are not worth waiting for. A
- * node that has just been resumed or restarted gets a new chance. */
+/* The observer polls every node, so it knows which ones are not responding. The time before a
+ * node's last resume or restart does not count. */
 static bool is_silent(const struct cluster_node *node)
 {
-    uint64_t asked_ns = atomic_load(&node->unanswered_ns), since_ns = atomic_load(&node->since_ns);
-    return asked_ns &&
-           monotonic_now_ns() >= (asked_ns > since_ns ? asked_ns : since_ns) + SILENT_AFTER_NS;
+    uint64_t sent_ns = atomic_load(&node->unanswered_ns), since_ns = atomic_load(&node->since_ns);
+    return sent_ns &&
+           monotonic_now_ns() >= (sent_ns > since_ns ? sent_ns : since_ns) + SILENT_AFTER_NS;
 }
 
 static bool leads(void *context, size_t node, uint64_t *term)
@@ -66,7 +66,8 @@ static bool leads(void *context, size_t node, uint64_t *term)
     return result;
 }
 
-/* The nemesis can wait only briefly. The observer is more patient, so it notices a slow node. */
+/* The nemesis can wait only briefly. The observer has a longer timeout, so it also sees the
+ * response of a slow node. */
 static bool responds(void *context, size_t node)
 {
     const struct cluster_node *subject = &cluster_of(context)->nodes[node];

@@ -11,8 +11,8 @@
 struct cluster_control {
     struct real_cluster *cluster;
     struct nemesis_log logs[EXPERIMENT_NODES_MAX]; /* They outlive the cluster, for the report. */
-    size_t partition_count, fault_count;           /* of the active rules */
-    bool was_faulty;                               /* at some time since cluster_check_hold */
+    size_t partition_count, fault_count;           /* the numbers of active rules */
+    bool was_faulty; /* A rule was active at some time since cluster_check_hold. */
     uint64_t next_hold_ns, next_bypass_ns;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
 };

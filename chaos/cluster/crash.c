@@ -15,15 +15,15 @@
 #include "chaos/cluster/internal.h"
 #include "proxy/base/kernel.h"
 
-#define LOOK_INTERVAL_NS NS_PER_S
+#define SCAN_INTERVAL_NS NS_PER_S
 
-/* linux/pidfd.h of 6.15; older headers lack it. */
+/* This is from linux/pidfd.h of Linux 6.15. Older headers lack it. */
 struct pidfd_response {
     __u64 mask, cgroup;
     __u32 pid, group, parent, users[8];
     __s32 exit_code;
 };
-#define PIDFD_ASK _IOWR(0xFF, 11, struct pidfd_response)
+#define PIDFD_QUERY _IOWR(0xFF, 11, struct pidfd_response)
 #define PIDFD_EXIT (1u << 3)
 
 bool crash_is_one(int status)
@@ -50,7 +50,7 @@ void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, c
     for (size_t i = 0; i < tree->count; i++) {
         struct crash_process *known = find(watch, tree->items[i].stat.pid);
         if (known)
-            known->stat = tree->items[i].stat; /* an exec changes the name */
+            known->stat = tree->items[i].stat; /* An exec changes the name. */
         if (known || watch->count == CRASH_WATCHED_MAX)
             continue;
         int fd = kernel_open_process(tree->items[i].stat.pid);
@@ -66,9 +66,9 @@ void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, c
 static bool read_status(int fd, int *status)
 {
     struct pidfd_response answer = {.mask = PIDFD_EXIT};
-    int code = ioctl(fd, PIDFD_ASK, &answer);
+    int code = ioctl(fd, PIDFD_QUERY, &answer);
     if (code < 0)
-        code = ioctl(fd, PIDFD_ASK, &answer);
+        code = ioctl(fd, PIDFD_QUERY, &answer);
     *status = code < 0 ? 0 : answer.exit_code;
     return code < 0 || (answer.mask & PIDFD_EXIT); /* The kernel may be too old. */
 }
@@ -98,9 +98,9 @@ void crash_watch_free(struct crash_watch *watch)
         close(watch->items[--watch->count].fd);
 }
 
-/* ---- of a lab -------------------------------------------------------------------------------- */
+/* ---- the nodes' processes -------------------------------------------------------------------- */
 
-static void look_through(struct real_cluster *cluster)
+static void scan_nodes(struct real_cluster *cluster)
 {
     size_t roots_max = 0, count = 0;
     for (size_t i = 0; i < cluster->node_count; i++)
@@ -138,7 +138,7 @@ static bool is_command(const struct cluster_node *node, pid_t pid)
     return is;
 }
 
-/* Then what becomes of the rest of it is our doing. */
+/* After Sever has killed a node, a crash of its remaining processes is not the node's fault. */
 static bool was_killed(const struct real_cluster *cluster, size_t node)
 {
     int status = cluster->nodes[node].status;
@@ -165,8 +165,8 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
         return (int)found.owner;
     }
     if (now_ns >= cluster->crashes.next_look_ns) {
-        cluster->crashes.next_look_ns = now_ns + LOOK_INTERVAL_NS;
-        look_through(cluster);
+        cluster->crashes.next_look_ns = now_ns + SCAN_INTERVAL_NS;
+        scan_nodes(cluster);
     }
     return -1;
 }

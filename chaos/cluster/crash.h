@@ -9,7 +9,7 @@
 
 #include "chaos/cluster/process/proc.h"
 
-enum { CRASH_WATCHED_MAX = 256 }; /* processes; more are not looked after */
+enum { CRASH_WATCHED_MAX = 256 }; /* Further processes are not watched. */
 
 struct crash_process {
     struct proc_stat stat;
@@ -26,10 +26,10 @@ struct crash_watch {
 /* Returns whether a wait status shows a crash, which is a signal caused by the program's own
  * fault. */
 bool crash_is_one(int status);
-/* Takes over who is there now: those of the tree, whose owners are owners[root]. */
+/* Starts to watch the processes of the tree. Each belongs to owners[the index of its root]. */
 void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree,
                       const size_t *owners);
-/* Finds one that has crashed since the last call. */
+/* Finds a process that has crashed since the last call. Returns false if there is none. */
 bool crash_watch_poll(struct crash_watch *watch, struct crash_process *found, int *status);
 void crash_watch_free(struct crash_watch *watch);
 

@@ -56,8 +56,8 @@ static int end_server(struct cluster_disk *disk, int patience_ms)
 
 /* Sends the request unless it is NULL, and waits for the response. A server that fails to give one
  * is ended, and cluster_check_disks reports that. */
-static bool ask(struct cluster_disk *disk, const struct disk_request *request,
-                struct disk_response *response)
+static bool call_server(struct cluster_disk *disk, const struct disk_request *request,
+                        struct disk_response *response)
 {
     struct pollfd wait = {.fd = disk->socket, .events = POLLIN};
     if (!disk->server)
@@ -90,7 +90,7 @@ int cluster_check_disks(struct real_cluster *cluster, struct error *error)
         struct text tail = {0};
         char status[64];
         if (disk->server && poll(&(struct pollfd){.fd = disk->socket}, 1, 0) == 1)
-            ask(disk, NULL, &(struct disk_response){0});
+            call_server(disk, NULL, &(struct disk_response){0});
         if (!disk->has_failed)
             continue;
         cluster_append_log_tail(cluster, text_get(&disk->log_path), &tail);
@@ -109,7 +109,8 @@ static int inject(struct real_cluster *cluster, size_t i, const struct disk_faul
     struct disk_request request = {.command = DISK_INJECT,
                                    .fault = *fault,
                                    .mark = damage_mark(cluster->nodes[i].disk.damage_count)};
-    if (!ask(&cluster->nodes[i].disk, &request, response) && cluster_check_disks(cluster, error))
+    if (!call_server(&cluster->nodes[i].disk, &request, response) &&
+        cluster_check_disks(cluster, error))
         return -EIO;
     if (response->code == 0 && cluster->nodes[i].disk.server)
         return 0;
@@ -169,8 +170,9 @@ static int start_server(struct real_cluster *cluster, struct cluster_node *node,
 static void mark_data(struct cluster_disk *disk, struct disk_interval during,
                       struct disk_response *response)
 {
-    ask(disk, &(struct disk_request){.command = DISK_MARK, .mark = DATA_MARK, .during = during},
-        response);
+    call_server(disk,
+                &(struct disk_request){.command = DISK_MARK, .mark = DATA_MARK, .during = during},
+                response);
 }
 
 int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *error)
@@ -206,7 +208,7 @@ int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *err
     kernel_close(&device);
     free(program);
     if (code == 0)
-        ask(&node->disk, NULL, &response);
+        call_server(&node->disk, NULL, &response);
     for (size_t k = 0; code == 0 && k < node->disk.data_time_count; k++)
         mark_data(&node->disk, node->disk.data_times[k], &response);
     return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
@@ -240,7 +242,7 @@ void cluster_free_disks(struct real_cluster *cluster)
 
 void cluster_hurry_disk(void *disk)
 {
-    ask(disk, &(struct disk_request){.command = DISK_HURRY}, &(struct disk_response){0});
+    call_server(disk, &(struct disk_request){.command = DISK_HURRY}, &(struct disk_response){0});
 }
 
 int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
@@ -267,7 +269,7 @@ int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_f
 uint64_t cluster_count_disk(struct real_cluster *cluster, size_t i)
 {
     struct disk_response response = {0};
-    ask(&cluster->nodes[i].disk, &(struct disk_request){.command = DISK_COUNT}, &response);
+    call_server(&cluster->nodes[i].disk, &(struct disk_request){.command = DISK_COUNT}, &response);
     return cluster->nodes[i].disk.affected_before + response.effect.counters.affected;
 }
 
@@ -347,7 +349,7 @@ static void note_power_off(struct real_cluster *cluster, struct cluster_disk *di
     bool unused = !disk->was_written, all_are_off = true;
     disk->is_off = disk->has_lost_power = true;
     disk->read_marks |=
-        disk->recent_marks; /* The next server can't tell, so these count as read. */
+        disk->recent_marks; /* The next server cannot track these, so they count as read. */
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (unused)
             cluster_count_disk(cluster, i);

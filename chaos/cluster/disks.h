@@ -14,8 +14,8 @@ void cluster_end_disk(struct real_cluster *cluster, size_t node);
 void cluster_free_disks(struct real_cluster *cluster);
 /* Fails with -EIO if a server has ended, because nothing that its node does can be trusted then. */
 int cluster_check_disks(struct real_cluster *cluster, struct error *error);
-/* Completes the delayed operations of a struct cluster_disk, which may keep a process from
- * obeying a signal. */
+/* Completes the delayed operations of a struct cluster_disk, which may keep a signal from taking
+ * effect. */
 void cluster_hurry_disk(void *disk);
 
 /* These implement `set_disk`, `count_disk` and `has_read_damage` of chaos/nemesis/cluster.h. */

@@ -54,8 +54,8 @@ static void add_value(char ***words, const char *key, const char *value)
     text_free(&word);
 }
 
-/* What says how to speak and where programs are, and so is the same for all. */
-static bool is_for_everybody(const char *word)
+/* The search path, terminal, time zone and locale are safe to pass on to any user. */
+static bool is_public(const char *word)
 {
     static const char *const names[] = {"PATH=", "TERM=", "TZ=", "LANG=", "LANGUAGE=", "LC_"};
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
@@ -80,7 +80,7 @@ static void add_login(const char *user, char ***words)
 void environment_inherit(const char *user, char ***words)
 {
     for (char **at = environ; *at; at++) {
-        if (!user || is_for_everybody(*at))
+        if (!user || is_public(*at))
             add(words, *at);
     }
     if (user)

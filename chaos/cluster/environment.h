@@ -4,12 +4,14 @@
 
 #include <stdbool.h>
 
-/* Whether one of the words ("KEY=value", NULL-terminated; may be NULL) sets the variable. */
+/* Returns whether `words` sets the variable. It is NULL or a NULL-terminated list of
+ * "KEY=value". */
 bool environment_has(char **words, const char *variable);
-/* Sets the variable to value, then a colon and what the words, else this process, have there. */
+/* Prepends a value to a colon-separated variable. The previous value comes from `words`, or else
+ * from this process's environment. */
 void environment_put_first(const char *variable, const char *value, char ***words);
-/* Adds this process's own, but for what the words set already. user: whose they are to be (NULL:
- * ours); then only what a login would give that user, for the rest may be secret. */
+/* Adds the variables of this process that `words` does not set. If `user` is not NULL, it adds only
+ * those that a login would give that user, because the others may be secret. */
 void environment_inherit(const char *user, char ***words);
 
 #endif

@@ -17,9 +17,9 @@
 
 struct experiment;
 
-#define CONTROL_TIMEOUT_NS (15 * NS_PER_S) /* also on a busy machine */
+#define CONTROL_TIMEOUT_NS (15 * NS_PER_S) /* This is enough even on a busy machine. */
 
-struct cluster_also { /* a further process of a node */
+struct cluster_also { /* a process that runs beside a node's command */
     struct process process;
     char **arguments;
     char *log_path;
@@ -38,7 +38,7 @@ struct cluster_site {
 /* A thread that tests whether a paused node is silent. That takes 100 ms, in which the timeline
  * must go on. */
 struct cluster_silence_test {
-    struct real_cluster *cluster; /* NULL: there is no thread */
+    struct real_cluster *cluster; /* This is NULL while there is no thread. */
     size_t node;
     pthread_t thread;
     uint64_t paused_ns;
@@ -79,47 +79,48 @@ struct cluster_node {
     struct process process;
     struct cluster_also *also;
     size_t also_count;
-    char **init; /* NULL: none */
+    char **init; /* the init command, or NULL */
     char *init_log;
-    char **arguments; /* expanded, [0] absolute */
+    char **arguments; /* the expanded command, with the program's absolute path */
     char **environment;
     struct process_clock clock;
     char *directory;
     char *log_path;
-    _Atomic int state; /* enum cluster_node_state; observers read it */
-    int status;        /* wait status of what ended first, once it is CLUSTER_DOWN */
+    _Atomic int state; /* an enum cluster_node_state, which other threads read */
+    int status;        /* the wait status of the first process that exited */
     struct address private_address;
-    uint32_t *listeners; /* their inodes, at the last cluster_has_closed_port */
+    /* the inodes of its listening sockets at the last cluster_has_closed_port */
+    uint32_t *listeners;
     size_t listener_count;
     struct cluster_site *_Atomic site; /* NULL: it is not adopted */
-    pid_t home;                        /* in a lab: its first process; else 0 */
-    _Atomic uint64_t since_ns;         /* when something was last done to it */
+    pid_t home;                        /* the PID of the node init in a lab, and otherwise 0 */
+    _Atomic uint64_t since_ns;         /* when its state last changed */
     _Atomic uint64_t unanswered_ns;    /* since when the observer has awaited its status, or 0 */
     _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
-    char evidence[CLUSTER_EXIT_TEXT_MAX]; /* of the last signal */
+    char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
     uint64_t earliest_ns;                 /* See struct cluster_outcome. */
 };
 
 struct real_cluster {
     const struct experiment *experiment;
     char *directory;
-    int directory_fd; /* the same, open */
+    int directory_fd; /* a descriptor of that directory */
     uint64_t seed;
     char *const *extra_arguments;
     size_t extra_count;
     int abort_fd;
     char *file_directory;
-    uid_t user; /* of the nodes' processes; 0: as we are */
+    uid_t user; /* the user of the nodes' processes, or 0 for our own */
     gid_t group;
     const struct network *network;
     struct subnet subnet;      /* of routes; the lock is -1 without */
     const char *wanted_subnet; /* of a lab; "": the default */
     char cluster_subnet[WIRE_LAB_ADDRESS_MAX];
     char token[WIRE_TOKEN_MAX];
-    cluster_progress_fn progress; /* NULL: none */
+    cluster_progress_fn progress; /* This may be NULL. */
     cluster_adoption_fn on_adoption;
-    void *context;           /* of both */
+    void *context;           /* the argument of both callbacks */
     struct adopted *adopted; /* NULL: the nodes are ours */
     struct pods *pods;       /* This is set as well if the adopted nodes are pods. */
     pid_t *client_homes;     /* of a lab's client nodes */
@@ -132,25 +133,25 @@ struct real_cluster {
     size_t node_count;
     uint64_t blackout_ns; /* when all nodes were last without power at once, or 0 */
     struct crash_watch crashes;
-    struct cluster_command *commands; /* those that `run` steps have started, the latest first */
-    struct resp_client *requests[CLUSTER_REQUESTS_MAX]; /* those of steps such as `add` */
-    struct template_place *places;                      /* per node */
-    struct address *public_addresses;                   /* per node */
-    struct cluster_clients *clients; /* those of system: client, and then those of each probe */
-    struct process load;             /* the workload's command */
-    struct programs *programs;       /* theirs */
-    struct address
-        *client_addresses; /* per client; NULL: they are where cluster_go_to_client goes */
-    char **shared_paths;   /* A warning has already named each of these. */
+    struct cluster_command *commands; /* the commands of `run` steps, latest first */
+    struct resp_client *requests[CLUSTER_REQUESTS_MAX]; /* the connections of steps such as `add` */
+    struct template_place *places;    /* the addresses of each node, for placeholders */
+    struct address *public_addresses; /* one for each node */
+    /* the client programs of `system: client`, then of each probe */
+    struct cluster_clients *clients;
+    struct process load;              /* the workload's command */
+    struct programs *programs;        /* the client programs of `system: client`, or NULL */
+    struct address *client_addresses; /* the source address of each client, or NULL */
+    char **shared_paths;              /* A warning has already named each of these. */
     size_t shared_count;
 };
 
-/* Sets its directory and log_path. */
+/* Creates the node's directories, and sets its `directory` and `log_path`. */
 int cluster_make_directories(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
 void cluster_end_silence_test(struct cluster_node *node);
 void cluster_free_nodes(struct real_cluster *cluster);
-/* Its command, and what runs beside that. */
+/* Starts the node's command and its sidecar processes. */
 int cluster_start_node(struct real_cluster *cluster, size_t node, struct error *error);
 /* Writes a path below the cluster's directory, by way of its open descriptor, into `buffer`
  * (PATH_MAX bytes), and returns it. */
@@ -158,13 +159,13 @@ const char *cluster_own_path(const struct real_cluster *cluster, const char *pat
 /* Appends the last line of a log that is not empty, if there is one, to a message. */
 void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
                              struct text *message);
-/* Before all are ready: -ECHILD when a node or severd is gone. */
+/* Fails with -ECHILD if a node or severd has exited. This is used until all nodes are ready. */
 int cluster_check_alive(struct real_cluster *cluster, struct error *error);
-/* Whether all ports of a node take connections, asked there. */
+/* These connect to the node's ports directly, and return whether all or any of them are open. */
 bool cluster_ports_are_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
-/* Whether the sockets that listened on the workload's port there at the last call are all closed,
- * also if others listen now. No connection is made. */
+/* Returns whether all sockets that listened on the workload's port at the last call are closed,
+ * even if new ones listen now. It makes no connection. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
 /* Works like cluster_node_answers. A node without a system serves once one of its ports is open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
@@ -172,13 +173,13 @@ bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t tim
 size_t cluster_count_named_clients(const struct real_cluster *cluster);
 /* Returns whether the workload's command reaches the nodes by routes of its own (load.c). */
 bool cluster_load_has_routes(const struct real_cluster *cluster);
-/* The port number that the workload uses. */
 uint16_t cluster_workload_port(const struct experiment *experiment);
 
-/* limits.c: -EMFILE when this machine can't have so many clients. */
+/* Raises the limit on open files for the workload's clients. Fails with -EMFILE if the hard limit
+ * is too low. */
 int cluster_make_room(const struct experiment *experiment, struct error *error);
 
-/* private.c: whether the experiment's directory must be made visible below a private one. */
+/* Returns whether the experiment's directory must be made visible below a private one. */
 bool cluster_shows_file_directory(const struct real_cluster *cluster);
 /* Refuses a file that `private` hides. A relative name is in the experiment's directory. */
 int cluster_check_visible(const struct real_cluster *cluster, const char *name,
@@ -187,9 +188,10 @@ int cluster_check_visible(const struct real_cluster *cluster, const char *name,
 int cluster_check_words_visible(const struct real_cluster *cluster, const char *text,
                                 struct error *error);
 
-/* clients.c: the programs of system: client. Nothing without one. */
+/* Configures the client programs of `system: client` and of the probes, if there are any. */
 int cluster_clients_prepare(struct real_cluster *cluster, struct error *error);
-/* The node has another place, in this network namespace. Nothing before they are prepared. */
+/* Points the client programs to the node's new address and network namespace. This does nothing
+ * before cluster_clients_prepare. */
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error);
 /* Finds a program beside the experiment's file or in PATH. `what` is the place of an error. */
@@ -199,8 +201,7 @@ char *cluster_find_client_program(const struct real_cluster *cluster, const char
 void cluster_add_client_environment(char ***environment);
 void cluster_clients_free(struct real_cluster *cluster);
 
-/* launch.c: what is written and run before a node's processes start, and what runs beside its
- * command. All of it is worked out by cluster_launch_prepare, which starts nothing. */
+/* Looks up `cluster.user`, which applies only if sever runs as root. */
 int cluster_launch_find_user(struct real_cluster *cluster, struct error *error);
 /* Works like process_find_program, but follows the experiment's `paths`. */
 char *cluster_find_program(const struct real_cluster *cluster, const char *name,
@@ -211,24 +212,25 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,
                                    struct error *error);
-/* visits: when it ends, what runs in the node goes on, also what has lost its parent. */
+/* Starts a process with the node's directory, environment and namespaces. If `visits` is set, its
+ * exit does not kill the orphaned processes in the node. */
 int cluster_launch_beside(const struct real_cluster *cluster, struct cluster_node *node,
                           char *const *arguments, const char *log_path, bool visits,
                           struct process *process, struct error *error);
 int cluster_launch_also(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_launch_kill_also(struct cluster_node *node);
-/* The first of them that has ended; NULL when all run. */
+/* Returns the first sidecar process that has exited, or NULL. */
 struct cluster_also *cluster_launch_poll_also(struct cluster_node *node);
 
 /* ---- waits ----------------------------------------------------------------------------------- */
 
 struct cluster_wait {
     const char *what;
-    uint64_t began_ns, reported_ns; /* 0: at the first look */
+    uint64_t began_ns, reported_ns; /* These are 0 until the first report. */
 };
 /* Call this repeatedly. Every two seconds it reports how long the wait has lasted. */
 void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait *wait);
-/* A request to severd that is such a wait, and can be interrupted. */
+/* Sends severd a request that may take long. It reports progress, and can be interrupted. */
 int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error);
 

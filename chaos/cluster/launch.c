@@ -103,7 +103,7 @@ static int make_file(struct real_cluster *cluster, size_t i, const char *name, s
 
 /* ---- preparing ------------------------------------------------------------------------------- */
 
-/* The words of a program, found; *log: where it writes, beside the node's log. */
+/* Expands a command and finds its program. Sets *log to a path beside the node's log. */
 int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,

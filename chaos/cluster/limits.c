@@ -7,22 +7,22 @@
 #include "chaos/experiment/experiment.h"
 
 enum {
-    OWN = 256,           /* without clients */
-    CLIENT = 4,          /* of one that is a program; a connection is one */
-    SEVERD_KEEPS = 1024, /* for others than clients; at most half (proxy/io/descriptors.h) */
+    BASE_DESCRIPTORS = 256, /* the descriptors that sever needs without clients */
+    CLIENT_DESCRIPTORS = 4, /* A client program needs this many, and a built-in client needs one. */
+    SEVERD_RESERVE = 1024,  /* severd reserves these, or at most half (proxy/io/descriptors.h). */
 };
 
 int cluster_make_room(const struct experiment *experiment, struct error *error)
 {
     struct rlimit limit;
     unsigned clients = experiment->workload.clients;
-    rlim_t wanted = OWN + (rlim_t)CLIENT * clients;
+    rlim_t wanted = BASE_DESCRIPTORS + (rlim_t)CLIENT_DESCRIPTORS * clients;
     for (size_t i = 0; i < experiment->probe_count; i++)
         wanted += experiment->cluster.node_count *
-                  (CLIENT + experiment->probes[i].workload.probes_in_flight);
+                  (CLIENT_DESCRIPTORS + experiment->probes[i].workload.probes_in_flight);
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
         return error_set(error, -errno, "can't read the limit on open files");
-    rlim_t kept = limit.rlim_max / 2 < SEVERD_KEEPS ? limit.rlim_max / 2 : SEVERD_KEEPS;
+    rlim_t kept = limit.rlim_max / 2 < SEVERD_RESERVE ? limit.rlim_max / 2 : SEVERD_RESERVE;
     rlim_t most =
         (limit.rlim_max - kept) / (experiment->cluster.network == EXPERIMENT_ROUTES ? 2 : 1);
     if (clients > most)

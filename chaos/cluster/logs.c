@@ -6,7 +6,7 @@
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/safe_path.h"
 
-/* name: relative to the run's directory. Returns whether the log has lost its middle. */
+/* Returns whether the middle of the log was dropped. `name` is relative to the run's directory. */
 static bool warn_if_long(const struct real_cluster *cluster, const char *name,
                          struct text *warnings)
 {

@@ -63,7 +63,7 @@ static const char *key_of(const struct real_cluster *cluster)
     return cluster->pods ? "cluster.kubernetes" : "cluster.adopt";
 }
 
-static int ask_to_adopt(struct real_cluster *cluster, struct error *error)
+static int request_adoption(struct real_cluster *cluster, struct error *error)
 {
     const struct experiment_words *targets = &cluster->experiment->cluster.targets;
     json_t *list = json_array(), *body = json_pack("{s:o}", "targets", list);
@@ -77,7 +77,7 @@ static int ask_to_adopt(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-/* The prefix is not by the seed: a run that is repeated must not find its own keys. */
+/* The key prefix does not depend on the seed, because a repeated run must not find its old keys. */
 static int name_nodes(struct real_cluster *cluster, struct error *error)
 {
     json_t *nodes = json_object_get(cluster->adopted->status, "nodes");
@@ -101,7 +101,7 @@ static int name_nodes(struct real_cluster *cluster, struct error *error)
 
 int adopted_take_nodes(struct real_cluster *cluster, struct error *error)
 {
-    int code = ask_to_adopt(cluster, error);
+    int code = request_adoption(cluster, error);
     return code < 0 ? code : name_nodes(cluster, error);
 }
 
@@ -135,7 +135,7 @@ static int go_to_client(const struct real_cluster *cluster, unsigned client, str
     return site_enter(cluster, client % cluster->node_count, error);
 }
 
-/* Not its addresses: a cluster may hand one from node to node. */
+/* Addresses are not compared, because a cluster may move one from node to node. */
 static int check_devices(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     size_t *most = &cluster->adopted->nodes[node].devices;

@@ -1,7 +1,7 @@
 /* Connects a run to the hosts of a Kubernetes cluster, and checks that their reports allow a pass.
  *
  * A change succeeds only when every host has reported it, and the run ends with a request for new
- * reports. So a host that has died, or that admits a lapse, is noticed before the verdict. */
+ * reports. A dead host or a fail-open interval is therefore noticed before the verdict. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -111,7 +111,8 @@ static int check_reports(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-/* A report can arrive after its fault has ended, so a lapse counts even if no fault is active. */
+/* A report can arrive after its fault has ended, so a fail-open interval counts even if no fault is
+ * active. */
 static int check_hold(struct real_cluster *cluster, bool faulty, struct error *error)
 {
     (void)faulty;
@@ -121,7 +122,8 @@ static int check_hold(struct real_cluster *cluster, bool faulty, struct error *e
     return code;
 }
 
-/* If the resource cannot be deleted, its lease ends the faults, and its owner takes it along. */
+/* If the resource cannot be deleted, the faults end with its lease, and Kubernetes deletes it with
+ * its owner. */
 static int leave(struct real_cluster *cluster, struct error *error)
 {
     int code = 0;

@@ -18,7 +18,7 @@
 #include "chaos/experiment/experiment.h"
 #include "proxy/wire/lab_entry.h"
 
-enum { CLIENT_NODES_MAX = 64 }; /* not below EXPERIMENT_NODES_MAX */
+enum { CLIENT_NODES_MAX = 64 }; /* This must be at least EXPERIMENT_NODES_MAX. */
 
 static int take_nothing(struct real_cluster *cluster, struct error *error)
 {
@@ -38,7 +38,8 @@ static void describe(const struct real_cluster *cluster, struct text *out)
 
 /* ---- building -------------------------------------------------------------------------------- */
 
-/* Client k is client node k modulo their number, and talks to member k modulo theirs. */
+/* Clients are assigned round-robin both to client nodes and to members. The limit is a multiple of
+ * the number of members, so the clients that share a node use the same member. */
 static size_t count_client_nodes(const struct real_cluster *cluster)
 {
     size_t clients = cluster->experiment->workload.clients;
@@ -53,7 +54,7 @@ static void format_client(size_t client, char name[RULESET_NAME_MAX])
     snprintf(name, RULESET_NAME_MAX, "client-%zu", client + 1);
 }
 
-/* "10.77.0.0/24", or with the one of IPv6, or "none", behind a comma. */
+/* The text is an IPv4 subnet, optionally followed by a comma and an IPv6 subnet or "none". */
 static void set_subnets(const char *text, struct wire_lab_wanted *wanted)
 {
     size_t length = strcspn(text, ",");
@@ -121,7 +122,8 @@ static const struct wire_lab_node *find(const struct wire_lab *made, const char 
     return NULL;
 }
 
-static int take_over(struct real_cluster *cluster, const struct wire_lab *made, struct error *error)
+static int record_nodes(struct real_cluster *cluster, const struct wire_lab *made,
+                        struct error *error)
 {
     snprintf(cluster->cluster_subnet, sizeof(cluster->cluster_subnet), "%s", made->subnet);
     for (size_t i = 0; i < cluster->node_count; i++) {
@@ -144,8 +146,8 @@ static int take_over(struct real_cluster *cluster, const struct wire_lab *made, 
     return lab_entry_join(cluster->nodes[0].home, error);
 }
 
-/* Some milliseconds for each node, on a machine that has time. */
-static int ask_for_lab(struct real_cluster *cluster, json_t **answer, struct error *error)
+/* This takes a few milliseconds for each node on an idle machine. */
+static int request_lab(struct real_cluster *cluster, json_t **answer, struct error *error)
 {
     json_t *body = encode_wanted(cluster, error);
     if (!body)
@@ -161,12 +163,12 @@ static int build(struct real_cluster *cluster, struct error *error)
     json_t *answer = NULL;
     cluster->client_node_count = count_client_nodes(cluster);
     cluster->client_homes = memory_allocate_zeroed(cluster->client_node_count + 1, sizeof(pid_t));
-    int code = ask_for_lab(cluster, &answer, error);
+    int code = request_lab(cluster, &answer, error);
     struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
     if (code == 0)
         code = wire_decode_lab(answer, made, error);
     if (code == 0)
-        code = take_over(cluster, made, error);
+        code = record_nodes(cluster, made, error);
     free(made);
     json_decref(answer);
     return code;

@@ -1,8 +1,8 @@
-/* Nodes whose processes Sever starts itself.
+/* Controls the nodes whose processes Sever starts itself.
  *
- * A node's command and environment are computed once, before anything of it runs, so that a restart
- * repeats the first start. Its clock page and the clock library come from severd. Without the
- * library a clock can't be shifted, and a step that tries it is refused (see clocks.c). */
+ * A node's command and environment are computed once, before its first start, so that a restart
+ * repeats that start. Its clock page and the clock library come from severd. Without the library a
+ * clock can't be shifted, and a step that tries it is refused (see clocks.c). */
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
@@ -39,7 +39,7 @@ static char *join(const char *head, const char *tail)
     return result;
 }
 
-/* Where the pages are: {"n1": "/path/n1.clock", ...}; a new reference. */
+/* Returns a new JSON object with the path of each node's clock page. */
 static json_t *read_clock_pages(struct real_cluster *cluster)
 {
     json_t *answer = NULL, *pages = json_object(), *clock;
@@ -83,7 +83,7 @@ static void add_clock(struct real_cluster *cluster, const char *page, struct clu
         return;
     if (!page || !library || access(library, R_OK) < 0)
         return;
-    /* Only a command that the library can't reach is worth no_new_privs. */
+    /* Forcing the tracer sets no_new_privs, so do it only if the library cannot be preloaded. */
     struct clock_program program = clock_program_inspect_path(node->arguments[0]);
     node->clock = (struct process_clock){memory_copy_text(page),
                                          wanted && (program.is_static || program.is_go)};
@@ -199,7 +199,7 @@ void cluster_ask_to_end(struct real_cluster *cluster)
     }
 }
 
-/* A client of the node, for the calling thread, which goes there. NULL: it can't. */
+/* Moves the calling thread into the node's network and opens a client. Returns NULL on failure. */
 static void *open_client(const struct real_cluster *cluster, size_t i)
 {
     struct driver_place place = {
@@ -240,7 +240,6 @@ int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t
 
 /* ---- faults on processes --------------------------------------------------------------------- */
 
-/* How it ended, and the end of its log. */
 static void describe_exit(const struct real_cluster *cluster, const struct process *process,
                           const char *name, const char *log_path, char *what, size_t size)
 {
@@ -257,7 +256,7 @@ static void describe_exit(const struct real_cluster *cluster, const struct proce
     text_free(&tail);
 }
 
-/* All of it. False when its command had ended before: then it is not we who ended it. */
+/* Kills all processes of the node. Returns false if its command had already exited. */
 static bool kill_all(struct cluster_node *node)
 {
     process_kill(&node->process);

@@ -9,9 +9,10 @@ typedef int nodes_step_fn(struct real_cluster *cluster, size_t node, enum experi
                           struct error *error);
 
 struct nodes {
-    /* All of them, once the network is built; starts nothing. */
+    /* Prepares all nodes after the network is built, but does not start them. */
     int (*prepare)(struct real_cluster *cluster, struct error *error);
-    /* Why a kill, pause, resume or restart can't be done to it, or NULL. NULL: all can. */
+    /* Returns why the node cannot be killed, paused, resumed or restarted, or NULL. This function
+     * is optional. */
     const char *(*unable)(const struct real_cluster *cluster, size_t node,
                           enum experiment_action action);
     /* Begins to kill, pause, resume or restart a node, and does not wait. The caller then sets the
@@ -20,7 +21,8 @@ struct nodes {
     /* Returns -EAGAIN until that is done, and then writes the node's evidence. A restarted node is
      * CLUSTER_RUNNING then. Both functions return -ECHILD if the node had ended by itself. */
     nodes_step_fn *complete;
-    /* Of one that is not CLUSTER_DOWN; sets its status. what: as cluster_poll_exit. */
+    /* Returns whether a node that is not CLUSTER_DOWN has exited. If so, it sets the node's status,
+     * and fills `what` as cluster_poll_exit does. */
     bool (*has_ended)(struct real_cluster *cluster, size_t node, char *what, size_t size);
 };
 

@@ -36,14 +36,14 @@ static int inspect(const struct real_cluster *cluster, size_t i, struct runtime_
     return collect(cluster, i, true, state, error);
 }
 
-/* False when the run is interrupted. */
+/* Returns false if the run is interrupted. */
 static bool pause_briefly(const struct real_cluster *cluster)
 {
     struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
     return poll(&abort, 1, PAUSE_MS) != 1;
 }
 
-/* ---- before ---------------------------------------------------------------------------------- */
+/* ---- preparing ------------------------------------------------------------------------------- */
 
 static int prepare_one(struct real_cluster *cluster, size_t i, struct error *error)
 {
@@ -70,7 +70,8 @@ static int prepare(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-/* Runtimes name it after the container's ID. If it is unreadable, the runtime decides. */
+/* Runtimes name a cgroup after the container's ID. If the list is unreadable, assume that it
+ * exists. */
 static bool has_cgroup(const struct real_cluster *cluster, size_t i)
 {
     char path[64];
@@ -97,7 +98,7 @@ static const char *unable(const struct real_cluster *cluster, size_t i,
     return NULL;
 }
 
-/* ---- ends ------------------------------------------------------------------------------------ */
+/* ---- exits ----------------------------------------------------------------------------------- */
 
 /* Returns -1 if the exit code is unknown. The runtime learns of the exit later than sever does. */
 static int find_exit_code(const struct real_cluster *cluster, size_t i, pid_t pid)

@@ -12,7 +12,7 @@
 #include "chaos/experiment/experiment.h"
 
 #define RESTART_PATIENCE_NS (330 * NS_PER_S) /* The kubelet's backoff grows to five minutes. */
-#define REPORT_DELAY_NS (2 * NS_PER_S) /* A program may have run this long when that is reported. */
+#define REPORT_DELAY_NS (2 * NS_PER_S)       /* A pod's start may be reported this late. */
 enum { POLL_MS = 50 };
 
 static bool has_process(const struct real_cluster *cluster, size_t i, const char *state)
@@ -90,7 +90,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
     return true;
 }
 
-/* This only notes the wish, so that all nodes of a step are changed by one request. */
+/* This only records the change, so that one request covers all nodes of a step. */
 static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
                  struct error *error)
 {

@@ -47,13 +47,13 @@ void observer_parse(const char *info, size_t length, struct observer_state *stat
     resp_info_field(info, length, "quorum", state->quorum, sizeof(state->quorum));
 }
 
-static void digest(struct watched *self, const struct text *info)
+static void process_status(struct watched *self, const struct text *info)
 {
     struct observer *observer = self->observer;
     struct observer_change change = {.node = self->node, .before = self->state};
     observer_parse(text_get(info), info->length, &change.now);
     if (cluster_programs(observer->cluster) && !change.now.role[0])
-        return; /* one that fails to say who leads has not said that nobody does */
+        return; /* The client failed to report a role, which does not mean that it has changed. */
     self->state = change.now;
     if (!change.now.role[0] || (strcmp(change.before.role, change.now.role) == 0 &&
                                 strcmp(change.before.term, change.now.term) == 0))
@@ -64,35 +64,34 @@ static void digest(struct watched *self, const struct text *info)
     pthread_mutex_unlock(&observer->lock);
 }
 
-static void look(struct watched *self, void *client)
+static void poll_status(struct watched *self, void *client)
 {
     struct observer *observer = self->observer;
     struct text info = {0};
     _Atomic uint64_t *unanswered_ns = &observer->cluster->nodes[self->node].unanswered_ns;
-    uint64_t asked_ns = monotonic_now_ns();
+    uint64_t sent_ns = monotonic_now_ns();
     int code = -ENOTCONN;
     if (!atomic_load(unanswered_ns))
-        atomic_store(unanswered_ns, asked_ns);
+        atomic_store(unanswered_ns, sent_ns);
     if (cluster_node_state(observer->cluster, self->node) != CLUSTER_DOWN)
-        code = observer->driver->read_status(client, asked_ns + SILENCE_NS, &info);
+        code = observer->driver->read_status(client, sent_ns + SILENCE_NS, &info);
     if (code != -ETIMEDOUT)
         atomic_store(unanswered_ns, 0);
     /* Other systems may give their status before they serve, as Redis does while it loads. */
     enum experiment_system system = observer->cluster->experiment->cluster.system;
     if (code == 0 &&
         (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV || system == EXPERIMENT_POSTGRES))
-        atomic_store(&observer->cluster->nodes[self->node].answered_ns, asked_ns);
+        atomic_store(&observer->cluster->nodes[self->node].answered_ns, sent_ns);
     if (code == 0 && observer->cluster->experiment->cluster.membership.is_described)
         cluster_note_membership(observer->cluster, self->node, &info);
     if (code == 0)
-        digest(self, &info);
-    else if (code !=
-             -ETIMEDOUT) /* it is another process when it comes back: what it said is over */
+        process_status(self, &info);
+    else if (code != -ETIMEDOUT) /* The node may come back as a new process, so forget its state. */
         self->state = (struct observer_state){0};
     text_free(&info);
 }
 
-/* False when the observer is to stop. */
+/* Returns false if the observer must stop. */
 static bool wait_until(const struct observer *observer, uint64_t due_ns)
 {
     struct pollfd stop = {.fd = observer->stop_fd, .events = POLLIN};
@@ -101,7 +100,8 @@ static bool wait_until(const struct observer *observer, uint64_t due_ns)
     return ppoll(&stop, 1, &timeout, NULL) != 1;
 }
 
-/* Until the node has moved; false: until the observer is to stop. */
+/* Polls the node at its current address. Returns true when that changes, and false when the
+ * observer must stop. */
 static bool watch_here(struct watched *self)
 {
     struct observer *observer = self->observer;
@@ -115,11 +115,11 @@ static bool watch_here(struct watched *self)
     };
     bool goes_on = true;
     if (cluster_go_to_node(observer->cluster, self->node, NULL) < 0)
-        return false; /* severd is gone, which others notice */
+        return false; /* severd has exited, which the main thread reports. */
     void *client = observer->driver->open(&place);
     while (goes_on && place.target == cluster_private_address(observer->cluster, self->node)) {
         uint64_t round_ns = monotonic_now_ns();
-        look(self, client);
+        poll_status(self, client);
         goes_on = wait_until(observer, round_ns + ROUND_NS);
     }
     observer->driver->close(client);

@@ -13,11 +13,11 @@
 struct pod {
     char uid[64];
     int64_t restarts;         /* This many restarts of its containers are accounted for. */
-    struct cluster_wait wait; /* for its start */
+    struct cluster_wait wait; /* the wait for the pod to start */
 };
 
 struct pod_list {
-    node_set wanted, sent; /* Each has one bit for each node. */
+    node_set wanted, sent;
 };
 
 struct pods {
@@ -27,8 +27,8 @@ struct pods {
     struct pod nodes[EXPERIMENT_NODES_MAX];
 };
 
-/* nodes_kubernetes.c. Returns whether the last report shows that the pod is being deleted, or that
- * another one has taken its name. */
+/* Returns whether the last report shows that the pod is being deleted, or that another one has
+ * taken its name. */
 bool pod_is_replaced(const struct real_cluster *cluster, size_t node);
 
 #endif

@@ -24,7 +24,7 @@ struct use {
     dev_t device;
     ino_t inode;
     size_t node;
-    bool writes; /* for a socket: the node is its server */
+    bool writes; /* For a socket, this means that the node is its server. */
     bool is_socket;
     int64_t modified_ns;
     char *path;
@@ -39,7 +39,7 @@ struct survey {
     size_t socket_count;
 };
 
-/* path: as the process sees it. */
+/* `path` is in the process's mount namespace. */
 static void add_use(struct survey *survey, const char *path, bool writes)
 {
     struct text inside = {0};
@@ -163,7 +163,7 @@ static int compare_uses(const void *left, const void *right)
     return compare_files(a, b) ?: COMPARE(a->node, b->node);
 }
 
-/* uses: all those of one file, sorted by node. Returns whether the file is shared. */
+/* `uses` lists all uses of one file, sorted by node. Returns whether the file is shared. */
 static bool warn_if_shared(struct real_cluster *cluster, const struct use *uses, size_t count,
                            struct text *warnings)
 {

@@ -30,12 +30,12 @@ static void join_owner(int network)
     }
     kernel_close(&at);
     if (below >= 0) {
-        setns(below, CLONE_NEWUSER); /* if not, the network refuses us again */
+        setns(below, CLONE_NEWUSER); /* If this fails, the caller's next setns reports it. */
         close(below);
     }
 }
 
-/* Goes there. Returns its descriptor. */
+/* Enters the node's network namespace. Returns its descriptor or a negative errno. */
 static int open_network(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     const char *path = adopted_text(cluster, node, "namespace");
@@ -68,8 +68,8 @@ static bool takes_connections(const struct real_cluster *cluster, const struct a
     return code == 0;
 }
 
-/* Best is where the server listens. After a restart it doesn't yet: then what is most like the
- * address of before. */
+/* Prefers an address on which the server listens. Just after a restart it does not listen yet, so
+ * the address that is most similar to the previous one wins. */
 static size_t rate_address(const struct real_cluster *cluster, size_t node, const char *host,
                            const struct address *address)
 {
@@ -83,7 +83,7 @@ static size_t rate_address(const struct real_cluster *cluster, size_t node, cons
     return 1 + same;
 }
 
-/* Its length is 0 when the node has none. */
+/* Returns an address of length 0 if the node has none. */
 static struct address choose_address(const struct real_cluster *cluster, size_t node)
 {
     struct address chosen = {0}, address;
@@ -151,8 +151,7 @@ int site_take(struct real_cluster *cluster, size_t node, struct error *error)
     address_format_host(&site.address, cluster->places[node].own);
     address_format_host(&site.address, cluster->places[node].seen);
     struct cluster_site *taken = memory_copy(&site, 1, sizeof(site));
-    int code =
-        cluster_clients_move(cluster, node, site.network, error); /* before clients hear of it */
+    int code = cluster_clients_move(cluster, node, site.network, error);
     cluster->nodes[node].site = taken;
     return code;
 }

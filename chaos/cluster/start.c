@@ -17,7 +17,7 @@
 #include "proxy/base/monotonic.h"
 
 #define PORTS_WAIT_NS (10 * NS_PER_S)
-#define ASK_TIMEOUT_NS (500 * NS_PER_MS)
+#define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
 static int await_end(struct real_cluster *cluster, struct process *process,
@@ -66,11 +66,11 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     return code;
 }
 
-/* Again when it fails: what it asks for may take until the nodes know each other. */
+/* Repeats the command until it succeeds, because it may need the nodes to have found each other. */
 static int run_once(struct real_cluster *cluster, char *const *arguments, const char *log,
                     uint64_t deadline_ns, struct error *error)
 {
-    char status[64] = "it is still running"; /* or how the last try ended that did */
+    char status[64] = "it is still running"; /* or the status of the last finished attempt */
     struct cluster_wait progress = {.what = "'once'"};
     for (;;) {
         struct process process = {0};
@@ -117,10 +117,10 @@ static int launch_once(struct real_cluster *cluster, uint64_t deadline_ns, struc
     return code;
 }
 
-static bool says(struct real_cluster *cluster, size_t node, const char *line)
+static bool status_has_line(struct real_cluster *cluster, size_t node, const char *line)
 {
     struct text info = {0};
-    bool result = cluster_query_info(cluster, node, ASK_TIMEOUT_NS, &info) == 0 &&
+    bool result = cluster_query_info(cluster, node, QUERY_TIMEOUT_NS, &info) == 0 &&
                   resp_info_has_line(text_get(&info), info.length, line);
     text_free(&info);
     return result;
@@ -147,8 +147,8 @@ static bool reports_ready(const struct real_cluster *cluster)
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
 {
-    return reports_ready(cluster) ? says(cluster, node, "ready:1")
-                                  : cluster_node_serves(cluster, node, ASK_TIMEOUT_NS);
+    return reports_ready(cluster) ? status_has_line(cluster, node, "ready:1")
+                                  : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
 
 /* A client without `ready`, `read` or `final` cannot tell whether the server has started. */
@@ -159,10 +159,10 @@ static bool is_client_blind(const struct real_cluster *cluster)
            !answers[EXPERIMENT_REQUEST_READ] && !answers[EXPERIMENT_REQUEST_FINAL];
 }
 
-static bool somebody_leads(struct real_cluster *cluster)
+static bool has_leader(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
-        if (says(cluster, i, cluster->experiment->cluster.leader_line))
+        if (status_has_line(cluster, i, cluster->experiment->cluster.leader_line))
             return true;
     }
     return false;
@@ -178,7 +178,7 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
                      cluster_node_name(cluster, (size_t)node), what);
 }
 
-/* 0, or -ECANCELED. */
+/* Returns 0, or -ECANCELED if the run is interrupted. */
 static int pause_between(const struct real_cluster *cluster, struct error *error)
 {
     struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
@@ -186,11 +186,11 @@ static int pause_between(const struct real_cluster *cluster, struct error *error
 }
 
 /* Reports what node `i` is still waiting for, if that is known, and its log tail. */
-static int blame_node(struct real_cluster *cluster, size_t i, struct error *error)
+static int report_not_ready(struct real_cluster *cluster, size_t i, struct error *error)
 {
     char waiting[ERROR_MESSAGE_MAX / 2] = "";
     struct text info = {0}, why = {0};
-    int code = cluster_query_info(cluster, i, ASK_TIMEOUT_NS, &info);
+    int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
     else if (lacks_system(cluster))
@@ -232,11 +232,11 @@ static bool starts_by_port(const struct real_cluster *cluster)
 
 static bool has_started(struct real_cluster *cluster, size_t node)
 {
-    return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, ASK_TIMEOUT_NS)
-                                   : cluster_node_serves(cluster, node, ASK_TIMEOUT_NS);
+    return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
+                                   : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
 
-static int blame_ports(const struct real_cluster *cluster, size_t node, struct error *error)
+static int report_closed_ports(const struct real_cluster *cluster, size_t node, struct error *error)
 {
     struct text tail = {0};
     cluster_append_log_tail(cluster, cluster->nodes[node].log_path, &tail);
@@ -259,8 +259,8 @@ static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadl
         if (code < 0 || has_started(cluster, node))
             return code;
         if (monotonic_now_ns() >= deadline_ns)
-            return starts_by_port(cluster) ? blame_ports(cluster, node, error)
-                                           : blame_node(cluster, node, error);
+            return starts_by_port(cluster) ? report_closed_ports(cluster, node, error)
+                                           : report_not_ready(cluster, node, error);
         code = pause_between(cluster, error);
         if (code < 0)
             return code;
@@ -298,24 +298,24 @@ int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, stru
     return code < 0 ? code : launch_once(cluster, deadline_ns, error);
 }
 
-/* What each node says instead, as far as it says anything. */
-static int blame_all(struct real_cluster *cluster, struct error *error)
+/* Reports that there is no leader, with the role of each node that has one. */
+static int report_no_leader(struct real_cluster *cluster, struct error *error)
 {
-    struct text said = {0};
+    struct text roles = {0};
     for (size_t i = 0; i < cluster->node_count; i++) {
         struct text info = {0};
         char role[100] = "";
-        cluster_query_info(cluster, i, ASK_TIMEOUT_NS, &info);
+        cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
         if (resp_info_field(text_get(&info), info.length, "role", role, sizeof(role)) ||
             resp_info_field(text_get(&info), info.length, "no_role", role, sizeof(role)))
-            text_append(&said, "%s%s: %s", said.length ? "; " : "", cluster_node_name(cluster, i),
+            text_append(&roles, "%s%s: %s", roles.length ? "; " : "", cluster_node_name(cluster, i),
                         role);
         text_free(&info);
     }
     error_set(error, -ETIMEDOUT, "there is no leader: no node reports %s%s%s%s",
-              cluster->experiment->cluster.leader_line, said.length ? " (" : "", text_get(&said),
-              said.length ? ")" : "");
-    text_free(&said);
+              cluster->experiment->cluster.leader_line, roles.length ? " (" : "", text_get(&roles),
+              roles.length ? ")" : "");
+    text_free(&roles);
     return -ETIMEDOUT;
 }
 
@@ -323,8 +323,8 @@ int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline
                        struct error *error)
 {
     led = led && cluster->experiment->cluster.leader_line;
-    size_t ready = 0; /* nodes before this one are ready */
-    /* The wait for open ports is bounded by itself, because a port may be for UDP or never open. */
+    size_t ready = 0; /* The nodes before this index are ready. */
+    /* The wait for open ports has its own limit, because a port may be for UDP or never open. */
     uint64_t ports_until_ns = is_client_blind(cluster) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
     for (;;) {
         int code = cluster_check_alive(cluster, error);
@@ -332,13 +332,13 @@ int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline
             return code;
         bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
         while (ready < cluster->node_count && is_ready(cluster, ready) &&
-               (!by_port || cluster_ports_are_open(cluster, ready, ASK_TIMEOUT_NS)))
+               (!by_port || cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
             ready++;
-        if (ready == cluster->node_count && (!led || somebody_leads(cluster)))
+        if (ready == cluster->node_count && (!led || has_leader(cluster)))
             return 0;
         if (!by_port && monotonic_now_ns() >= deadline_ns)
-            return ready < cluster->node_count ? blame_node(cluster, ready, error)
-                                               : blame_all(cluster, error);
+            return ready < cluster->node_count ? report_not_ready(cluster, ready, error)
+                                               : report_no_leader(cluster, error);
         code = pause_between(cluster, error);
         if (code < 0)
             return code;

@@ -4,7 +4,7 @@
 
 #include "chaos/cluster/cluster.h"
 
-/* How long threads have run, and how long they were ready to run but waited for a CPU. */
+/* These are the total times for which threads have run, and have waited for a CPU. */
 struct starvation_times {
     uint64_t ran_ns, waited_ns;
 };

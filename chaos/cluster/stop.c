@@ -1,4 +1,4 @@
-/* Sends SIGTERM to a node's command and further processes, and watches them exit. */
+/* Sends SIGTERM to a node's command and sidecar processes, and watches them exit. */
 #include "chaos/cluster/stop.h"
 
 #include <errno.h>
@@ -9,7 +9,7 @@
 #include "chaos/cluster/nodes.h"
 #include "proxy/base/units.h"
 
-/* Index 0 is the node's command, and the further processes follow it. */
+/* Index 0 is the node's command, and the sidecar processes follow it. */
 static struct process *process_at(struct cluster_node *node, size_t index)
 {
     return index ? &node->also[index - 1].process : &node->process;

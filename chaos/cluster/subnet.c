@@ -20,7 +20,7 @@ void subnet_candidate(uint64_t hint, unsigned attempt, uint8_t *a, uint8_t *b)
     *b = (uint8_t)(number % B_COUNT);
 }
 
-/* 0 when taken now, -EADDRINUSE, or another failure. */
+/* Returns 0, -EADDRINUSE if another run has the subnet, or another negative errno. */
 static int lock(struct subnet *subnet)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};

@@ -18,20 +18,21 @@ enum { SUBNET_CLIENT_ADDRESSES = 55, SUBNET_ADDRESS_MAX = 16 };
 
 struct subnet {
     uint8_t a, b;
-    int lock; /* an abstract unix socket bound to the subnet's name; -1: not taken */
+    int lock; /* an abstract Unix socket that is named after the subnet, or -1 */
 };
 
 enum subnet_role { SUBNET_OTHER, SUBNET_PRIVATE, SUBNET_PUBLIC, SUBNET_CLIENT };
 
-/* Takes the first free subnet, beginning at a place that `hint` chooses. The lock goes with the
- * last process that holds the descriptor. -EADDRINUSE when all are taken. */
+/* Reserves the first free subnet, starting from one that `hint` selects. It stays reserved until
+ * the last process closes the lock. Returns -EADDRINUSE if none is free. */
 int subnet_take(uint64_t hint, struct subnet *subnet, struct error *error);
-/* The hint's candidate number `attempt`: pure. A is 16..239, so that hand-made 127.0.x setups are
- * left alone. */
+/* Computes the subnet to try in this attempt. A is between 16 and 239, which avoids the 127.0.x
+ * addresses that people configure by hand. */
 void subnet_candidate(uint64_t hint, unsigned attempt, uint8_t *a, uint8_t *b);
 void subnet_release(struct subnet *subnet);
 
-/* Texts; buffer: SUBNET_ADDRESS_MAX bytes. node, client: from 0. Return buffer. */
+/* These write an address into `buffer` (SUBNET_ADDRESS_MAX bytes) and return it. Nodes and clients
+ * are numbered from 0. */
 const char *subnet_private(const struct subnet *subnet, size_t node, char *buffer);
 const char *subnet_public(const struct subnet *subnet, size_t node, char *buffer);
 const char *subnet_for_command(const struct subnet *subnet, size_t node, char *buffer);
@@ -40,16 +41,16 @@ const char *subnet_client(const struct subnet *subnet, size_t client, char *buff
 /* Classifies an address (in host order), and sets *index to its node or client address, from 0. */
 enum subnet_role subnet_role_of(const struct subnet *subnet, uint32_t address, size_t *index);
 
-/* Whether a connection goes around severd (addresses in host order, local: the dialling end). */
 enum subnet_bypass {
     SUBNET_NO_BYPASS,
-    SUBNET_DIRECT,         /* from one node's private address to another's */
+    SUBNET_DIRECT,         /* One node's private address connected to another's. */
     SUBNET_UNKNOWN_SOURCE, /* An unknown address connected to a route. */
     /* An address that is not a node's connected to a node or its route. That is right for severd,
      * clients and sever's own requests, but a bypass if another node's process has the socket. */
     SUBNET_ASK_OWNER,
 };
-/* *from, *to: the nodes, as far as they are known. */
+/* Determines whether a connection from `local` to `remote` (in host order) bypasses severd. Sets
+ * *from and *to to the nodes, if they are known. */
 enum subnet_bypass subnet_check(const struct subnet *subnet, size_t node_count, uint32_t local,
                                 uint32_t remote, size_t *from, size_t *to);
 

@@ -4,7 +4,7 @@
 #include "chaos/cluster/internal.h"
 #include "proxy/base/monotonic.h"
 
-#define MAKING_TIMEOUT_NS (120 * NS_PER_S)
+#define SLOW_REQUEST_TIMEOUT_NS (120 * NS_PER_S)
 
 void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait *wait)
 {
@@ -18,26 +18,26 @@ void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait
                       (double)(now_ns - wait->began_ns) / (double)NS_PER_S);
 }
 
-struct making {
+struct slow_request {
     const struct real_cluster *cluster;
     struct cluster_wait wait;
 };
 
-static bool wait_on(void *context)
+static bool keep_waiting(void *context)
 {
-    struct making *making = context;
-    const struct real_cluster *cluster = making->cluster;
+    struct slow_request *slow_request = context;
+    const struct real_cluster *cluster = slow_request->cluster;
     struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
-    cluster_report_wait(cluster, &making->wait);
+    cluster_report_wait(cluster, &slow_request->wait);
     return poll(&abort, 1, 0) != 1;
 }
 
 int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
                           const char *path, json_t *body, json_t **answer, struct error *error)
 {
-    struct making making = {.cluster = cluster, .wait = {.what = what}};
-    wire_client_set_timeout(cluster->client, MAKING_TIMEOUT_NS);
-    wire_client_set_wait(cluster->client, wait_on, &making);
+    struct slow_request slow_request = {.cluster = cluster, .wait = {.what = what}};
+    wire_client_set_timeout(cluster->client, SLOW_REQUEST_TIMEOUT_NS);
+    wire_client_set_wait(cluster->client, keep_waiting, &slow_request);
     int code = wire_client_request(cluster->client, method, path, body, answer, error);
     wire_client_set_wait(cluster->client, NULL, NULL);
     wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);

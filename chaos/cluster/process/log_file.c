@@ -28,7 +28,7 @@ static uint64_t read_dropped(int fd)
     return strtoull(marker + strlen(MARKER_START), NULL, 10);
 }
 
-/* Returns false if the file still has its size. */
+/* Returns false if the file could not be shortened. */
 static bool drop_middle(int fd, off_t size)
 {
     char buffer[COPY_BYTES];
@@ -36,7 +36,7 @@ static bool drop_middle(int fd, off_t size)
     uint64_t before = read_dropped(fd);
     uint64_t dropped = before + (uint64_t)(from - (before ? to : LOG_FILE_KEPT_BYTES));
     snprintf(buffer, sizeof(buffer), MARKER_START "%20llu]\n", (unsigned long long)dropped);
-    fcntl(fd, F_SETFL, 0); /* pwrite ignores its offset under O_APPEND */
+    fcntl(fd, F_SETFL, 0); /* pwrite ignores its offset under O_APPEND. */
     bool marked = pwrite(fd, buffer, MARKER_BYTES, LOG_FILE_KEPT_BYTES) == MARKER_BYTES;
     for (ssize_t n; marked && (n = pread(fd, buffer, sizeof(buffer), from)) > 0; from += n, to += n)
         if (pwrite(fd, buffer, (size_t)n, to) != n)
@@ -51,7 +51,7 @@ void log_file_append(int fd, const void *bytes, size_t length)
     off_t size = lseek(fd, 0, SEEK_END);
     if (size + (off_t)length <= LOG_FILE_MAX_BYTES || drop_middle(fd, size)) {
         ssize_t written = write(fd, bytes, length);
-        (void)written; /* a full disk must not stop the program whose output this is */
+        (void)written; /* A full disk must not stop the program that wrote this output. */
     }
     flock(fd, LOCK_UN);
 }

@@ -10,7 +10,8 @@
 
 enum {
     LOG_FILE_MAX_BYTES = 32 << 20,
-    LOG_FILE_KEPT_BYTES = 8 << 20, /* at the beginning, and at least as much at the end */
+    /* This much is kept of the beginning, and at least this much of the end. */
+    LOG_FILE_KEPT_BYTES = 8 << 20,
 };
 
 /* Opens or creates a log. Returns a descriptor, or -1 with errno set. */

@@ -44,7 +44,7 @@ static bool read_stat(const char *pid, struct proc_stat *stat)
     return proc_parse_stat(kernel_file_read(path, text, sizeof(text)), stat);
 }
 
-struct entry64 { /* of getdents64(2) */
+struct entry64 { /* a record of getdents64(2) */
     uint64_t inode;
     int64_t offset;
     uint16_t length;
@@ -103,8 +103,8 @@ static bool each_process(pid_t parent, process_fn fn, void *context)
     return complete;
 }
 
-/* Pages of its own, zeroed. */
-static void *take_pages(size_t size)
+/* Allocates zeroed memory without malloc. */
+static void *allocate_pages(size_t size)
 {
     void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     return memory_must(pages == MAP_FAILED ? NULL : pages);
@@ -120,7 +120,7 @@ struct all {
 static void grow(struct all *all)
 {
     size_t capacity = all->capacity ? 2 * all->capacity : 1024;
-    struct proc_stat *larger = take_pages(capacity * sizeof(*larger));
+    struct proc_stat *larger = allocate_pages(capacity * sizeof(*larger));
     if (all->capacity) {
         memcpy(larger, all->stats, all->count * sizeof(*larger));
         munmap(all->stats, all->capacity * sizeof(*larger));
@@ -175,12 +175,12 @@ void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tre
     *tree = (struct proc_tree){0};
     remember_descendants(roots, root_count, &all);
     tree->size = (all.count + 1) * sizeof(*tree->items);
-    tree->items = take_pages(tree->size);
+    tree->items = allocate_pages(tree->size);
     for (size_t i = 0; i < root_count; i++) {
-        if (roots[i] > 0) /* below 0 is the whole machine, which is nobody's to signal */
+        if (roots[i] > 0) /* Every process on the machine descends from PID 0. */
             add_children(&all, roots[i], 0, i, tree);
     }
-    /* Breadth first: the children of each that was found, as the list grows. */
+    /* The list serves as the queue of a breadth-first search. */
     for (size_t done = 0; done < tree->count; done++)
         add_children(&all, tree->items[done].stat.pid, tree->items[done].top,
                      tree->items[done].root, tree);
@@ -195,8 +195,8 @@ void proc_tree_free(struct proc_tree *tree)
     *tree = (struct proc_tree){0};
 }
 
-/* t: under a tracer, such as the clock's. */
-static bool stands(const struct proc_stat *stat)
+/* State t means stopped under a tracer, such as the clock tracer. */
+static bool is_stopped(const struct proc_stat *stat)
 {
     return stat->state == 'T' || stat->state == 't';
 }
@@ -206,9 +206,9 @@ static bool stands(const struct proc_stat *stat)
 bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
 {
     const struct proc_stat *stat = &tree->items[index].stat;
-    bool stopped = stands(stat);
+    bool stopped = is_stopped(stat);
     for (size_t i = index + 1; stat->state == 'D' && i < tree->count; i++)
-        stopped |= tree->items[i].stat.parent == stat->pid && stands(&tree->items[i].stat);
+        stopped |= tree->items[i].stat.parent == stat->pid && is_stopped(&tree->items[i].stat);
     return stopped;
 }
 
@@ -227,7 +227,7 @@ void proc_signal_children(int number)
 void proc_kill_children(uint64_t patience_ns)
 {
     uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
-    /* A killed child may leave children of its own, which are then ours: until there are none. */
+    /* The children of a killed child become ours, so repeat until none is left. */
     for (;;) {
         proc_signal_children(SIGKILL);
         pid_t pid = waitpid(-1, NULL, WNOHANG);

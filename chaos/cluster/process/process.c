@@ -67,9 +67,9 @@ enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_SIGNALS, REAPER_FILES_END };
 
 struct process_shared {
     pid_t pid;
-    int tracer; /* to join, see clock_tracer.h; negative: none */
+    int tracer; /* the descriptor for clock_tracer_join, or a negative number */
     int status;
-    bool left; /* something of it ran on when it had ended */
+    bool left; /* Descendants were still running when the process exited. */
 };
 
 static int kept_fd = -1;
@@ -84,11 +84,11 @@ int process_init(int keep_fd, struct error *error)
 
 /* ---- the reaper ------------------------------------------------------------------------------ */
 
-/* files: those from REAPER_OUTPUT on. All others are closed. */
+/* Moves `files` to the descriptors from REAPER_OUTPUT on, and closes all others. */
 static void reaper_arrange_files(int files[4])
 {
     int count = files[3] >= 0 ? 4 : 3;
-    for (int i = 0; i < count; i++) /* out of the way first */
+    for (int i = 0; i < count; i++) /* First move them out of the target range. */
         files[i] = fcntl(files[i], F_DUPFD, REAPER_FILES_END + 1);
     int null = open("/dev/null", O_RDWR);
     for (int fd = 0; fd <= 2; fd++)
@@ -141,7 +141,7 @@ static void read_tree(pid_t reaper, pid_t home, int home_fd, struct proc_tree *t
     proc_read_tree(roots, lives ? 2 : 1, tree);
 }
 
-/* How many live below home. */
+/* Returns the number of descendants of the node init, and kills them if `killing` is set. */
 static size_t reaper_signal_home(pid_t home, int home_fd, bool killing)
 {
     struct proc_tree tree;
@@ -155,7 +155,7 @@ static size_t reaper_signal_home(pid_t home, int home_fd, bool killing)
     return count;
 }
 
-static bool something_lives(pid_t home, int home_fd)
+static bool has_descendants(pid_t home, int home_fd)
 {
     struct proc_tree tree;
     read_tree(getpid(), home, home_fd, &tree);
@@ -167,7 +167,7 @@ static bool something_lives(pid_t home, int home_fd)
 /* Returns when the reaper has no descendants left. */
 static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
 {
-    uint64_t killed_ns = 0; /* when that was begun */
+    uint64_t killed_ns = 0; /* when the killing began */
     int home_fd = home > 0 ? kernel_open_process(home) : -1;
     bool ended = false, killing = false;
     for (;;) {
@@ -177,12 +177,12 @@ static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
             if (pid != shared->pid)
                 continue;
             shared->status = status;
-            shared->left = !killing && something_lives(home, home_fd);
+            shared->left = !killing && has_descendants(home, home_fd);
             ended = killing = true;
         }
         if (pid < 0 && errno == ECHILD && reaper_signal_home(home, home_fd, killing) == 0)
             return;
-        /* A killed child may leave children of its own, which are then ours: until none is left. */
+        /* The children of a killed child become ours, so repeat until none is left. */
         if (killing)
             proc_signal_children(SIGKILL);
         if (killing && killed_ns == 0)
@@ -203,12 +203,12 @@ static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
 static void report_failure(int report_fd)
 {
     int code = errno;
-    ssize_t n = write(report_fd, &code, sizeof(code)); /* below PIPE_BUF: whole or not */
+    ssize_t n = write(report_fd, &code, sizeof(code)); /* A write below PIPE_BUF is atomic. */
     (void)n;
 }
 
-/* Another user's process forgets whose death is its own, so that is said again. */
-static int become(const struct process_setup *setup, pid_t parent)
+/* Changing the user clears the parent-death signal, so it is set again. */
+static int change_user(const struct process_setup *setup, pid_t parent)
 {
     if (setup->user == 0)
         return 0;
@@ -223,7 +223,8 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     setpgid(0, 0);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent)
-        _exit(127); /* it died before the line above; in a lab, home's death will do for that */
+        /* The parent died before the prctl. In a lab, the node init covers this case. */
+        _exit(127);
     struct sigaction normal = {.sa_handler = SIG_DFL};
     sigaction(SIGPIPE, &normal, NULL);
     sigaction(SIGINT, &normal, NULL);
@@ -235,19 +236,19 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
     if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2 &&
-        chdir(setup->directory) == 0 && become(setup, parent) == 0)
+        chdir(setup->directory) == 0 && change_user(setup, parent) == 0)
         execve(setup->arguments[0], setup->arguments, setup->environment);
     report_failure(report_fd);
     _exit(127);
 }
 
-/* fork(), but as a child of our parent. */
+/* Works like fork, but the new process is a child of our parent. */
 static pid_t fork_for_parent(void)
 {
     return (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
 }
 
-/* The whole life of the entrant. */
+/* Enters the lab node, starts the process there, and exits. */
 static void __attribute__((noreturn)) entrant_main(const struct process_setup *setup, int log_fd,
                                                    int report_fd, struct process_shared *shared)
 {
@@ -273,7 +274,7 @@ static void __attribute__((noreturn)) entrant_main(const struct process_setup *s
     _exit(0);
 }
 
-/* Starts the process; shared->pid is 0 when that failed, and then it is reported. */
+/* Starts the process. A failure is written to report_fd and leaves shared->pid at 0. */
 static void reaper_start(const struct process_setup *setup, int log_fd, int report_fd,
                          struct process_shared *shared)
 {
@@ -299,7 +300,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_SETMASK, &all, NULL);
-    setpgid(0, 0); /* a Ctrl-C at the terminal is not for us */
+    setpgid(0, 0); /* Ctrl-C at the terminal must not reach the reaper. */
     /* A sanitizer's prctl takes a lock, which another thread may have held during the fork. */
     syscall(SYS_prctl, PR_SET_NAME, "sever-guard");
     prctl(PR_SET_PDEATHSIG, SIGUSR1);
@@ -318,7 +319,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     _exit(0);
 }
 
-/* What the child reports when it can't exec; 0 when the pipe closes, which is what exec does. */
+/* Returns the errno of the child's failure, or 0 if a successful exec has closed the pipe. */
 static int await_exec(int fd)
 {
     int code = 0;
@@ -426,7 +427,7 @@ void process_kill(struct process *process)
         if (waitpid(process->reaper, &status, 0) == process->reaper)
             take_status(process, status);
         else if (errno != EINTR)
-            take_status(process, 0); /* reaped elsewhere */
+            take_status(process, 0); /* It was reaped elsewhere. */
     }
     process->pid = process->reaper = 0;
 }
@@ -442,9 +443,9 @@ void process_end(struct process *process, uint64_t patience_ns)
 
 /* Signals the processes that are not yet in the wanted state, and returns how many there were.
  * Parents are stopped before their children and continued after them, so that a shell does not see
- * its job stop. State t may be a pause or a stop for a tracer, so such a process is signalled and
- * assumed to obey. */
-static size_t push_towards(const struct proc_tree *tree, bool stopped)
+ * its job stop. State t may be a pause or a stop for a tracer, so such a process is signalled but
+ * not counted. */
+static size_t signal_tree(const struct proc_tree *tree, bool stopped)
 {
     size_t wrong = 0;
     for (size_t i = 0; i < tree->count; i++) {
@@ -458,10 +459,10 @@ static size_t push_towards(const struct proc_tree *tree, bool stopped)
     return wrong;
 }
 
-/* A look at /proc is not one instant: what was forked meanwhile may be missed by one look, not by
- * the next, as what is stopped forks nothing. */
-static int push_all(const struct process *process, bool stopped, uint64_t patience_ns,
-                    size_t *count, struct error *error)
+/* A scan of /proc is not atomic, and can miss a process that is forked meanwhile. A second scan
+ * finds it, because stopped processes do not fork. */
+static int set_stopped(const struct process *process, bool stopped, uint64_t patience_ns,
+                       size_t *count, struct error *error)
 {
     uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
     if (!process->running)
@@ -470,7 +471,7 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
         struct proc_tree tree;
         process_read_tree(process, &tree);
         *count = tree.count;
-        size_t wrong = push_towards(&tree, stopped);
+        size_t wrong = signal_tree(&tree, stopped);
         proc_tree_free(&tree);
         if (*count == 0)
             return error_set(error, -ESRCH, "none of its processes is running");
@@ -486,13 +487,13 @@ static int push_all(const struct process *process, bool stopped, uint64_t patien
 
 int process_pause(struct process *process, uint64_t patience_ns, size_t *count, struct error *error)
 {
-    return push_all(process, true, patience_ns, count, error);
+    return set_stopped(process, true, patience_ns, count, error);
 }
 
 int process_resume(struct process *process, uint64_t patience_ns, struct error *error)
 {
     size_t count;
-    return push_all(process, false, patience_ns, &count, error);
+    return set_stopped(process, false, patience_ns, &count, error);
 }
 
 void process_signal(const struct process *process, int signal)
@@ -505,7 +506,7 @@ void process_signal(const struct process *process, int signal)
         return;
     }
     process_read_tree(process, &tree);
-    push_towards(&tree, signal == SIGSTOP);
+    signal_tree(&tree, signal == SIGSTOP);
     proc_tree_free(&tree);
 }
 

@@ -19,8 +19,8 @@
  * before starting any process. */
 int process_init(int keep_fd, struct error *error);
 
-/* The node's disk, if the process has one. A process can't obey a signal while that disk delays one
- * of its operations, so every wait for a signal's effect calls `hurry` repeatedly. */
+/* This is the node's disk, if the process has one. A signal has no effect while that disk delays an
+ * operation of the process, so every wait for a signal's effect calls `hurry` repeatedly. */
 struct process_disk {
     const char *path; /* sync and syncfs flush the disk that is mounted here, unless it is NULL. */
     void (*hurry)(void *context);
@@ -29,67 +29,68 @@ struct process_disk {
 
 struct process_shared;
 struct process {
-    pid_t pid;      /* 0: never started, or killed. Also its group's id */
-    pid_t reaper;   /* everything that it started is below this one, or below `home` */
-    pid_t home;     /* of the setup */
+    pid_t pid;      /* its PID and process group ID, or 0 before its start and after process_kill */
+    pid_t reaper;   /* All its descendants are below this process or below the node init. */
+    pid_t home;     /* See struct process_setup. */
     int home_fd;    /* A pidfd that shows whether `home` is still alive, or -1. */
-    bool running;   /* it, or something that it started */
-    int status;     /* wait status of pid, once it does not run */
-    bool went_back; /* it ended well and left something running, as what goes to the background */
+    bool running;   /* The process or one of its descendants is alive. */
+    int status;     /* its wait status, once `running` is false */
+    bool went_back; /* It exited with status 0 and left descendants running. */
     struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
 };
 
 /* The process and its descendants get this clock's replacement vDSO, where that is possible. */
 struct process_clock {
-    char *page;  /* NULL: none */
-    bool insist; /* see clock_tracer_join */
+    char *page;  /* the path of the clock page, or NULL */
+    bool insist; /* See clock_tracer_join. */
 };
 
 struct process_setup {
-    char *const *arguments; /* NULL-terminated; [0] is the file, absolute */
+    char *const *arguments; /* a NULL-terminated list that begins with an absolute path */
     char *const *environment;
-    const char *directory;    /* to run in */
-    const char *log_path;     /* standard output and error, appended (log_file.h); absolute */
-    const char *own_log_path; /* the same as this process opens it; NULL: log_path */
-    uid_t user;               /* whose process it is to be, when we are root; 0: ours */
+    const char *directory;    /* the working directory */
+    const char *log_path;     /* the absolute path of the log for its output (log_file.h) */
+    const char *own_log_path; /* the path by which we open the log, or NULL to use log_path */
+    uid_t user;               /* the user to run as, which needs root, or 0 for our own */
     gid_t group;
-    pid_t home;      /* first process of the node of a lab to run in; 0: not in one */
-    bool visits;     /* what it leaves there is not ended with it: others live there, too */
-    bool privileged; /* there: it keeps what reaches beyond the node (wire/lab_entry.h) */
-    int input;       /* its standard input; 0: nothing to read */
-    int output;      /* its standard output; 0: the log */
+    pid_t home;  /* the init process of the lab node to run in, or 0 */
+    bool visits; /* Its exit does not kill the orphans in the node, which it shares with others. */
+    bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
+    int input;       /* its standard input, or 0 for /dev/null */
+    int output;      /* its standard output, or 0 for the log */
     struct process_clock clock;
     struct process_disk disk;
 };
 
-/* Starts it; a failed exec is reported here, not found out later. */
+/* Starts the process. This waits for the exec, and reports its failure. */
 int process_start(const struct process_setup *setup, struct process *process, struct error *error);
-/* Reaps it when it has ended. True while it runs: when the process ends, what it left is killed. */
+/* Returns true while the process runs, and reaps it otherwise. Its exit kills its descendants. */
 bool process_poll(struct process *process);
-/* Everything of it that lives; the caller frees the tree. */
+/* Lists the process and its live descendants. The caller frees the tree. */
 void process_read_tree(const struct process *process, struct proc_tree *tree);
-/* SIGTERM to the process; nothing when it has ended. */
+/* Sends SIGTERM to the process, unless it has exited. */
 void process_ask_to_end(struct process *process);
-/* Kills it and all that it started, and waits until they are gone; what dies only when somebody
- * else goes on is not waited for longer than PROCESS_GIVE_UP_S. */
+/* Kills the process and its descendants, and waits until they are gone. The wait is limited,
+ * because a stopped process elsewhere can keep one of them from exiting. */
 enum { PROCESS_GIVE_UP_S = 30 };
 void process_kill(struct process *process);
-/* SIGTERM to the process, then process_kill when it has not ended by then. */
+/* Sends SIGTERM, and calls process_kill once the process has exited or the timeout has expired. */
 void process_end(struct process *process, uint64_t patience_ns);
-/* Stops or continues it and all that it started, and waits until the kernel says so. *count: how
- * many that are. -ETIMEDOUT, or -ESRCH when nothing is left of it. */
+/* These stop or continue the process and its descendants, and wait until /proc confirms it. *count
+ * gets their number. They fail with -ETIMEDOUT, or with -ESRCH if none is alive. */
 int process_pause(struct process *process, uint64_t patience_ns, size_t *count,
                   struct error *error);
 int process_resume(struct process *process, uint64_t patience_ns, struct error *error);
 /* Sends SIGKILL, SIGSTOP or SIGCONT to the process and to all that it started, and does not wait.
  * process_kill, process_pause or process_resume then completes the job. */
 void process_signal(const struct process *process, int signal);
-/* "exit status 3", "killed by signal 9 (Killed)". Returns buffer. */
+/* Writes a text such as "exit status 3" or "killed by signal 9 (Killed)", and returns the
+ * buffer. */
 const char *process_describe_status(int status, char *buffer, size_t size);
 
-/* Absolute path of a program: as it is when it has a slash, else beside this executable, else in
- * PATH. The caller frees it. NULL with -ENOENT in *error. */
+/* Returns the absolute path of a program, which the caller frees, or NULL with the error -ENOENT. A
+ * name without a slash is looked up beside this executable and then in PATH. */
 char *process_find_program(const char *name, struct error *error);
 
 /* Returns whether a shell, or a program such as env, reports with this wait status that it could

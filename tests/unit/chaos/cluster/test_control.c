@@ -20,7 +20,7 @@ static int count_attempt(const struct real_cluster *cluster, size_t node, struct
     return -ESRCH;
 }
 
-static void a_node_that_is_known_to_be_silent_is_not_asked(void **state)
+static void an_unresponsive_node_is_not_queried_for_leadership(void **state)
 {
     (void)state;
     static struct cluster_control control;
@@ -62,7 +62,7 @@ static void a_slow_node_responds_once_it_has_answered_the_observer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_that_is_known_to_be_silent_is_not_asked),
+        cmocka_unit_test(an_unresponsive_node_is_not_queried_for_leadership),
         cmocka_unit_test(a_slow_node_responds_once_it_has_answered_the_observer),
     };
     return cmocka_run_group_tests_name("control", tests, NULL, NULL);

@@ -10,25 +10,26 @@
 #include "proxy/base/monotonic.h"
 #include "tests/lib/kernel.h"
 
-static void only_faults_of_its_own_are_crashes(void **state)
+static void only_program_error_signals_count_as_crashes(void **state)
 {
     (void)state;
     assert_true(crash_is_one(SIGSEGV));
-    assert_true(crash_is_one(SIGABRT | 0x80)); /* with a core */
+    assert_true(crash_is_one(SIGABRT | 0x80)); /* It has dumped core. */
     assert_false(crash_is_one(SIGKILL));
     assert_false(crash_is_one(SIGTERM));
     assert_false(crash_is_one(SIGSEGV << 8)); /* exit status 11 */
 }
 
-/* A parent that starts a child, takes note of its end by this signal, and goes on. */
-static pid_t start_keeper(int signal)
+/* Starts a supervisor, which starts a child, reaps it and keeps running. */
+static pid_t start_supervisor(int signal)
 {
     static const struct rlimit none = {0};
     pid_t supervisor = fork();
     if (supervisor != 0)
         return supervisor;
     setrlimit(RLIMIT_CORE, &none);
-    sigaction(signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL); /* not cmocka's */
+    /* Remove cmocka's handler. */
+    sigaction(signal, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     if (fork() > 0)
         wait(NULL);
     for (;;)
@@ -41,7 +42,7 @@ static bool find_crash(int signal, struct crash_process *found, int *status)
     static const size_t owners[] = {7};
     struct proc_tree tree = {0};
     bool crashed = false;
-    pid_t supervisor = start_keeper(signal);
+    pid_t supervisor = start_supervisor(signal);
     const uint64_t began_ns = monotonic_now_ns();
     while (watch.count == 0 && monotonic_now_ns() - began_ns < 10 * NS_PER_S) {
         proc_tree_free(&tree);
@@ -60,14 +61,14 @@ static bool find_crash(int signal, struct crash_process *found, int *status)
     return crashed;
 }
 
-static void a_crash_that_its_parent_keeps_to_itself_is_found(void **state)
+static void a_crash_below_a_supervisor_is_detected(void **state)
 {
     (void)state;
     struct crash_process found;
     int status;
-    bool told = kernel_is_from(6, 15);
-    assert_int_equal(find_crash(SIGSEGV, &found, &status), told);
-    if (told) {
+    bool is_supported = kernel_is_from(6, 15);
+    assert_int_equal(find_crash(SIGSEGV, &found, &status), is_supported);
+    if (is_supported) {
         assert_int_equal(WTERMSIG(status), SIGSEGV);
         assert_int_equal(found.owner, 7);
         assert_string_equal(found.stat.name, "test_crash");
@@ -78,8 +79,8 @@ static void a_crash_that_its_parent_keeps_to_itself_is_found(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_faults_of_its_own_are_crashes),
-        cmocka_unit_test(a_crash_that_its_parent_keeps_to_itself_is_found),
+        cmocka_unit_test(only_program_error_signals_count_as_crashes),
+        cmocka_unit_test(a_crash_below_a_supervisor_is_detected),
     };
     return cmocka_run_group_tests_name("crash", tests, NULL, NULL);
 }

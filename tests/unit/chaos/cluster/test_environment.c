@@ -18,7 +18,7 @@ static void assert_value(char **words, const char *word)
     fail_msg("no %s", word);
 }
 
-static void ones_own_is_handed_on(void **state)
+static void variables_are_inherited_unless_already_set(void **state)
 {
     char **words = NULL;
     (void)state;
@@ -32,7 +32,7 @@ static void ones_own_is_handed_on(void **state)
     placeholders_free_words(words);
 }
 
-static void another_user_gets_what_a_login_gives(void **state)
+static void another_user_gets_only_login_variables(void **state)
 {
     char **words = NULL, home[512];
     const struct passwd *user = getpwnam("nobody");
@@ -57,7 +57,7 @@ static void another_user_gets_what_a_login_gives(void **state)
     placeholders_free_words(words);
 }
 
-static void what_is_put_first_keeps_the_rest(void **state)
+static void prepending_keeps_the_previous_value(void **state)
 {
     char **words = NULL;
     (void)state;
@@ -80,9 +80,9 @@ static void what_is_put_first_keeps_the_rest(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ones_own_is_handed_on),
-        cmocka_unit_test(another_user_gets_what_a_login_gives),
-        cmocka_unit_test(what_is_put_first_keeps_the_rest),
+        cmocka_unit_test(variables_are_inherited_unless_already_set),
+        cmocka_unit_test(another_user_gets_only_login_variables),
+        cmocka_unit_test(prepending_keeps_the_previous_value),
     };
     return cmocka_run_group_tests_name("chaos/cluster environment", tests, NULL, NULL);
 }

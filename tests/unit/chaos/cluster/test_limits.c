@@ -25,18 +25,18 @@ static rlim_t soft_limit(void)
     return limit.rlim_cur;
 }
 
-/* The limits of this process only go down: 4096 at first, 1024 at the end. */
-static void room_is_made_for_a_crowd_or_it_is_refused(void **state)
+/* A hard limit cannot be raised again, so the cases with the higher one come first. */
+static void many_clients_raise_the_file_limit_or_are_refused(void **state)
 {
     (void)state;
     struct error error = {0};
     struct experiment few = with_clients(100, EXPERIMENT_ROUTES);
-    struct experiment crowd = with_clients(1000, EXPERIMENT_ROUTES);
+    struct experiment many = with_clients(1000, EXPERIMENT_ROUTES);
     struct experiment all = with_clients(EXPERIMENT_CLIENTS_MAX, EXPERIMENT_ROUTES);
     set_limit(1024, 4096);
     assert_int_equal(cluster_make_room(&few, &error), 0);
     assert_int_equal(soft_limit(), 1024);
-    assert_int_equal(cluster_make_room(&crowd, &error), 0);
+    assert_int_equal(cluster_make_room(&many, &error), 0);
     assert_int_equal(soft_limit(), 4096);
     assert_int_equal(cluster_make_room(&all, &error), -EMFILE);
     assert_string_equal(error.place, "workload.clients");
@@ -53,7 +53,7 @@ static void room_is_made_for_a_crowd_or_it_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(room_is_made_for_a_crowd_or_it_is_refused),
+        cmocka_unit_test(many_clients_raise_the_file_limit_or_are_refused),
     };
     return cmocka_run_group_tests_name("chaos/cluster/limits", tests, NULL, NULL);
 }

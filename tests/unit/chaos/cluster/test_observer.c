@@ -4,7 +4,7 @@
 
 #include "chaos/cluster/observer.h"
 
-static void info_becomes_a_state(void **state)
+static void role_term_leader_and_quorum_are_parsed_from_info(void **state)
 {
     (void)state;
     static const char info[] = "# Raft\r\nrole:leader\r\nterm:3\r\nleader:n2\r\nquorum:ok\r\n";
@@ -21,6 +21,7 @@ static void info_becomes_a_state(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(info_becomes_a_state)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(role_term_leader_and_quorum_are_parsed_from_info)};
     return cmocka_run_group_tests_name("observer", tests, NULL, NULL);
 }

@@ -5,8 +5,8 @@
 #include "chaos/cluster/rules.h"
 #include "chaos/nemesis/periods.h"
 
-static json_t *links_answer(const char *link, int held_bytes, int held, int cut, int loss,
-                            int refused)
+static json_t *links_response(const char *link, int held_bytes, int held, int cut, int loss,
+                              int refused)
 {
     return json_pack("{s:[{s:s, s:i, s:i, s:{s:i, s:i}, s:i}]}", "links", "link", link,
                      "held_bytes", held_bytes, "held_connections", held, "dropped", "cut", cut,
@@ -17,8 +17,8 @@ static size_t effect(const char *link, int held_bytes, int held, int cut, int lo
                      struct text *evidence)
 {
     struct proof_link links[] = {{.link = "n1->n2"}, {.link = "n2->n1"}};
-    json_t *before = links_answer("n1->n2", 100, 5, 7, 3, 2);
-    json_t *after = links_answer(link, held_bytes, held, cut, loss, refused);
+    json_t *before = links_response("n1->n2", 100, 5, 7, 3, 2);
+    json_t *after = links_response(link, held_bytes, held, cut, loss, refused);
     proof_read_links(before, links, 2, true);
     proof_read_links(after, links, 2, false);
     if (evidence)
@@ -29,20 +29,20 @@ static size_t effect(const char *link, int held_bytes, int held, int cut, int lo
     return result;
 }
 
-static void only_what_rose_on_a_cut_link_counts(void **state)
+static void only_rising_counters_of_cut_links_prove_a_partition(void **state)
 {
     (void)state;
     assert_int_equal(effect("n1->n2", 100, 5, 7, 3, 2, NULL), 0);
     assert_int_equal(effect("n1->n2", 101, 5, 7, 3, 2, NULL), 1);
     assert_int_equal(effect("n1->n2", 100, 6, 7, 3, 2, NULL), 1);
     assert_int_equal(effect("n1->n2", 100, 5, 8, 3, 2, NULL), 1);
-    assert_int_equal(effect("n1->n2", 100, 5, 7, 3, 3, NULL), 0);  /* a dial that failed is none */
-    assert_int_equal(effect("n1->n2", 100, 5, 7, 99, 2, NULL), 0); /* loss is no cut */
-    assert_int_equal(effect("n1->n2", 0, 0, 0, 0, 0, NULL), 0);    /* fewer is no effect */
-    assert_int_equal(effect("n1->n3", 900, 9, 9, 9, 9, NULL), 0);  /* another link */
+    assert_int_equal(effect("n1->n2", 100, 5, 7, 3, 3, NULL), 0);  /* A refusal does not count. */
+    assert_int_equal(effect("n1->n2", 100, 5, 7, 99, 2, NULL), 0); /* Packet loss does not count. */
+    assert_int_equal(effect("n1->n2", 0, 0, 0, 0, 0, NULL), 0);    /* The counters have fallen. */
+    assert_int_equal(effect("n1->n3", 900, 9, 9, 9, 9, NULL), 0);  /* This link is not cut. */
 }
 
-static void evidence_is_told(void **state)
+static void evidence_describes_held_and_dropped_traffic(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -57,7 +57,7 @@ static void evidence_is_told(void **state)
     text_free(&text);
 }
 
-static void odd_answers_change_nothing(void **state)
+static void malformed_responses_leave_the_counters_unchanged(void **state)
 {
     (void)state;
     struct proof_link links[] = {{.link = "n1->n2", .now = {.held_bytes = 1}}};
@@ -114,7 +114,7 @@ static void periods_are_contiguous_and_know_the_sides(void **unused)
     periods_free(&periods);
 }
 
-static void what_looks_the_same_is_one_period(void **unused)
+static void equivalent_states_are_merged_into_one_period(void **unused)
 {
     (void)unused;
     struct periods periods = {0};
@@ -128,13 +128,13 @@ static void what_looks_the_same_is_one_period(void **unused)
     periods_change(&periods, 260, &state);
     assert_int_equal(periods.count, 2);
     state = healthy();
-    periods_change(&periods, 200, &state); /* at once: replaces */
+    periods_change(&periods, 200, &state); /* This replaces the period with the same start. */
     assert_int_equal(periods.count, 2);
     assert_false(periods.items[1].faulty);
     periods_free(&periods);
 }
 
-/* Also where no side changes with them. */
+/* A change is recorded even if no node changes its side. */
 static void each_change_of_the_cuts_is_noted(void **unused)
 {
     (void)unused;
@@ -155,7 +155,7 @@ static void each_change_of_the_cuts_is_noted(void **unused)
     periods_free(&periods);
 }
 
-static void a_dead_node_is_a_fault_without_side(void **unused)
+static void a_dead_node_counts_as_a_fault_and_is_on_neither_side(void **unused)
 {
     (void)unused;
     struct periods periods = {0};
@@ -167,7 +167,7 @@ static void a_dead_node_is_a_fault_without_side(void **unused)
     assert_false(node_set_has(periods.items[0].alive, 2));
     cut_off(&state, 0);
     periods_change(&periods, 2, &state);
-    /* One of three alone with one dead: nobody has a majority. */
+    /* With one of three nodes isolated and another dead, there is no majority. */
     assert_int_equal(periods.items[1].side[0], CHECK_SIDE_MINORITY);
     assert_int_equal(periods.items[1].side[1], CHECK_SIDE_MINORITY);
     assert_int_equal(periods.items[1].side[2], CHECK_SIDE_NONE);
@@ -182,7 +182,7 @@ static void a_node_that_quit_stays_on_the_minority_until_the_heal(void **unused)
     cut_off(&state, 0);
     state.alive &= ~node_set_of(0);
     periods_state_sides(&state, side);
-    assert_int_equal(side[0], CHECK_SIDE_NONE); /* killed by us */
+    assert_int_equal(side[0], CHECK_SIDE_NONE); /* A step has killed the node. */
     state.quit |= node_set_of(0);
     periods_state_sides(&state, side);
     assert_int_equal(side[0], CHECK_SIDE_MINORITY);
@@ -192,7 +192,7 @@ static void a_node_that_quit_stays_on_the_minority_until_the_heal(void **unused)
     assert_int_equal(side[0], CHECK_SIDE_NONE);
 }
 
-static void a_node_that_comes_up_again_is_told_from_other_faults(void **unused)
+static void a_restart_is_distinguished_from_other_faults(void **unused)
 {
     (void)unused;
     struct periods periods = {0};
@@ -220,15 +220,15 @@ static void a_node_that_comes_up_again_is_told_from_other_faults(void **unused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_what_rose_on_a_cut_link_counts),
-        cmocka_unit_test(evidence_is_told),
-        cmocka_unit_test(odd_answers_change_nothing),
+        cmocka_unit_test(only_rising_counters_of_cut_links_prove_a_partition),
+        cmocka_unit_test(evidence_describes_held_and_dropped_traffic),
+        cmocka_unit_test(malformed_responses_leave_the_counters_unchanged),
         cmocka_unit_test(periods_are_contiguous_and_know_the_sides),
-        cmocka_unit_test(what_looks_the_same_is_one_period),
+        cmocka_unit_test(equivalent_states_are_merged_into_one_period),
         cmocka_unit_test(each_change_of_the_cuts_is_noted),
-        cmocka_unit_test(a_dead_node_is_a_fault_without_side),
+        cmocka_unit_test(a_dead_node_counts_as_a_fault_and_is_on_neither_side),
         cmocka_unit_test(a_node_that_quit_stays_on_the_minority_until_the_heal),
-        cmocka_unit_test(a_node_that_comes_up_again_is_told_from_other_faults),
+        cmocka_unit_test(a_restart_is_distinguished_from_other_faults),
     };
     return cmocka_run_group_tests_name("proof", tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
 
 #include "chaos/cluster/subnet.h"
 
-static void candidates_are_all_subnets_once(void **state)
+static void each_subnet_is_tried_exactly_once(void **state)
 {
     (void)state;
     static bool seen[256][256];
@@ -15,7 +15,7 @@ static void candidates_are_all_subnets_once(void **state)
     }
 }
 
-static void two_runs_never_share(void **state)
+static void two_runs_never_share_a_subnet(void **state)
 {
     (void)state;
     struct subnet one, two, three;
@@ -24,7 +24,7 @@ static void two_runs_never_share(void **state)
     assert_false(one.a == two.a && one.b == two.b);
     uint8_t a = one.a, b = one.b;
     subnet_release(&one);
-    subnet_release(&one); /* twice is fine */
+    subnet_release(&one); /* A second release does nothing. */
     assert_int_equal(subnet_take(5, &three, NULL), 0);
     assert_int_equal(three.a, a);
     assert_int_equal(three.b, b);
@@ -32,7 +32,7 @@ static void two_runs_never_share(void **state)
     subnet_release(&three);
 }
 
-static void addresses_and_their_owners(void **state)
+static void addresses_map_to_nodes_and_clients_and_back(void **state)
 {
     (void)state;
     struct subnet subnet = {.a = 20, .b = 7, .lock = -1};
@@ -43,7 +43,8 @@ static void addresses_and_their_owners(void **state)
     assert_string_equal(subnet_public(&subnet, 62, text), "127.20.7.163");
     assert_string_equal(subnet_client(&subnet, 0, text), "127.20.7.200");
     assert_string_equal(subnet_client(&subnet, 54, text), "127.20.7.254");
-    assert_string_equal(subnet_client(&subnet, 55, text), "127.20.7.200"); /* shared */
+    /* Addresses are reused. */
+    assert_string_equal(subnet_client(&subnet, 55, text), "127.20.7.200");
     assert_int_equal(subnet_role_of(&subnet, base | 1, &index), SUBNET_PRIVATE);
     assert_int_equal(index, 0);
     assert_int_equal(subnet_role_of(&subnet, base | 63, &index), SUBNET_PRIVATE);
@@ -56,29 +57,29 @@ static void addresses_and_their_owners(void **state)
     assert_int_equal(subnet_role_of(&subnet, base + 256 + 1, &index), SUBNET_OTHER);
 }
 
-static void traffic_around_severd_is_known(void **state)
+static void connections_that_bypass_severd_are_detected(void **state)
 {
     (void)state;
     const struct subnet subnet = {.a = 20, .b = 7, .lock = -1};
     const uint32_t base = UINT32_C(127) << 24 | 20u << 16 | 7u << 8, me = 0x7f000001;
     static const struct {
-        unsigned local, remote; /* last byte; 0: 127.0.0.1 */
+        unsigned local, remote; /* the last byte of the address, or 0 for 127.0.0.1 */
         enum subnet_bypass expected;
     } cases[] = {
         {1, 102, SUBNET_NO_BYPASS},      /* n1 to n2's route */
-        {1, 101, SUBNET_NO_BYPASS},      /* and to its own */
-        {2, 0, SUBNET_NO_BYPASS},        /* n2, asked from 127.0.0.1: the end that was dialled */
-        {101, 200, SUBNET_NO_BYPASS},    /* a client: the end that was dialled */
+        {1, 101, SUBNET_NO_BYPASS},      /* n1 to its own route */
+        {2, 0, SUBNET_NO_BYPASS},        /* n2's end of a connection from 127.0.0.1 */
+        {101, 200, SUBNET_NO_BYPASS},    /* severd's end of a client's connection */
         {1, 1, SUBNET_NO_BYPASS},        /* n1 to itself */
-        {0, 104, SUBNET_NO_BYPASS},      /* there are three nodes */
-        {1, 4, SUBNET_NO_BYPASS},        /* so nobody is there either */
+        {0, 104, SUBNET_NO_BYPASS},      /* the route of a fourth node, which does not exist */
+        {1, 4, SUBNET_NO_BYPASS},        /* the private address of that node */
         {1, 2, SUBNET_DIRECT},           /* n1 to n2 */
         {3, 1, SUBNET_DIRECT},           /* n3 to n1 */
-        {0, 103, SUBNET_UNKNOWN_SOURCE}, /* who is that? */
+        {0, 103, SUBNET_UNKNOWN_SOURCE}, /* an unknown source to n3's route */
         {0, 2, SUBNET_ASK_OWNER},        /* severd or the observer to n2, or n1 unbound */
-        {102, 1, SUBNET_ASK_OWNER},      /* severd to a node that dialled, or a node */
-        {200, 101, SUBNET_ASK_OWNER},    /* a client, or a node */
-        {60, 2, SUBNET_ASK_OWNER},       /* a private address, of nobody */
+        {102, 1, SUBNET_ASK_OWNER},      /* severd's end of n1's connection, or a node's socket */
+        {200, 101, SUBNET_ASK_OWNER},    /* a client or a node to n1's route */
+        {60, 2, SUBNET_ASK_OWNER},       /* an unused private address to n2 */
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         size_t from, to;
@@ -91,10 +92,10 @@ static void traffic_around_severd_is_known(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(candidates_are_all_subnets_once),
-        cmocka_unit_test(two_runs_never_share),
-        cmocka_unit_test(addresses_and_their_owners),
-        cmocka_unit_test(traffic_around_severd_is_known),
+        cmocka_unit_test(each_subnet_is_tried_exactly_once),
+        cmocka_unit_test(two_runs_never_share_a_subnet),
+        cmocka_unit_test(addresses_map_to_nodes_and_clients_and_back),
+        cmocka_unit_test(connections_that_bypass_severd_are_detected),
     };
     return cmocka_run_group_tests_name("subnet", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Which of the installed PostgreSQL versions is put into PATH. */
+/* Tests which of the installed PostgreSQL versions is put into PATH. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>

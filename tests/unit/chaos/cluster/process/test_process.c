@@ -26,7 +26,7 @@ extern char **environ;
 static char directory[] = "/tmp/sever-process-XXXXXX";
 static char log_path[64];
 
-static void stat_lines(void **state)
+static void proc_stat_lines_are_parsed(void **state)
 {
     (void)state;
     struct proc_stat stat;
@@ -149,7 +149,7 @@ static bool is_alive(pid_t pid)
     return kill(pid, 0) == 0;
 }
 
-/* In /proc; it may be anybody's child. */
+/* Reads the state from /proc, because the process need not be our child. */
 static char state_of(pid_t pid)
 {
     char path[64], text[512];
@@ -163,8 +163,7 @@ static char state_of(pid_t pid)
     return stat.state;
 }
 
-/* Where a server may go: below its shell, out of its group and session, away from its parent, and
- * all at once. */
+/* A server may stay below its shell, leave its session, lose its parent, or do both. */
 static const char *const escapes[] = {
     "sleep 1000 & echo grandchild $!; wait",
     "setsid sleep 1000 & echo grandchild $!; wait",
@@ -173,7 +172,7 @@ static const char *const escapes[] = {
 };
 enum { ESCAPES = sizeof(escapes) / sizeof(escapes[0]) };
 
-static void a_kill_takes_all_that_was_started(void **state)
+static void kill_ends_all_descendants(void **state)
 {
     (void)state;
     char what[64];
@@ -190,8 +189,7 @@ static void a_kill_takes_all_that_was_started(void **state)
     }
 }
 
-/* The end of the process is the end of what it left. */
-static void an_exit_takes_the_rest_along(void **state)
+static void descendants_are_killed_when_the_process_exits(void **state)
 {
     (void)state;
     struct process process;
@@ -205,7 +203,7 @@ static void an_exit_takes_the_rest_along(void **state)
     process_kill(&process);
 }
 
-static void pause_and_resume_reach_all_that_was_started(void **state)
+static void pause_and_resume_reach_all_descendants(void **state)
 {
     (void)state;
     for (size_t i = 0; i < ESCAPES; i++) {
@@ -216,18 +214,18 @@ static void pause_and_resume_reach_all_that_was_started(void **state)
         pid_t pid = grandchild();
         assert_int_equal(process_pause(&process, 5 * NS_PER_S, &count, NULL), 0);
         assert_int_equal(state_of(pid), 'T');
-        assert_non_null(strchr("TD", state_of(process.pid))); /* D: vfork, of a child in T */
+        assert_non_null(strchr("TD", state_of(process.pid))); /* D means that it waits in vfork. */
         assert_compare(count, >=, 2);
         assert_int_equal(process_resume(&process, 5 * NS_PER_S, NULL), 0);
         assert_int_not_equal(state_of(pid), 'T');
         assert_int_not_equal(state_of(process.pid), 'T');
         assert_int_equal(process_pause(&process, 5 * NS_PER_S, &count, NULL), 0);
-        process_kill(&process); /* what is stopped, too */
+        process_kill(&process); /* This must also kill stopped processes. */
         assert_false(is_alive(pid));
     }
 }
 
-static void what_forks_all_the_time_is_stopped_too(void **state)
+static void a_process_that_keeps_forking_can_be_paused(void **state)
 {
     (void)state;
     struct process process;
@@ -247,7 +245,7 @@ static void what_forks_all_the_time_is_stopped_too(void **state)
     }
     process_kill(&process);
     struct proc_tree none;
-    process_read_tree(&process, &none); /* 0: nobody, rather than everybody */
+    process_read_tree(&process, &none); /* PID 0 must not select every process. */
     assert_int_equal(none.count, 0);
     proc_tree_free(&none);
     assert_int_equal(process_pause(&process, NS_PER_S, &count, NULL), -ESRCH);
@@ -279,7 +277,7 @@ static void the_child_of_any_thread_is_listed_once(void **state)
     assert_int_equal(found, 1);
 }
 
-static void end_asks_first_and_then_insists(void **state)
+static void end_sends_sigterm_and_then_sigkill(void **state)
 {
     (void)state;
     struct process process;
@@ -298,7 +296,7 @@ static void end_asks_first_and_then_insists(void **state)
     assert_true(WIFSIGNALED(process.status));
 }
 
-/* A stand-in for sever that is killed the hard way: the guards must end what it started. */
+/* The child stands in for sever. When it gets SIGKILL, the reapers must kill its processes. */
 static void nothing_outlives_a_killed_parent(void **state)
 {
     (void)state;
@@ -324,7 +322,7 @@ static void nothing_outlives_a_killed_parent(void **state)
         while (is_alive(pid) && monotonic_now_ns() < deadline_ns)
             monotonic_sleep_until(monotonic_now_ns() + NS_PER_MS);
         assert_false(is_alive(pid));
-        proc_kill_children(30 * NS_PER_S); /* its guard, which is our child now */
+        proc_kill_children(30 * NS_PER_S); /* Its reaper is now our child. */
     }
 }
 
@@ -359,7 +357,7 @@ static int tear_down(void **state)
     return files_end(directory);
 }
 
-/* The last: from here on the call is refused. */
+/* This test must be the last, because the system call stays blocked. */
 static void a_process_starts_where_close_range_is_refused(void **state)
 {
     (void)state;
@@ -370,16 +368,16 @@ static void a_process_starts_where_close_range_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(stat_lines),
+        cmocka_unit_test(proc_stat_lines_are_parsed),
         cmocka_unit_test(the_child_of_any_thread_is_listed_once),
         cmocka_unit_test(a_socket_is_listed_while_the_process_has_it),
         cmocka_unit_test(output_goes_to_the_log),
         cmocka_unit_test(a_failed_exec_is_reported),
-        cmocka_unit_test(a_kill_takes_all_that_was_started),
-        cmocka_unit_test(an_exit_takes_the_rest_along),
-        cmocka_unit_test(pause_and_resume_reach_all_that_was_started),
-        cmocka_unit_test(what_forks_all_the_time_is_stopped_too),
-        cmocka_unit_test(end_asks_first_and_then_insists),
+        cmocka_unit_test(kill_ends_all_descendants),
+        cmocka_unit_test(descendants_are_killed_when_the_process_exits),
+        cmocka_unit_test(pause_and_resume_reach_all_descendants),
+        cmocka_unit_test(a_process_that_keeps_forking_can_be_paused),
+        cmocka_unit_test(end_sends_sigterm_and_then_sigkill),
         cmocka_unit_test(nothing_outlives_a_killed_parent),
         cmocka_unit_test(programs_are_found),
         cmocka_unit_test(a_process_starts_where_close_range_is_refused),
