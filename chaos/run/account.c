@@ -23,7 +23,7 @@
 
 enum { RESERVED_BYTES = 128 * 1024 };
 
-/* ---- before ---------------------------------------------------------------------------------- */
+/* ---- before the run -------------------------------------------------------------------------- */
 
 void account_open(struct account *account, const struct run_options *options)
 {
@@ -154,24 +154,24 @@ static int check_model(const struct account *account,
     return -EINVAL;
 }
 
-static int check_step(const struct account *account, const struct real_cluster *lab,
+static int check_step(const struct account *account, const struct real_cluster *cluster,
                       const struct experiment_step *step, struct error *error)
 {
     char place[ERROR_PLACE_MAX];
     snprintf(place, sizeof(place), "%s:%u:%u", account->options.file, step->line, step->column);
-    if (lab && cluster_check_step(lab, step, error) < 0) {
+    if (cluster && cluster_check_step(cluster, step, error) < 0) {
         error_prefix_place(error, place);
         return -EOPNOTSUPP;
     }
     if (!step_has_link_fault(step->action))
         return 0;
     const char *why =
-        lab ? cluster_fault_unavailable(lab, &step->fault)
-            : cluster_fault_useless(account->experiment.cluster.network, &step->fault);
+        cluster ? cluster_fault_unavailable(cluster, &step->fault)
+                : cluster_fault_useless(account->experiment.cluster.network, &step->fault);
     if (!why)
         return 0;
     return error_set_at(error, -EOPNOTSUPP, place, "'%s' can't be injected%s: %s",
-                        ruleset_fault_type_name(step->fault.type), lab ? " here" : "", why);
+                        ruleset_fault_type_name(step->fault.type), cluster ? " here" : "", why);
 }
 
 struct kind_check {
@@ -185,15 +185,15 @@ static int check_kind(const void *context, const struct experiment_step *step, s
     return check_step(check->account, check->cluster, step, error);
 }
 
-int account_check(struct account *account, const struct real_cluster *lab, struct error *error)
+int account_check(struct account *account, const struct real_cluster *cluster, struct error *error)
 {
     const struct experiment *experiment = &account->experiment;
     int code = 0;
     for (size_t i = 0; i < experiment->expectation_count && code == 0; i++)
         code = check_model(account, &experiment->expectations[i], error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
-        code = check_step(account, lab, &experiment->steps[i], error);
-    struct kind_check check = {account, lab};
+        code = check_step(account, cluster, &experiment->steps[i], error);
+    struct kind_check check = {account, cluster};
     return code < 0 ? code : nemesis_check_kinds(&account->experiment, check_kind, &check, error);
 }
 
@@ -267,7 +267,7 @@ void account_begin(struct account *account)
         reserve_space(account);
 }
 
-/* ---- after ----------------------------------------------------------------------------------- */
+/* ---- after the run --------------------------------------------------------------------------- */
 
 static void print_checking(void *context, double seconds)
 {
@@ -279,25 +279,26 @@ static void print_checking(void *context, double seconds)
                   "still checking the history after %.0f s", seconds);
 }
 
-/* A check can take long, and be ended by a signal: what is known by now must be there then. */
-static void write_before_judging(struct account *account)
+/* A check can take long and a signal may end it, so the history and a preliminary report are
+ * written first. */
+static void write_before_checking(struct account *account)
 {
     static const char unfinished[] = "interrupted while checking";
     struct report *report = &account->report;
     struct error error = {0};
-    bool through = !report->verdicts.run_error[0];
-    if (through)
+    bool is_complete = !report->verdicts.run_error[0];
+    if (is_complete)
         snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s", unfinished);
-    int small = report_write_files(report, text_get(&account->event_log.told), NULL);
+    int preliminary = report_write_files(report, text_get(&account->event_log.told), NULL);
     int history = report_write_history(report, &error);
     history = history < 0 ? history : replay_file_write(account, &error);
-    if (through)
+    if (is_complete)
         report->verdicts.run_error[0] = '\0';
     if (history < 0) {
         command_print_error(&error);
         report_set_run_error(&account->report, &error);
     }
-    (void)small; /* tried again, and told, with the verdict */
+    (void)preliminary; /* write_verdict tries again, and reports a failure. */
 }
 
 static int write_files(struct account *account, struct error *error)
@@ -371,7 +372,7 @@ uint64_t account_show_progress(const struct account *account, const char *line, 
     return replaces ? NS_PER_S : ACCOUNT_PROGRESS_NS + elapsed_ns / 5;
 }
 
-/* They are part of the event log. --quiet omits that, so it gets them on standard error. */
+/* Warnings are part of the event log. With --quiet they go to standard error instead. */
 static void print_warnings(struct account *account)
 {
     const char *line = text_get(&account->report.verdicts.warnings);
@@ -396,8 +397,8 @@ enum report_outcome account_close(struct account *account)
     if (report->observed.history)
         check_report(report, print_checking, account);
     account->is_checked = true;
-print_warnings(account);
-if (written)
+    print_warnings(account);
+    if (written)
         write_verdict(account);
     account->has_verdict_files = written;
     account_print_verdict(account, account->options.is_seed_of_search
@@ -409,7 +410,7 @@ if (written)
         report_set_run_error(report, &error);
         if (written)
             write_verdict(account);
-        clearerr(stdout); /* it has been reported */
+        clearerr(stdout); /* The error has been reported. */
     }
     return report_decide(report);
 }

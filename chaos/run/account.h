@@ -13,38 +13,38 @@ struct account {
     struct run_options options;
     struct experiment experiment;
     char *file; /* the experiment's path; options.file points to it after account_read */
-    char *text; /* of its file */
+    char *text; /* the contents of that file */
     size_t length;
     struct event_log event_log;
     struct report report;
-    char *directory; /* as told to people; NULL: nothing is written */
+    char *directory; /* the run's directory as it is printed, or NULL if no files are written */
     char *absolute;
     bool is_checked;        /* The results in the report are complete. */
     bool has_verdict_files; /* The files in the directory are complete too. */
     bool shrinks;           /* The run is shrunk when its verdict is printed. */
     bool defers_signals; /* account_close keeps catching signals, because a cluster is still up. */
-    int folder;          /* the same, open; 0: not yet */
-    int reserve;         /* a file that holds disk space for the verdict; 0 or less: none */
+    int folder;          /* a descriptor of the run's directory, or 0 before it exists */
+    int reserve;         /* a file that reserves disk space for the verdict, if positive */
 };
 
-/* Prepares a zeroed account. */
+/* Initializes a zeroed context. */
 void account_open(struct account *account, const struct run_options *options);
-/* The experiment, as the options say. */
+/* Reads the experiment, and applies the options to it. */
 int account_read(struct account *account, struct error *error);
-/* Once more, with the nodes that were adopted. On failure it stays as it was. */
+/* Parses the experiment again with the adopted nodes. If parsing fails, it stays unchanged. */
 int account_adopt(struct account *account, const struct experiment_adoption *adoption,
                   struct error *error);
-/* Refuses what the file may say, but no run can do on this kind of network; and, once severd is
- * there, what it can't do on this machine, though on another it may. lab: NULL before. */
+/* Refuses what the experiment cannot do. If `cluster` is NULL, this checks the limits of its kind
+ * of cluster. Otherwise it checks those of this machine and these nodes. */
 int account_check(struct account *account, const struct real_cluster *lab, struct error *error);
 int account_make_directory(struct account *account, struct error *error);
-/* The report begins: its history and what else is known by then come later. */
+/* Fills in the parts of the report that are known before the run. */
 void account_begin(struct account *account);
-/* Writes what is known, judges, writes and prints the verdict. Signals that come while it judges
- * end the program. */
+/* Writes the history, checks it, and writes and prints the verdict. A signal during the check ends
+ * the program, unless `defers_signals` is set. */
 enum report_outcome account_close(struct account *account);
-/* Writes and prints a short verdict for the account in `context`, and returns the exit status. It
- * is meant for out_of_memory_catch. */
+/* Writes and prints a short verdict for a struct run_context, and returns the exit status. It is
+ * meant for out_of_memory_catch. */
 int account_close_without_memory(void *context);
 /* Prints the verdict of the report. With --json it prints `verdict`, whose reference it takes. */
 void account_print_verdict(const struct account *account, json_t *verdict);
@@ -53,7 +53,7 @@ void account_print_verdict(const struct account *account, json_t *verdict);
 #define ACCOUNT_PROGRESS_NS UINT64_C(2000000000) /* the time before the first line */
 uint64_t account_show_progress(const struct account *account, const char *line,
                                uint64_t elapsed_ns);
-/* Tells of a run that came to nothing before there was a report. */
+/* Prints an error that has prevented the run, before there is a report. */
 void account_refuse(const struct account *account, const struct error *error);
 void account_free(struct account *account);
 

@@ -10,7 +10,8 @@ static bool has_succeeded(const struct history_operation *operation)
     return operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH;
 }
 
-/* A system that served and then stopped for good gives no chance after a fault. */
+/* Returns whether no fault explains the operation's failure. If the system never served again, an
+ * earlier fault explains it too. */
 static bool had_chance(const struct history_operation *operation, const struct periods *periods,
                        uint64_t last_success_ns)
 {

@@ -23,7 +23,7 @@ enum report_outcome command_end_output(enum report_outcome outcome);
 /* Returns the width of the terminal on standard output, or 100 if there is no terminal. */
 unsigned command_width(void);
 
-/* Is called every two seconds with the elapsed time. Where it is NULL, the work is done on the
+/* This is called every two seconds with the elapsed time. If it is NULL, the work is done on the
  * caller's thread without progress reports. */
 typedef void (*command_progress_fn)(void *context, double seconds);
 /* Calls run(argument) in a thread and waits for it. Sets *stop after timeout_ns, unless that is 0.

@@ -34,7 +34,7 @@ static bool is_empty(const char *path)
     return empty;
 }
 
-/* The directory as this process alone names it: the same one, whoever renames what is above it. */
+/* Returns a path to the open directory that stays valid if a parent is renamed. */
 static const char *own_path(int fd, char buffer[64])
 {
     snprintf(buffer, 64, "/proc/self/fd/%d/.", fd);
@@ -62,21 +62,22 @@ static int make_given(const char *wanted, char **shown, struct error *error)
     return error_set_at(error, -EEXIST, wanted, "already exists: choose a new or empty directory");
 }
 
-/* ./sever-results, which must be ours: in a shared directory anybody can have made it. */
-static int open_above(struct error *error)
+/* Opens ./sever-results, which we must own. In a shared directory, another user could have created
+ * it. */
+static int open_results(struct error *error)
 {
     struct error cause = {0};
     if (mkdir(DIRECTORY_FRESH, 0755) < 0 && errno != EEXIST)
         return error_set_at(error, -errno, DIRECTORY_FRESH, "%s" ELSEWHERE, strerror(errno));
-    int above = safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, &cause);
-    return above < 0 ? error_set_at(error, above, cause.place, "%s" ELSEWHERE, cause.message)
-                     : above;
+    int parent = safe_path_open_directory(AT_FDCWD, DIRECTORY_FRESH, &cause);
+    return parent < 0 ? error_set_at(error, parent, cause.place, "%s" ELSEWHERE, cause.message)
+                      : parent;
 }
 
 static int make_fresh(const char *name, char **shown, struct error *error)
 {
-    int above = open_above(error);
-    int code = above < 0 ? above : -EEXIST;
+    int parent = open_results(error);
+    int code = parent < 0 ? parent : -EEXIST;
     for (int attempt = 1; attempt < FRESH_ATTEMPTS && code == -EEXIST; attempt++) {
         struct text path = {0};
         const size_t skipped = strlen(DIRECTORY_FRESH "/");
@@ -84,7 +85,8 @@ static int make_fresh(const char *name, char **shown, struct error *error)
         if (attempt > 1)
             text_append(&path, ".%d", attempt);
         const char *own = text_get(&path) + skipped;
-        code = mkdirat(above, own, 0755) < 0 ? -errno : safe_path_open_directory(above, own, error);
+        code =
+            mkdirat(parent, own, 0755) < 0 ? -errno : safe_path_open_directory(parent, own, error);
         code = directory_lock(code, own, NULL);
         if (code >= 0)
             *shown = memory_copy_text(text_get(&path));
@@ -92,7 +94,7 @@ static int make_fresh(const char *name, char **shown, struct error *error)
             error_set_at(error, code, text_get(&path), "%s" ELSEWHERE, strerror(-code));
         text_free(&path);
     }
-    kernel_close(&above);
+    kernel_close(&parent);
     return code == -EEXIST
                ? error_set_at(error, code, DIRECTORY_FRESH,
                               "has no unused name left for this run: remove old results")
@@ -113,19 +115,19 @@ int directory_make(const char *wanted, const char *name, char **shown, char **ab
     return error_set_at(error, -errno, *shown, "%s", strerror(errno));
 }
 
-/* Above a fresh directory is ./sever-results, which goes with the last one in it. */
+/* Removing the last directory in ./sever-results also removes that parent. */
 void directory_discard(int fd, const char *absolute, bool keep)
 {
     const char *slash = strrchr(absolute, '/');
-    struct text above = {0};
+    struct text parent = {0};
     file_tree_empty(fd, ".");
     if (keep || rmdir(absolute) < 0)
         return;
-    text_append(&above, "%.*s", (int)(slash - absolute), absolute);
-    slash = strrchr(text_get(&above), '/');
+    text_append(&parent, "%.*s", (int)(slash - absolute), absolute);
+    slash = strrchr(text_get(&parent), '/');
     if (slash && strcmp(slash, strchr(DIRECTORY_FRESH, '/')) == 0)
-        rmdir(text_get(&above));
-    text_free(&above);
+        rmdir(text_get(&parent));
+    text_free(&parent);
 }
 
 static bool is_closed_to(const char *path, const struct passwd *user)
@@ -139,23 +141,23 @@ static bool is_closed_to(const char *path, const struct passwd *user)
 
 void directory_print_if_closed(const char *absolute, const char *user)
 {
-    char room[4096];
+    char buffer[4096];
     struct passwd entry, *found = NULL;
-    if (geteuid() != 0 || getpwnam_r(user, &entry, room, sizeof(room), &found) || !found ||
+    if (geteuid() != 0 || getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) || !found ||
         found->pw_uid == 0)
         return;
     bool closed = false;
     for (const char *end = absolute; *end && !closed;) {
         end = strchrnul(end + 1, '/');
-        char *above = memory_must(strndup(absolute, (size_t)(end - absolute)));
-        char *shown = plain_copy(above, PLAIN_LINE);
-        if ((closed = is_closed_to(above, found)))
+        char *parent = memory_must(strndup(absolute, (size_t)(end - absolute)));
+        char *shown = plain_copy(parent, PLAIN_LINE);
+        if ((closed = is_closed_to(parent, found)))
             fprintf(stderr,
                     "sever: the nodes run as %s, who has no permission to enter %s: run sever in a "
                     "directory that everyone can enter, such as /tmp\n",
                     found->pw_name, shown);
         free(shown);
-        free(above);
+        free(parent);
     }
 }
 
@@ -177,7 +179,7 @@ void directory_append_slug(const char *text, struct text *out)
     for (const char *at = text; *at; at++) {
         unsigned char byte = (unsigned char)*at;
         bool plain = byte < 128 && (isalnum(byte) || byte == '_' || byte == '.');
-        if (plain && (out->length > begin || byte != '.')) { /* no hidden files, no ".." */
+        if (plain && (out->length > begin || byte != '.')) { /* A name must not begin with a dot. */
             if (gap && out->length > begin)
                 text_append(out, "-");
             text_append_bytes(out, at, 1);

@@ -7,12 +7,13 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-#define DIRECTORY_FRESH "./sever-results" /* where those are that nobody has named */
+#define DIRECTORY_FRESH "./sever-results" /* the parent of the default directories */
 
-/* wanted: a new or empty directory; NULL: a fresh one, ./sever-results/NAME, or NAME.2, NAME.3, ...
- * What was there before must be ours, and others must not be able to write to it (guard.h). *shown:
- * its path for people, *absolute: the same, absolute; the caller frees both, also after a failure.
- * Returns a descriptor of the directory, which holds its lock, or negative errno. */
+/* Creates the directory `wanted`, or accepts it if it is empty. If `wanted` is NULL, it creates
+ * ./sever-results/NAME, or NAME.2 and so on. An existing directory must belong to us and must not
+ * be writable by others (proxy/base/safe_path.h). *shown gets the path for messages, and *absolute
+ * the absolute path. The caller frees both, even after a failure. Returns a descriptor that holds
+ * the directory's lock, or a negative errno. */
 int directory_make(const char *wanted, const char *name, char **shown, char **absolute,
                    struct error *error);
 /* Locks a directory, or a file that stands for it, until `fd` is closed. Returns `fd`, which may
@@ -25,7 +26,7 @@ void directory_discard(int fd, const char *absolute, bool keep);
 /* Warns on standard error if `user` (or "") cannot reach the directory, as below /root. Call it
  * only after nodes have failed: they may not need it, or may reach it through a private one. */
 void directory_print_if_closed(const char *absolute, const char *user);
-/* The absolute path of the directory that a file is in; the caller frees it. */
+/* Finds the absolute path of a file's directory. The caller frees it. */
 int directory_of_file(const char *file, char **directory, struct error *error);
 /* Appends a file name that is made from free text. It keeps letters, digits, '.' and '_', and
  * replaces each run of other bytes with '-'. */

@@ -12,7 +12,7 @@
 #include "proxy/base/units.h"
 
 #define SIDES_INTERVAL_NS NS_PER_S
-#define ALL_INTERVAL_NS (5 * NS_PER_S) /* while nothing is partitioned */
+#define ALL_INTERVAL_NS (5 * NS_PER_S) /* This applies while there is no partition. */
 
 static const char *node_name(const struct event_printer *printer, size_t node)
 {

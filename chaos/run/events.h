@@ -12,28 +12,29 @@ struct experiment;
 struct event_printer {
     struct event_log *event_log;
     const struct experiment *experiment;
-    /* The running account of the sides of a partition, as it was told last. */
+    /* These are each node's side and counts at the last line of counts, and the time of that
+     * line. */
     uint8_t side[EXPERIMENT_NODES_MAX];
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
     uint64_t counts_ns;
 };
 
-/* The load begins, and the event log's time 0 is now. */
+/* Prints the start of the workload, and makes it time 0 of the event log. */
 void print_load(struct event_printer *printer, uint64_t start_ns);
-/* before: the role that the node had. */
+/* Prints a change of leadership. `before` is the node's previous role. */
 void print_role(const struct event_printer *printer, const char *before,
                 const struct report_role_change *now);
-/* evidence: what is known of its effect by now, or NULL. */
+/* `evidence` describes the step's effect, or is NULL if that is not known yet. */
 void print_step(const struct event_printer *printer, const struct nemesis_record *record,
                 const char *evidence);
 void print_proof(const struct event_printer *printer, uint64_t at_ns,
                  const struct nemesis_record *record);
 void print_exit(const struct event_printer *printer, const struct nemesis_exit *exit);
-/* What each side has answered since the last time, when it is due. side: as in check_sides; now:
- * all counts by now. */
+/* Prints the outcomes on each side of a partition, periodically and whenever the sides change.
+ * `side` is as in check_sides, and `now` has each node's totals. */
 void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
                  const struct workload_counts *now);
-/* The elements that were read once all was over. */
+/* Prints the results of the final read and the audit. */
 void print_audit(const struct event_printer *printer, const struct check_audit *audit,
                  const struct history_final *final);
 

@@ -1,4 +1,4 @@
-/* Keeps the cluster of a failed run alive for inspection, as `sever run --hold` asks. */
+/* Keeps the cluster of a failed run alive for inspection, for `sever run --hold`. */
 #ifndef SEVER_CHAOS_RUN_HOLD_H
 #define SEVER_CHAOS_RUN_HOLD_H
 

@@ -42,13 +42,13 @@ struct kubectl {
 struct launch {
     struct account *account;
     const char *file_directory;
-    int files; /* This is that directory. */
+    int files; /* a descriptor of that directory */
     char *program, name[32];
     json_t *job, *pod;
     bool is_refused; /* The Job certainly does not exist. */
     struct kubectl kubectl;
     FILE *stream; /* This reads kubectl's output until the deadline or an interruption. */
-    uint64_t deadline_ns, heartbeat_ns; /* There is no heartbeat while the second is 0. */
+    uint64_t deadline_ns, heartbeat_ns; /* No heartbeat is sent while heartbeat_ns is 0. */
     struct text verdict; /* The end of the output is held back until all files have arrived. */
 };
 
@@ -278,7 +278,7 @@ static void relay_output(struct launch *launch)
 }
 
 /* Returns the outcome of the run, or a negative errno. */
-static int attend(struct launch *launch, uint64_t limit_ns, struct error *error)
+static int attach_to_pod(struct launch *launch, uint64_t limit_ns, struct error *error)
 {
     const char *name = kube_text(launch->pod, "metadata.name");
     char ending[64];
@@ -335,7 +335,7 @@ static int run_in_pod(struct launch *launch, struct error *error)
         error_set(error, code,
                   "Sever is not installed in this cluster: apply examples/kubernetes/sever.yaml");
     code = code < 0 ? code : await_pod(launch, error);
-    return code < 0 ? code : attend(launch, limit_ns, error);
+    return code < 0 ? code : attach_to_pod(launch, limit_ns, error);
 }
 
 /* Reads the files once, so that a missing one is reported before anything is created. */

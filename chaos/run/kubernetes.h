@@ -12,7 +12,7 @@
 #define KUBERNETES_POD_COMMAND "--in-pod"
 enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
 
-/* Does the run in a pod, and prints its verdict. The caller has begun the account, and catches
+/* Does the run in a pod, and prints its verdict. The caller has called account_begin, and catches
  * signals. No object is left in the cluster, however this process ends. */
 enum report_outcome kubernetes_run(struct account *account, const char *file_directory);
 

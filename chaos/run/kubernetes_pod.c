@@ -59,7 +59,7 @@ static _Noreturn void become_run(json_t *request)
 }
 
 /* Returns the next byte from the user's sever, 0 if none comes in time, or EOF. */
-static int hear(int timeout_ms)
+static int receive_byte(int timeout_ms)
 {
     unsigned char byte;
     if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, timeout_ms) != 1)
@@ -67,15 +67,15 @@ static int hear(int timeout_ms)
     return read(STDIN_FILENO, &byte, 1) == 1 ? byte : EOF;
 }
 
-/* Waits until the run has ended, or without one for the end of the connection. Other children are
- * orphans that the first process of a pod has to reap. */
+/* Waits until the run has ended or, if `run` is 0, until the connection has. Also reaps orphans, as
+ * the first process of a pod must. */
 static bool supervise(pid_t run, int *status)
 {
     bool is_interrupted = false;
-    for (uint64_t heard_ns = monotonic_now_ns(); !run || waitpid(-1, status, WNOHANG) != run;) {
-        int byte = hear(POLL_MS);
-        heard_ns = byte ? monotonic_now_ns() : heard_ns;
-        if (byte == EOF || monotonic_now_ns() - heard_ns > SILENCE_NS)
+    for (uint64_t received_ns = monotonic_now_ns(); !run || waitpid(-1, status, WNOHANG) != run;) {
+        int byte = receive_byte(POLL_MS);
+        received_ns = byte ? monotonic_now_ns() : received_ns;
+        if (byte == EOF || monotonic_now_ns() - received_ns > SILENCE_NS)
             return false;
         if (run && byte == KUBERNETES_INTERRUPT && !is_interrupted)
             is_interrupted = kill(run, SIGINT) == 0;

@@ -16,7 +16,7 @@ struct load {
     struct workload *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
     struct history history, probe_history;
     struct check_command command;
-    bool command_ended;           /* by itself; the nemesis then stops */
+    bool command_ended;           /* The command has exited by itself, which stops the nemesis. */
     uint64_t started_ns, seen_ns; /* when the command started, and was last seen running */
     const struct nemesis *nemesis;
     /* These describe the moment at which the command's traffic was last read. */
@@ -26,7 +26,7 @@ struct load {
     bool met_step;               /* A step began before the command ended. */
     bool was_refused;            /* Before that, all of the command's connections were refused. */
     struct error broken_command; /* It says why the command's failure is not a finding. */
-    uint64_t probe_traffic;      /* of the probes' clients, before the probes started */
+    uint64_t probe_traffic;      /* the traffic of the probes' clients before the probes started */
 };
 
 /* Starts the probes and Sever's clients, and sets time 0 of the run. */

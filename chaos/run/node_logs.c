@@ -51,7 +51,7 @@ static void replace_nul_bytes(struct log *log)
             log->content.data[i] = ' ';
 }
 
-/* `process` is the name of a process beside the node, or NULL for the node itself. */
+/* `process` is the name of a sidecar process, or NULL for the node's command. */
 static struct log read_log(const struct report *report, size_t node, const char *process)
 {
     struct log log = {0};

@@ -22,7 +22,7 @@ static size_t *select_probe(const struct history *all, const char *name, struct 
 }
 
 /* Returns the periods without the nodes that a probe leaves out. An expectation about the minority
- * keeps them, because it is not tested unless the whole minority is asked. */
+ * keeps them, because it is not tested unless the whole minority is probed. */
 static struct check_period *hide_nodes(const struct experiment_expectation *expectation,
                                        const struct check_timeline *timeline, node_set skipped)
 {
@@ -46,8 +46,9 @@ static struct check_period *hide_nodes(const struct experiment_expectation *expe
     return periods;
 }
 
-/* Skipped probes never fail a service. But they are skipped just when it hangs, so a pass must also
- * hold if they count like the failed or slow probes that were in their way. */
+/* Skipped probes do not cause a failure. However, probes are skipped exactly when the service
+ * hangs, so a pass must also hold if they count like the failed or slow probes that blocked
+ * them. */
 static void doubt_skipped(const struct history *all, size_t probe, struct history *own,
                           const struct experiment_expectation *expectation,
                           const struct check_run *run, struct check_result *finding)
@@ -91,7 +92,7 @@ static void evaluate_probe(const struct report *report, size_t probe,
     history_free(&own);
 }
 
-/* A probe that leaves out the node that an expectation names has no say in it. */
+/* An expectation about one node ignores the probes that leave out that node. */
 static bool applies(const struct experiment *experiment, size_t probe,
                     const struct experiment_expectation *expectation)
 {

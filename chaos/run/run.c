@@ -43,13 +43,13 @@ struct run {
     struct account account;
     struct event_printer printer;
     struct load load;
-    char *file_directory; /* absolute; where the experiment's file is */
+    char *file_directory; /* the absolute path of the experiment's directory */
     int abort_fd;
     struct real_cluster *cluster;
     struct cluster_control control;
     struct observer *observer;
     struct workload_setup workload_setup;
-    struct address direct[EXPERIMENT_NODES_MAX]; /* of the setup */
+    struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for workload_setup.direct */
     struct nemesis *nemesis;
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
@@ -59,7 +59,7 @@ struct run {
 
 /* ---- the event log --------------------------------------------------------------------------- */
 
-/* On the observer's thread. */
+/* This runs on one of the observer's threads. */
 static void on_role(void *context, const struct observer_change *change)
 {
     struct run *run = context;
@@ -128,7 +128,7 @@ static void print_waiting(void *context, const struct error *error)
     run->waiting_ns = now_ns;
 }
 
-/* led: also until somebody leads, where that is told. */
+/* With `needs_leader`, this also waits for a leader if the nodes report their roles. */
 static int wait_until_ready(struct run *run, bool led, uint64_t deadline_ns, struct error *error)
 {
     for (;;) {
@@ -141,7 +141,7 @@ static int wait_until_ready(struct run *run, bool led, uint64_t deadline_ns, str
     }
 }
 
-static void print_making(void *context, const char *what, double seconds)
+static void print_progress(void *context, const char *what, double seconds)
 {
     struct run *run = context;
     event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
@@ -199,21 +199,22 @@ static void fill_workload_setup(struct run *run)
         run->direct[i] = *cluster_private_address(run->cluster, i);
 }
 
-/* What somebody leads may have to be made first: a stream, a queue. */
+/* The client's `setup` may create the stream or queue that has a leader. In that case the wait for
+ * a leader must follow it. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
     const struct experiment_cluster *cluster = &run->account.experiment.cluster;
-    bool made = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
-    int code = wait_until_ready(run, !made, deadline_ns, error);
-    if (code == -ETIMEDOUT && made)
+    bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
+    int code = wait_until_ready(run, !has_setup, deadline_ns, error);
+    if (code == -ETIMEDOUT && has_setup)
         event_log_say(
             &run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
-    if (code == 0 && (made || workload_has_clients(run->workload_setup.workload)))
+    if (code == 0 && (has_setup || workload_has_clients(run->workload_setup.workload)))
         code = direct_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
                               run->abort_fd, error);
-    return code == 0 && made ? wait_until_ready(run, true, deadline_ns, error) : code;
+    return code == 0 && has_setup ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
 
 /* Only a running process shows whether its clock can be shifted. */
@@ -238,7 +239,7 @@ static int check_clocks(const void *context, const struct experiment_step *step,
     return code;
 }
 
-/* Settles the kinds of the random nemesis, and prints them. */
+/* Chooses the kinds of fault for the random nemesis, and prints them. */
 static int choose_kinds(struct run *run, struct error *error)
 {
     struct experiment *experiment = &run->account.experiment;
@@ -268,7 +269,7 @@ static int bring_up(struct run *run, struct error *error)
         .extra_arguments = run->account.options.extra,
         .extra_count = run->account.options.extra_count,
         .abort_fd = run->abort_fd,
-        .progress = print_making,
+        .progress = print_progress,
         .on_adoption = on_adoption,
         .namespace = pod ? pod->namespace : NULL,
         .ruleset = pod ? pod->ruleset : NULL,
@@ -328,7 +329,7 @@ static void stop_observing(struct run *run)
 static int end_nodes(struct run *run, struct error *error)
 {
     int code = cluster_check_severd(run->cluster, error);
-    if (code == 0) /* Otherwise severd may have taken the nodes along. */
+    if (code == 0) /* Otherwise the exit of severd may have killed the nodes. */
         nemesis_check_exits(run->nemesis, NULL);
     cluster_end_nodes(run->cluster);
     int exits = nemesis_check_exits(run->nemesis, error);
@@ -405,7 +406,7 @@ static int play(struct run *run, struct error *error)
     return code;
 }
 
-static void note_last_words(struct run *run)
+static void collect_log_tails(struct run *run)
 {
     struct report *report = &run->account.report;
     cluster_warn_of_long_logs(run->cluster, &report->verdicts.warnings,
@@ -424,14 +425,14 @@ static void bring_down(struct run *run)
         report_set_run_error(&run->account.report, &error);
     }
     if (!run->holds)
-        note_last_words(run);
+        collect_log_tails(run);
     cluster_destroy(run->cluster);
     run->cluster = NULL;
 }
 
 static enum report_outcome close_and_hold(struct run *run)
 {
-    note_last_words(run);
+    collect_log_tails(run);
     run->account.defers_signals = true;
     enum report_outcome outcome = account_close(&run->account);
     if (!signals_count())

@@ -90,7 +90,8 @@ static void discard_files(const struct account *account, uint64_t seed)
     unlinkat(account->folder, name, AT_REMOVEDIR);
 }
 
-/* A broken setup must not use up the time. A simulation of N seeds is cheap, and goes on. */
+/* A broken setup must not use up the time limit. A fixed number of simulated seeds is cheap, so
+ * that search continues. */
 static bool is_hopeless(const struct search *search)
 {
     const struct totals *totals = &search->totals;
@@ -171,7 +172,7 @@ static void summarize(const struct search *search, enum report_outcome outcome)
     free(directory);
 }
 
-/* Fills the report with what a child has said about its run. */
+/* Fills the report from the JSON verdict of a child. */
 static void restore_report(struct report *report, const json_t *verdict,
                            enum report_outcome outcome)
 {

@@ -10,11 +10,11 @@ typedef json_t *search_simulate_fn(void *context, uint64_t seed);
 
 enum { SEARCH_REPLAY = -1 };
 
-/* Searches as the options of a begun account say. Real runs are made if `simulate` is NULL, and
- * their files go below the account's directory. Signals must be caught.
+/* Searches as the context's options specify. If `simulate` is NULL, the runs are real, and their
+ * files go below the context's directory. Call account_begin and catch signals first.
  *
- * It enters the summary and the seed to report into the account's report. If that seed can be
- * simulated again, it returns SEARCH_REPLAY, and the caller does so and closes the account.
+ * It enters the summary and the chosen seed into the context's report. If that seed can be
+ * simulated again, it returns SEARCH_REPLAY, and the caller does so and closes the context.
  * Otherwise it prints the verdict itself, and returns an enum report_outcome. */
 int search_run(struct account *account, search_simulate_fn *simulate, void *context);
 /* Refuses options that the experiment can't be searched with. */

@@ -27,7 +27,7 @@
 #include "proxy/base/safe_path.h"
 #include "proxy/base/units.h"
 
-enum { SIMULATED_BUDGET = 500 }; /* in durations of the original run */
+enum { SIMULATED_BUDGET = 500 }; /* This is a multiple of the original run's duration. */
 #define REAL_TIME_NS (600 * NS_PER_S)
 /* A shorter fault saves little time, and would race with the timeouts of a real system. */
 #define REAL_FAULT_MIN_NS (10 * NS_PER_S)
@@ -42,9 +42,9 @@ struct shrink {
     const struct experiment *best;       /* It belongs to the shrinker. */
     const struct experiment_step *saved; /* the steps of the version that is in shrunk.yaml */
     uint64_t began_ns, cancel_ns, kill_ns, printed_ns;
-    bool is_news;
-    char obstacle[ERROR_MESSAGE_MAX]; /* why the last candidate that could not run did not */
-    struct error error;               /* It ends the work. */
+    bool has_progress;
+    char obstacle[ERROR_MESSAGE_MAX]; /* the error of the last candidate that could not run */
+    struct error error;               /* An error here stops the shrinking. */
     char *scratch, *scratch_absolute; /* the directory for real runs */
     int scratch_fd, lock_fd;
     uint64_t started; /* Each run gets a new directory, because a mount may keep an old one. */
@@ -92,7 +92,7 @@ static bool save(struct shrink *shrink)
     struct text text = {0};
     if (shrink->minimizer.reproduced && shrink->saved != shrink->best->steps) {
         shrink->saved = shrink->best->steps;
-        shrink->is_news = true;
+        shrink->has_progress = true;
         text_append(&text,
                     "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
         shrunk_file_choose_name(run.directory_fd, shrink->file);
@@ -134,7 +134,7 @@ static void show_progress(void *context)
     uint64_t now_ns = monotonic_now_ns();
     char before[80];
     if (shrink->setup.quiet ||
-        now_ns - shrink->printed_ns < (shrink->is_news ? PROGRESS_NS : REMINDER_NS))
+        now_ns - shrink->printed_ns < (shrink->has_progress ? PROGRESS_NS : REMINDER_NS))
         return;
     json_t *size = describe(shrink->best);
     snprintf(before, sizeof(before), "shrinking for %llu s: ",
@@ -143,7 +143,7 @@ static void show_progress(void *context)
     fflush(stdout);
     json_decref(size);
     shrink->printed_ns = now_ns;
-    shrink->is_news = false;
+    shrink->has_progress = false;
 }
 
 static uint64_t next_attempt(void *context, uint64_t number, size_t running)
@@ -216,7 +216,7 @@ static bool run_batch(void *context)
 {
     struct shrink *shrink = context;
     const struct shrinker *shrinker = &shrink->minimizer.shrinker;
-    /* An earlier version is only on trial until the end. */
+    /* If the minimizer has gone back to an earlier version, that is saved only at the end. */
     bool is_latest = shrink->best->steps == shrinker->versions[shrinker->version_count - 1].steps;
     if (is_latest && !save(shrink))
         return false;

@@ -10,7 +10,7 @@
 #include "proxy/base/kernel.h"
 
 static int abort_fd = -1;
-static volatile sig_atomic_t caught; /* the signal; 0: none */
+static volatile sig_atomic_t caught; /* the last signal, or 0 */
 static volatile sig_atomic_t count;
 static atomic_bool stop;
 
@@ -64,5 +64,5 @@ void signals_die(void)
     if (!caught)
         return;
     fflush(NULL);
-    raise(caught); /* its action is the default again */
+    raise(caught); /* Its default action has been restored. */
 }

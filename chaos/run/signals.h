@@ -1,4 +1,5 @@
-/* Signals that ask a command to end: they only raise a descriptor that its waits look at. */
+/* Catches the signals that end a command. The handler only records the signal and makes a
+ * descriptor readable, which the command's waits poll. */
 #ifndef SEVER_CHAOS_RUN_SIGNALS_H
 #define SEVER_CHAOS_RUN_SIGNALS_H
 
@@ -7,18 +8,18 @@
 
 #include "proxy/base/error.h"
 
-/* The descriptor that becomes readable, or negative errno. */
+/* Returns the descriptor that a signal makes readable, or a negative errno. */
 int signals_open(struct error *error);
 void signals_close(void);
-/* Whether SIGINT, SIGTERM and SIGHUP raise it, or do what they do by default. What our caller
- * ignores (nohup, a shell's background job) stays ignored; SIGPIPE is from now on. */
+/* Catches SIGINT, SIGTERM and SIGHUP, or restores their default action. A signal that was inherited
+ * as ignored, as under nohup, stays ignored. SIGPIPE is ignored in either case. */
 void signals_catch(bool catch);
-/* Becomes true when one has come, for what computes and waits for nothing. */
+/* Returns a flag that a signal sets. It is for computations that never poll. */
 const atomic_bool *signals_stop(void);
-/* How many have come. */
+/* Returns the number of signals that were caught. */
 unsigned signals_count(void);
-/* Ends as a program does that the signal ends, so that a script that runs us ends too; returns when
- * none has come. */
+/* Raises the caught signal again, so that a calling script is interrupted too. Returns if no signal
+ * was caught. */
 void signals_die(void);
 
 #endif

@@ -14,15 +14,15 @@ struct replay {
     struct event_printer *printer;
     const struct sim_result *result;
     struct workload_counts counts[EXPERIMENT_NODES_MAX];
-    const char *roles[EXPERIMENT_NODES_MAX]; /* that the nodes had; NULL: none yet */
-    size_t period;                           /* in which the last tick was */
+    const char *roles[EXPERIMENT_NODES_MAX]; /* each node's last role, or NULL */
+    size_t period;                           /* the period of the last tick */
 };
 
 struct moment {
     uint64_t at_ns;
     void (*handle)(struct replay *replay, const struct moment *moment);
-    size_t order; /* in which it was noted, for what happens at the same time */
-    size_t index; /* of what happened */
+    size_t order; /* This keeps simultaneous events in the order of insertion. */
+    size_t index; /* the event's index in its list in the result */
 };
 
 struct moments {
@@ -44,7 +44,7 @@ static int compare(const void *left, const void *right)
     return COMPARE(a->at_ns, b->at_ns) ?: COMPARE(a->order, b->order);
 }
 
-/* ---- what each tells ------------------------------------------------------------------------- */
+/* ---- the handlers ---------------------------------------------------------------------------- */
 
 static void begin_load(struct replay *replay, const struct moment *moment)
 {
@@ -68,7 +68,7 @@ static void print_change(struct replay *replay, const struct moment *moment)
     replay->roles[now->node] = now->role;
 }
 
-/* It was known only after the step: its line doesn't have it, and another one tells it. */
+/* A proof that was settled after its step is printed on a line of its own. */
 static bool is_proved_later(const struct nemesis_record *record)
 {
     return record->proof == NEMESIS_UNPROVED ||
@@ -108,7 +108,7 @@ static void print_findings(struct replay *replay, const struct moment *moment)
     print_audit(replay->printer, &replay->result->audit, &replay->result->history.final);
 }
 
-/* ---- all of it ------------------------------------------------------------------------------- */
+/* ---- collecting and sorting ------------------------------------------------------------------ */
 
 static void add_steps(const struct sim_result *result, struct moments *moments)
 {

@@ -22,7 +22,7 @@ void sim_logs_add(struct sim_logs *logs, size_t node, uint64_t at_ns, const char
     add_mark(&logs->marks[node], at_ns, logs->lines[node].length);
 }
 
-/* The first mark is of the moment at which the load began, as where a real run first looks. */
+/* Moves the first mark to the start of the workload, as in a real run. */
 static void begin_at(struct nemesis_log *log, uint64_t start_ns)
 {
     struct nemesis_log all = *log;

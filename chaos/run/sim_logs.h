@@ -1,5 +1,5 @@
-/* What the nodes of a simulated run said, as a real run has it: DIR/NODE/log, and how long each was
- * when. */
+/* Collects the logs of simulated nodes in the same form as real ones: the file DIR/NODE/log, and
+ * marks that record its length over time. */
 #ifndef SEVER_CHAOS_RUN_SIM_LOGS_H
 #define SEVER_CHAOS_RUN_SIM_LOGS_H
 
@@ -11,7 +11,7 @@ struct sim_logs {
 };
 
 void sim_logs_add(struct sim_logs *logs, size_t node, uint64_t at_ns, const char *line);
-/* Writes them into the report's directory, and gives the report their marks, which it borrows. */
+/* Writes the logs into the report's directory. The report borrows their marks. */
 int sim_logs_write(struct sim_logs *logs, struct report *report, struct error *error);
 void sim_logs_free(struct sim_logs *logs);
 

@@ -30,7 +30,7 @@ static void log_line(void *context, size_t node, uint64_t at_ns, const char *lin
     sim_logs_add(context, node, at_ns, line);
 }
 
-/* "12s in 25ms" */
+/* Appends the simulated and the real duration, as in ": 12s in 25ms". */
 static void append_speed(const struct experiment *experiment, uint64_t took_ns, struct text *out)
 {
     char duration[UNITS_TEXT_MAX], took[UNITS_TEXT_MAX];
@@ -55,7 +55,7 @@ static void print_events(struct sim *sim, uint64_t took_ns)
     text_free(&speed);
 }
 
-/* Is called in a child process, for one seed of a search. */
+/* This runs in a child process, for one seed of a search. */
 static json_t *simulate_seed(void *context, uint64_t seed)
 {
     struct sim *sim = context;
@@ -64,7 +64,7 @@ static json_t *simulate_seed(void *context, uint64_t seed)
     return totals_describe_run(&sim->account.report);
 }
 
-/* Is called after each turn of a node, and reads the real clock only now and then. */
+/* This is called after each turn of a node, so it reads the real clock only occasionally. */
 static void show_progress(void *context, const struct sim_node *node)
 {
     struct sim *sim = context;

@@ -102,7 +102,7 @@ static uint64_t check_once(void *context, uint64_t number, size_t running)
     return number == 0 ? TIMEOUT_NS : 0;
 }
 
-static bool take_answer(void *context, struct run_result *result)
+static bool take_result(void *context, struct run_result *result)
 {
     struct needs *needs = context;
     const char *why = string_of(result->verdict, "obstacle");
@@ -122,7 +122,7 @@ int suite_check_requirements(const struct experiment *experiment, const char *fi
     children_run(&(struct planner){.context = &needs,
                                    .next = check_once,
                                    .work = check_in_child,
-                                   .take = take_answer,
+                                   .take = take_result,
                                    .jobs = 1});
     free(needs.directory);
     return needs.code;

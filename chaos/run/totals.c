@@ -38,7 +38,7 @@ static json_int_t count_leader_changes(const struct report *report)
     return changes;
 }
 
-/* Returns the word that a nemesis has for this fault, or else the word of the timeline. */
+/* Returns the fault's name in a random nemesis, or else its name in a timeline. */
 static const char *kind_name(const struct experiment_step *step)
 {
     if (nemesis_kind_of(step) != NEMESIS_KINDS)
@@ -116,7 +116,7 @@ static bool has_cause(const json_t *verdict, enum check_cause cause)
     return false;
 }
 
-static bool add_obstacle(struct totals *totals, const json_t *verdict)
+static bool add_run_error(struct totals *totals, const json_t *verdict)
 {
     const char *summary = string_of(verdict, "obstacle_summary");
     const char *cause = *summary ? summary : run_result_obstacle(verdict);
@@ -153,7 +153,8 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
         totals->faults = json_object();
         totals->causes = json_array();
     }
-    json_object_set_new(verdict, "seed", json_integer((json_int_t)seed)); /* A crash has none. */
+    /* The verdict of a crashed run lacks the seed. */
+    json_object_set_new(verdict, "seed", json_integer((json_int_t)seed));
     if (totals->counts[outcome]++ == 0)
         totals->first[outcome] = json_incref(verdict);
     totals->operations += number_of(verdict, "operations");
@@ -162,7 +163,7 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
     json_object_foreach(json_object_get(details, "faults"), kind, count)
         increase(totals->faults, kind, (uint64_t)json_integer_value(count));
     if (outcome == REPORT_CANNOT_RUN)
-        return add_obstacle(totals, verdict);
+        return add_run_error(totals, verdict);
     return outcome != REPORT_PASS && add_expectations(totals, verdict, outcome);
 }
 

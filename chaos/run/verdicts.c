@@ -55,7 +55,7 @@ static void check_fault_kinds(struct report *report)
     report_set_run_error(report, &error);
 }
 
-/* A client that has read a value back works in principle, so a stale read is the system's. */
+/* A client that has read a value back works in principle, so a stale read is the system's fault. */
 static bool has_read_a_value(const struct history *history)
 {
     for (size_t i = 0; i < history->count; i++) {
@@ -138,7 +138,7 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
                        result);
     if (search.matches)
         text_append(&result->log, "%s", text_get(&search.excerpt));
-    /* A crash is the node's own, and may be the reason why nothing succeeded. */
+    /* A broken test does not excuse a crash, which may be the reason why nothing succeeded. */
     if (report->verdicts.test_is_broken && result->verdict == CHECK_FAIL &&
         expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
         check_result_set(result, CAUSE_BROKEN_TEST, "not counted, because the test is broken: %s",

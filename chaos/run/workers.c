@@ -26,14 +26,14 @@ static void *work_main(void *context)
     return NULL;
 }
 
-/* Without a thread more, the others do its part. */
+/* If a thread cannot be started, the others do its share. */
 void workers_each(void *context, size_t count, void (*piece)(void *argument, size_t i),
                   void *argument)
 {
     struct work work = {.piece = piece, .argument = argument, .count = count};
     pthread_t threads[WORKERS_MAX];
-    unsigned lanes = *(const unsigned *)context, started = 0;
-    while (started + 1 < lanes && started + 1 < count && started < WORKERS_MAX &&
+    unsigned thread_count = *(const unsigned *)context, started = 0;
+    while (started + 1 < thread_count && started + 1 < count && started < WORKERS_MAX &&
            pthread_create(&threads[started], NULL, work_main, &work) == 0)
         started++;
     work_main(&work);

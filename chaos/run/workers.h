@@ -6,10 +6,10 @@
 
 enum { WORKERS_MAX = 16 };
 
-/* The cores that this process may use, WORKERS_MAX at most. */
+/* Returns the number of cores that this process may use, up to WORKERS_MAX. */
 unsigned workers_count(void);
-/* Calls piece(argument, i) once for each i below count, on that many threads at most, this one
- * among them, and returns when all are done. context: unsigned *, how many. */
+/* Calls piece(argument, i) once for each i below count, and returns when all calls have finished.
+ * `context` points to an unsigned limit on the threads, which includes the calling thread. */
 void workers_each(void *context, size_t count, void (*piece)(void *argument, size_t i),
                   void *argument);
 

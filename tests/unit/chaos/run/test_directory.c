@@ -12,23 +12,23 @@
 #include "chaos/run/directory.h"
 #include "tests/lib/files.h"
 
-enum { OTHER = 65534 }; /* nobody */
+enum { OTHER = 65534 }; /* the user "nobody" */
 
-static char work[] = "/tmp/sever-folder-XXXXXX";
+static char work[] = "/tmp/sever-directory-XXXXXX";
 static struct error error;
-static char *told, *absolute;
+static char *shown, *absolute;
 static int folder = -1;
 
-/* 0 or a negative errno. */
+/* Returns 0 or a negative errno. */
 static int make(const char *wanted)
 {
     if (folder >= 0)
         close(folder);
-    free(told);
+    free(shown);
     free(absolute);
-    told = absolute = NULL;
+    shown = absolute = NULL;
     error = (struct error){0};
-    folder = directory_make(wanted, "short-1", &told, &absolute, &error);
+    folder = directory_make(wanted, "short-1", &shown, &absolute, &error);
     return folder < 0 ? folder : 0;
 }
 
@@ -51,11 +51,11 @@ static int leave(void **state)
     return make("last") || chdir(work) || files_remove_folder("here");
 }
 
-static void a_given_folder_is_new_or_empty(void **state)
+static void a_given_directory_must_be_new_or_empty(void **state)
 {
     (void)state;
     assert_int_equal(make("given"), 0);
-    assert_string_equal(told, "given");
+    assert_string_equal(shown, "given");
     assert_int_equal(absolute[0], '/');
     assert_int_equal(make("given"), 0);
     touch("given/report.json");
@@ -65,17 +65,17 @@ static void a_given_folder_is_new_or_empty(void **state)
     assert_int_equal(make("no/such"), -ENOENT);
 }
 
-static void fresh_ones_are_numbered(void **state)
+static void default_directories_are_numbered(void **state)
 {
     (void)state;
     assert_int_equal(make(NULL), 0);
-    assert_string_equal(told, "./sever-results/short-1");
+    assert_string_equal(shown, "./sever-results/short-1");
     assert_int_equal(make(NULL), 0);
-    assert_string_equal(told, "./sever-results/short-1.2");
+    assert_string_equal(shown, "./sever-results/short-1.2");
     assert_int_equal(access(absolute, W_OK), 0);
 }
 
-static void where_none_can_be_made_it_says_what_to_do(void **state)
+static void failing_to_create_the_directory_suggests_the_out_option(void **state)
 {
     (void)state;
     touch("sever-results");
@@ -83,32 +83,32 @@ static void where_none_can_be_made_it_says_what_to_do(void **state)
     assert_string_equal(error.place, "./sever-results");
     assert_non_null(strstr(error.message, "--out DIR"));
     assert_int_equal(unlink("sever-results") || rmdir("../here"), 0);
-    assert_int_equal(make(NULL), -ENOENT); /* this folder itself is gone */
+    assert_int_equal(make(NULL), -ENOENT); /* The working directory no longer exists. */
     assert_string_equal(error.place, "./sever-results");
     assert_non_null(strstr(error.message, "--out DIR"));
     assert_int_equal(chdir(work) || enter(NULL), 0);
 }
 
-static void what_is_discarded_goes_with_the_folder_above(void **state)
+static void discarding_the_last_run_removes_the_results_directory(void **state)
 {
     (void)state;
     char first[PATH_MAX] = "";
     assert_int_equal(make(NULL), 0);
-    int first_folder = dup(folder);
+    int first_fd = dup(folder);
     strncpy(first, absolute, sizeof(first) - 1);
     assert_int_equal(make(NULL), 0);
     touch("sever-results/short-1.2/log");
     directory_discard(folder, absolute, false);
     assert_int_equal(access("sever-results/short-1.2", F_OK), -1);
-    directory_discard(first_folder, first, true);
+    directory_discard(first_fd, first, true);
     assert_int_equal(access("sever-results/short-1", F_OK), 0);
-    directory_discard(first_folder, first, false);
+    directory_discard(first_fd, first, false);
     assert_int_equal(access("sever-results", F_OK), -1);
-    close(first_folder);
+    close(first_fd);
 }
 
-/* Somebody else was here first: as root in a folder that all can write to. */
-static void what_others_can_write_is_refused(void **state)
+/* Another user could have created these first, in a world-writable directory. */
+static void a_directory_that_others_can_write_is_refused(void **state)
 {
     (void)state;
     assert_int_equal(mkdir("sever-results", 0755) || mkdir("given", 0755), 0);
@@ -122,7 +122,8 @@ static void what_others_can_write_is_refused(void **state)
         assert_int_equal(make(NULL), -EPERM);
         assert_non_null(strstr(error.message, "belongs to user 65534"));
         assert_int_equal(make("given"), -EPERM);
-        assert_int_equal(make("given/own"), 0); /* a new one is ours, wherever it is */
+        /* We own a directory that we create, wherever it is. */
+        assert_int_equal(make("given/own"), 0);
     }
     assert_int_equal(rename("sever-results", "moved") || symlink("moved", "sever-results"), 0);
     assert_compare(make(NULL), <, 0);
@@ -138,14 +139,14 @@ static int make_work(void **state)
 static int remove_work(void **state)
 {
     (void)state;
-    free(told);
+    free(shown);
     free(absolute);
     return chdir("/") || files_end(work);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, enter, leave)
 
-static void slugs(void **state)
+static void free_text_becomes_a_safe_file_name(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -181,13 +182,13 @@ static void only_one_command_owns_a_directory(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slugs),
-        TEST(a_given_folder_is_new_or_empty),
-        TEST(fresh_ones_are_numbered),
-        TEST(where_none_can_be_made_it_says_what_to_do),
-        TEST(what_is_discarded_goes_with_the_folder_above),
-        TEST(what_others_can_write_is_refused),
+        cmocka_unit_test(free_text_becomes_a_safe_file_name),
+        TEST(a_given_directory_must_be_new_or_empty),
+        TEST(default_directories_are_numbered),
+        TEST(failing_to_create_the_directory_suggests_the_out_option),
+        TEST(discarding_the_last_run_removes_the_results_directory),
+        TEST(a_directory_that_others_can_write_is_refused),
         TEST(only_one_command_owns_a_directory),
     };
-    return cmocka_run_group_tests_name("chaos/run folder", tests, make_work, remove_work);
+    return cmocka_run_group_tests_name("chaos/run/directory", tests, make_work, remove_work);
 }

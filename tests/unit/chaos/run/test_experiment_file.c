@@ -26,7 +26,7 @@ static void assert_finds(const char *path, const char *expected)
     free(file);
 }
 
-static void a_directory_means_its_experiment_or_names_the_candidates(void **state)
+static void a_directory_selects_experiment_yaml_or_the_error_lists_its_files(void **state)
 {
     (void)state;
     char directory[] = "/tmp/sever-find-XXXXXX", *file = NULL;
@@ -49,7 +49,7 @@ static void a_directory_means_its_experiment_or_names_the_candidates(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_directory_means_its_experiment_or_names_the_candidates),
+        cmocka_unit_test(a_directory_selects_experiment_yaml_or_the_error_lists_its_files),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Searches whose seeds are scripted, so that every outcome, a crash and a hang can be arranged. */
+/* Tests searches with scripted seeds, which can produce every outcome, a crash or a hang. */
 #include "tests/lib/test.h"
 
 #include <signal.h>

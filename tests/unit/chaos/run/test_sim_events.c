@@ -7,7 +7,7 @@
 #include "proxy/base/monotonic.h"
 
 #define MS(n) ((n)*NS_PER_MS)
-#define START MS(700) /* of the load */
+#define START MS(700) /* the start of the workload */
 
 static char names[3][RULESET_NAME_MAX] = {"n1", "n2", "n3"}, leader[] = "role:leader";
 static const struct experiment experiment = {
@@ -16,8 +16,8 @@ static const struct experiment experiment = {
     .workload = {.clients = 3, .rate_per_s = 10},
 };
 
-static struct history_operation answer(uint64_t at_ms, const char *node,
-                                       enum history_outcome outcome)
+static struct history_operation response(uint64_t at_ms, const char *node,
+                                         enum history_outcome outcome)
 {
     struct history_operation operation = {
         .invoke_ns = START + MS(at_ms - 5), .settled_ns = START + MS(at_ms), .outcome = outcome};
@@ -27,7 +27,7 @@ static struct history_operation answer(uint64_t at_ms, const char *node,
     return operation;
 }
 
-static void expect_story(const struct sim_result *result, const char *expected)
+static void expect_event_log(const struct sim_result *result, const char *expected)
 {
     struct event_log event_log;
     struct event_printer printer = {.event_log = &event_log, .experiment = &experiment};
@@ -37,7 +37,7 @@ static void expect_story(const struct sim_result *result, const char *expected)
     event_log_free(&event_log);
 }
 
-static void all_that_happened_is_told_in_its_order(void **state)
+static void events_are_printed_in_chronological_order(void **state)
 {
     (void)state;
     struct sim_result result = {.start_ns = START, .end_ns = START + MS(2000)};
@@ -64,10 +64,10 @@ static void all_that_happened_is_told_in_its_order(void **state)
          .partitioned = true,
          .side = {CHECK_SIDE_MINORITY, CHECK_SIDE_MAJORITY, CHECK_SIDE_MAJORITY}},
         {.begin_ns = START + MS(900), .end_ns = START + MS(2000)}};
-    struct history_operation answers[] = {
-        answer(100, "n1", HISTORY_OK), answer(200, "n2", HISTORY_OK),
-        answer(650, "n1", HISTORY_FAIL), answer(700, "n2", HISTORY_OK)};
-    result.history.operations = answers;
+    struct history_operation responses[] = {
+        response(100, "n1", HISTORY_OK), response(200, "n2", HISTORY_OK),
+        response(650, "n1", HISTORY_FAIL), response(700, "n2", HISTORY_OK)};
+    result.history.operations = responses;
     result.history.count = 4;
     result.records = records;
     result.record_count = 2;
@@ -75,33 +75,33 @@ static void all_that_happened_is_told_in_its_order(void **state)
     result.role_count = 4;
     result.periods.items = periods;
     result.periods.count = 3;
-    expect_story(&result,
-                 "           n1 is the leader in term 1\n"
-                 "   0.000s  3 clients, 10 operations per second in total, for 2s\n"
-                 "   0.000s  counts are operations since the last count (refused: not applied; "
-                 "unknown: possibly applied)\n"
-                 "   0.500s  isolate n1 (brain)\n"
-                 "   0.500s  all nodes: 2 ok\n"
-                 "   0.520s  isolate n1: took effect: held 12 bytes\n"
-                 "   0.600s  n2 is the leader in term 2\n"
-                 "   0.610s  n1 stepped down: its role is follower in term 1\n"
-                 "   0.900s  heal brain\n"
-                 "   0.900s  minority n1: 0 ok, 1 refused (NOQUORUM); majority n2,n3: 1 ok\n");
+    expect_event_log(&result,
+                     "           n1 is the leader in term 1\n"
+                     "   0.000s  3 clients, 10 operations per second in total, for 2s\n"
+                     "   0.000s  counts are operations since the last count (refused: not applied; "
+                     "unknown: possibly applied)\n"
+                     "   0.500s  isolate n1 (brain)\n"
+                     "   0.500s  all nodes: 2 ok\n"
+                     "   0.520s  isolate n1: took effect: held 12 bytes\n"
+                     "   0.600s  n2 is the leader in term 2\n"
+                     "   0.610s  n1 stepped down: its role is follower in term 1\n"
+                     "   0.900s  heal brain\n"
+                     "   0.900s  minority n1: 0 ok, 1 refused (NOQUORUM); majority n2,n3: 1 ok\n");
 }
 
-static void a_run_that_never_began_has_its_roles(void **state)
+static void roles_are_printed_even_if_the_workload_never_started(void **state)
 {
     (void)state;
     struct report_role_change role = {.at_ns = MS(300), .node = 2, .role = "leader", .term = "1"};
     struct sim_result result = {.roles = &role, .role_count = 1};
-    expect_story(&result, "           n3 is the leader in term 1\n");
+    expect_event_log(&result, "           n3 is the leader in term 1\n");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_that_happened_is_told_in_its_order),
-        cmocka_unit_test(a_run_that_never_began_has_its_roles),
+        cmocka_unit_test(events_are_printed_in_chronological_order),
+        cmocka_unit_test(roles_are_printed_even_if_the_workload_never_started),
     };
-    return cmocka_run_group_tests_name("sim_story", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("sim_events", tests, NULL, NULL);
 }

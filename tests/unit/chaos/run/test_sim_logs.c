@@ -20,7 +20,7 @@ static void expect_marks(const struct nemesis_log *log, const uint64_t (*marks)[
     }
 }
 
-static void each_line_has_its_time_from_the_load_on(void **state)
+static void log_lengths_are_recorded_from_the_start_of_the_workload(void **state)
 {
     (void)state;
     char path[] = "/tmp/sever-sim-logs-XXXXXX", content[64] = "";
@@ -48,6 +48,7 @@ static void each_line_has_its_time_from_the_load_on(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_line_has_its_time_from_the_load_on)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(log_lengths_are_recorded_from_the_start_of_the_workload)};
     return cmocka_run_group_tests_name("sim_logs", tests, NULL, NULL);
 }

@@ -240,7 +240,7 @@ static void each_required_kind_of_random_fault_needs_an_effect(void **state)
 
 #define LOSSY "{at: 1s, loss: {link: '*<->*', by: 100%}, for: 3s}"
 
-static void liveness_is_checked_only_while_it_is_owed(void **state)
+static void liveness_is_checked_only_while_it_is_required(void **state)
 {
     (void)state;
 #define BOTH "timeline: [{at: 1s, isolate: leader, for: 3s}, " LOSSY "]\n"
@@ -256,7 +256,7 @@ static void liveness_is_checked_only_while_it_is_owed(void **state)
            "timeline: [{at: 1s, isolate: leader, for: 100ms}]\nexpect: [new leader within 2s]");
 }
 
-static void defects_are_found_while_liveness_is_owed(void **state)
+static void defects_are_found_while_liveness_is_required(void **state)
 {
     (void)state;
 #define FOLLOWER                                                                                   \
@@ -410,8 +410,8 @@ int main(void)
         cmocka_unit_test(a_missing_or_shortened_log_is_noticed),
         cmocka_unit_test(a_replay_tolerates_faults_without_effect_but_no_crash),
         cmocka_unit_test(each_required_kind_of_random_fault_needs_an_effect),
-        cmocka_unit_test(liveness_is_checked_only_while_it_is_owed),
-        cmocka_unit_test(defects_are_found_while_liveness_is_owed),
+        cmocka_unit_test(liveness_is_checked_only_while_it_is_required),
+        cmocka_unit_test(defects_are_found_while_liveness_is_required),
         cmocka_unit_test(the_cluster_must_recover_after_every_heal),
         cmocka_unit_test(random_faults_leave_time_to_recover),
         cmocka_unit_test(a_stall_explains_only_a_failure_at_its_time),

@@ -12,7 +12,7 @@ static void count_piece(void *argument, size_t i)
     atomic_fetch_add(&done[i], 1);
 }
 
-static void each_piece_is_done_once(void **state)
+static void each_piece_of_work_runs_exactly_once(void **state)
 {
     (void)state;
     for (unsigned lanes = 1; lanes <= WORKERS_MAX; lanes += 5) {
@@ -25,7 +25,7 @@ static void each_piece_is_done_once(void **state)
     workers_each(&lanes, 0, count_piece, NULL);
 }
 
-static void there_is_a_core(void **state)
+static void at_least_one_core_is_counted(void **state)
 {
     (void)state;
     assert_compare(workers_count(), >, 0);
@@ -35,8 +35,8 @@ static void there_is_a_core(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_piece_is_done_once),
-        cmocka_unit_test(there_is_a_core),
+        cmocka_unit_test(each_piece_of_work_runs_exactly_once),
+        cmocka_unit_test(at_least_one_core_is_counted),
     };
     return cmocka_run_group_tests_name("lanes", tests, NULL, NULL);
 }

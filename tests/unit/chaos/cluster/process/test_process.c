@@ -120,7 +120,7 @@ static void a_failed_exec_is_reported(void **state)
                                   .log_path = log_path};
     assert_int_equal(process_start(&setup, &process, &error), -ENOENT);
     assert_non_null(strstr(error.message, "/no/such/program"));
-    setup.log_path = "/no/such/folder/log";
+    setup.log_path = "/no/such/directory/log";
     assert_int_equal(process_start(&setup, &process, &error), -ENOENT);
 }
 
