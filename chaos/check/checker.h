@@ -42,7 +42,7 @@ static inline void checker_show_log(struct checker *checker, size_t node, uint64
 /* Fills in everything but the workload, the settings and the result. */
 struct checker checker_begin(const struct experiment_expectation *expectation,
                              const struct history *history, const struct check_timeline *timeline);
-/* Checks the expectation as EXPERIMENTS.md defines it. An operation belongs
+/* Checks the expectation as EXPECTATIONS.md defines it. An operation belongs
  * to the node that it asked and to the period in which it began. An expectation that nothing in the
  * run has tested is unknown, and so is a missed deadline that a stall of the machine may
  * explain. */

@@ -8,7 +8,7 @@
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"
 
-/* The words that select nodes, in the order in which a step resolves them. EXPERIMENTS.md defines
+/* The words that select nodes, in the order in which a step resolves them. STEPS.md defines
  * them under "Selecting nodes". */
 enum experiment_selector_kind {
     EXPERIMENT_NODE_NAMED,

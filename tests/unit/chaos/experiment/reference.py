@@ -1,4 +1,4 @@
-"""Checks that EXPERIMENTS.md and experiment.schema.json agree with the parser.
+"""Checks that the manual of experiments and experiment.schema.json agree with the parser.
 
 test_reference.c runs this script. The parser lists the keys and values that it knows when it
 rejects an unknown one, so the tests read its tables from those messages."""
@@ -14,7 +14,9 @@ import jsonschema
 import yaml
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
-REFERENCE = (SOURCE / 'chaos/doc/EXPERIMENTS.md').read_text()
+PAGES = ['EXPERIMENTS.md', 'CLUSTER.md', 'NETWORKS.md', 'WORKLOADS.md', 'STEPS.md',
+         'RANDOM-FAULTS.md', 'EXPECTATIONS.md']
+REFERENCE = ''.join((SOURCE / 'chaos/doc' / page).read_text() for page in PAGES)
 SCHEMA_PATH = SOURCE / 'chaos/experiment/experiment.schema.json'
 SCHEMA = json.loads(SCHEMA_PATH.read_text())
 DEFINITIONS = SCHEMA['definitions']
@@ -167,7 +169,7 @@ class Reference(unittest.TestCase):
         for fragment, heading, schema in [
             ('?: 1', 'Top-level keys', SCHEMA),
             (cluster('?: 1'), 'Cluster', DEFINITIONS['cluster']),
-            ('cluster: {kubernetes: {?: 1}}', 'A cluster on Kubernetes', DEFINITIONS['kubernetes']),
+            ('cluster: {kubernetes: {?: 1}}', 'Runs on Kubernetes', DEFINITIONS['kubernetes']),
             (client('?: 1'), 'Client', DEFINITIONS['clientRequests']),
             (client('command: [x], ?: 1'), 'Client programs', DEFINITIONS['clientProgram']),
             (client('read: {?: 1}'), 'HTTP requests', DEFINITIONS['http']),

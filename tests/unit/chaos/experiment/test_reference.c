@@ -1,4 +1,4 @@
-/* Checks that EXPERIMENTS.md and the JSON Schema agree with the parser. The checks are in
+/* Checks that the manual and the JSON Schema agree with the parser. The checks are in
  * reference.py, which starts this program again with the argument "parse" to reach the parser. */
 #include <setjmp.h>
 #include <stdarg.h>
