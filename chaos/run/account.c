@@ -392,7 +392,7 @@ enum report_outcome account_close(struct account *account)
     if (report->observed.history)
         check_clients(report);
     if (report->observed.history && written)
-        write_before_judging(account);
+        write_before_checking(account);
     signals_catch(account->defers_signals);
     if (report->observed.history)
         check_report(report, print_checking, account);
