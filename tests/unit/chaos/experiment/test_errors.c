@@ -29,7 +29,8 @@ static const struct refusal bad[] = {
     {"seed: 7", "sede: 7", "2:1: unknown key 'sede' in the experiment: did you mean 'seed'?"},
     {"seed: 7", "zebra: 7",
      "2:1: unknown key 'zebra' in the experiment: write one of name, duration, cluster, workload, "
-     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes"},
+     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes, "
+     "audit"},
     {"seed: 7", "seed: -1",
      "2:7: '-1' is not a valid seed: write a whole number from 0 to 9223372036854775807"},
     {"seed: 7", "seed: 1.5",
@@ -297,7 +298,8 @@ static const struct refusal bad[] = {
      "21:23: the node is a list: write a single value"},
     {"timeline:", "timeline: all\nx:",
      "17:1: unknown key 'x' in the experiment: write one of name, duration, cluster, workload, "
-     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes"},
+     "expect, seed, timeline, nemesis, replay, paths, vars, matrix, expected, requires, probes, "
+     "audit"},
     {"- linearizable", "- linearisable",
      "23:5: unknown expectation 'linearisable': did you mean 'linearizable'?"},
     {"- linearizable", "- it works",
