@@ -253,15 +253,9 @@ static int read_cluster(struct wrap *wrap, struct error *error)
     if (code == 0 && options->page_port)
         choose_status_port(wrap, content, length);
     free(content);
-    if (code == 0 && wrap->experiment.cluster.kubernetes.image)
-        return error_set_at(error, -EINVAL, options->file,
-                            "this experiment tests pods that are already running: to inject faults "
-                            "by hand, use 'severctl --kube'");
-    if (code == 0 && wrap->experiment.cluster.network == EXPERIMENT_ADOPT)
-        return error_set_at(error, -EINVAL, options->file,
-                            "this experiment adopts a cluster that is already running, so there is "
-                            "nothing to start. To inject faults by hand, start severd and run "
-                            "'severctl adopt' with the same containers");
+    const char *refusal = cluster_type_of(wrap->experiment.cluster.network)->wrap_refusal;
+    if (code == 0 && refusal)
+        return error_set_at(error, -EINVAL, options->file, "%s", refusal);
     if (code == 0)
         code = directory_of_file(options->file, &wrap->file_directory, error);
     wrap->experiment.cluster.network = EXPERIMENT_LAB;

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/wrap_watch.h"
-#include "chaos/cluster/disks.h"
+#include "chaos/cluster/local/disks.h"
 #include "chaos/run/command_support.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"

@@ -270,7 +270,7 @@ void wrap_stop_nodes(struct real_cluster *cluster)
     char what[CLUSTER_EXIT_TEXT_MAX];
     uint64_t began_ns = monotonic_now_ns(), printed_ns = began_ns;
     unsigned signals = signals_count();
-    cluster_ask_to_end(cluster);
+    cluster_terminate(cluster);
     while (count_running(cluster) > 0 && signals_count() == signals &&
            monotonic_now_ns() - began_ns < STOP_TIMEOUT_NS) {
         while (cluster_poll_exit(cluster, what, sizeof(what)) >= 0)

@@ -158,9 +158,9 @@ static int prepare_node(struct real_cluster *cluster, const struct experiment_cl
     const char *directory = cluster->nodes[i].directory;
     struct text path = {0};
     text_append(&path, "%.*s/clients.log", (int)(strrchr(directory, '/') - directory), directory);
-    const struct cluster_site *site = cluster->nodes[i].site;
-    node->network = site ? site->network : 0;
-    node->home = cluster->nodes[i].home;
+    const struct cluster_location *location = cluster->nodes[i].location;
+    node->network = location ? location->network : 0;
+    node->init_pid = cluster->nodes[i].init_pid;
     node->since_ns = &cluster->nodes[i].since_ns;
     int code = prepare_place(cluster, client, places, i, text_get(&path), &node->inside, error);
     memcpy(places[i].own, places[i].seen, sizeof(places[i].own));
@@ -180,7 +180,7 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     /* An adopted node needs another entry after each restart, and a step can restart every node. */
     const struct experiment *experiment = cluster->experiment;
     size_t steps = experiment->nemesis.is_random ? EXPERIMENT_STEPS_MAX : experiment->step_count;
-    size_t entries = cluster->node_count * (cluster->adopted ? 1 + steps : 1);
+    size_t entries = cluster->node_count * (cluster->type->adopts_nodes ? 1 + steps : 1);
     clients->nodes = memory_allocate_zeroed(entries, sizeof(clients->nodes[0]));
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = prepare_node(cluster, client, i, &clients->nodes[i], error);
@@ -189,8 +189,8 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
     const struct programs_setup setup = {.cluster = &experiment->cluster,
                                          .client = client,
                                          .nodes = clients->nodes,
-                                         .client_homes = cluster->client_homes,
-                                         .client_home_count = cluster->client_node_count};
+                                         .client_init_pids = cluster->client_init_pids,
+                                         .client_node_count = cluster->client_node_count};
     clients->programs = programs_create(&setup);
     return 0;
 }
@@ -231,7 +231,7 @@ int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
     return 0;
 }
 
-void cluster_append_client_words(const struct real_cluster *cluster, struct text *out)
+void cluster_append_client_log_tails(const struct real_cluster *cluster, struct text *out)
 {
     for (size_t i = 0; cluster->programs && i < cluster->node_count; i++) {
         struct text words = {0};

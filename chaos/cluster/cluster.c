@@ -1,32 +1,29 @@
 /* Creates and destroys a real cluster.
  *
- * The network reserves what it needs first. Then severd starts, the network is built (network.h),
+ * The backend reserves what it needs first. Then severd starts, the network is built (backend.h),
  * and the nodes start last, so that every connection of the cluster crosses severd.
  *
  * severd listens on a Unix socket in the run's directory. It needs no free port, and nobody else
  * controls it by mistake. */
 #include <errno.h>
 #include <limits.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
-#include "chaos/cluster/network.h"
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/proc.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 
-extern char **environ;
-
 #define ORPHAN_TIMEOUT_NS (2 * NS_PER_S) /* This limits the wait for orphaned processes. */
 
-enum { SOCKET_PATH_MAX = 107, SEVERD_START_S = 20, SEVERD_END_S = 2, START_PAUSE_MS = 10 };
+enum { SOCKET_PATH_MAX = 107, SEVERD_END_S = 2 };
 
 static void set_address(struct address *address, const char *host, uint16_t port)
 {
@@ -45,23 +42,6 @@ static void set_addresses(struct real_cluster *cluster)
 
 /* ---- severd ---------------------------------------------------------------------------------- */
 
-static int wait_for_severd(struct real_cluster *cluster, struct error *error)
-{
-    uint64_t deadline_ns = monotonic_now_ns() + SEVERD_START_S * NS_PER_S;
-    for (;;) {
-        int code = cluster_check_severd(cluster, error);
-        if (code < 0)
-            return code;
-        code = wire_client_request(cluster->client, "GET", "/v1/status", NULL, &cluster->status,
-                                   error);
-        if (code == 0 || monotonic_now_ns() >= deadline_ns)
-            return code;
-        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
-        if (poll(&wait, 1, START_PAUSE_MS) == 1)
-            return error_set(error, -ECANCELED, "interrupted");
-    }
-}
-
 /* severd requires a token of requests from a node's network, where some of our threads run. Only
  * `sever wrap` has kept the user's own token in the environment until now. */
 static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
@@ -69,7 +49,7 @@ static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
     int code = wire_token_find(token, error);
     if (code == 0 && !token[0])
         code = wire_token_make(token, error);
-    return code < 0 || setenv("SEVER_TOKEN", token, 1) == 0 ? code : -errno;
+    return code;
 }
 
 const char *cluster_token(const struct real_cluster *cluster)
@@ -81,51 +61,41 @@ const char *cluster_token(const struct real_cluster *cluster)
  * connections of clients would then show no effect, so routes have to hold them instead. */
 static bool needs_stalls(const struct experiment *experiment)
 {
-    return experiment->cluster.network == EXPERIMENT_ROUTES &&
+    return cluster_type_of(experiment->cluster.network)->relays_streams &&
            experiment->workload.side == EXPERIMENT_WITH_MAJORITY;
 }
 
-static int start_severd(struct real_cluster *cluster, unsigned port, struct error *error)
+int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setup *setup,
+                         struct error *error)
 {
     struct text listen = {0}, log = {0}, pages = {0};
-    char seed[24], on_port[32], own[PATH_MAX], own_log[PATH_MAX], socket[PATH_MAX];
+    char on_port[32], own[PATH_MAX], own_log[PATH_MAX], socket[PATH_MAX];
     text_append(&listen, "unix:%s/severd.sock", cluster->directory);
     text_append(&log, "%s/severd.log", cluster->directory);
     text_append(&pages, "%s/clocks", cluster->directory);
-    snprintf(seed, sizeof(seed), "%llu", (unsigned long long)cluster->seed);
-    snprintf(on_port, sizeof(on_port), "--listen=127.0.0.1:%u", port);
+    snprintf(on_port, sizeof(on_port), "--listen=127.0.0.1:%u", setup->control_port);
     cluster->severd_log = memory_copy_text(text_get(&log));
     text_free(&log);
 
-    char *program = process_find_program("severd", error);
-    int code = program ? choose_token(cluster->token, error) : -ENOENT;
+    int code = choose_token(cluster->token, error);
     if (code == 0 && listen.length - strlen("unix:") > SOCKET_PATH_MAX)
         code = error_set_at(error, -ENAMETOOLONG, cluster->directory,
                             "the path is too long for a Unix socket: use --out with a shorter one");
     if (code == 0 && mkdir(cluster_own_path(cluster, text_get(&pages), own), 0755) < 0)
         code =
             error_set_at(error, -errno, text_get(&pages), "can't be created: %s", strerror(errno));
-    if (code == 0) {
-        char flag[] = "--stall-only", *stall_only = needs_stalls(cluster->experiment) ? flag : NULL;
-        char *arguments[] = {program,
-                             (char[]){"--listen"},
-                             listen.data,
-                             (char[]){"--seed"},
-                             seed,
-                             (char[]){"--die-with-parent"},
-                             (char[]){"--run-dir"},
-                             pages.data,
-                             port ? on_port : stall_only,
-                             port ? stall_only : NULL,
-                             NULL};
-        struct process_setup setup = {.arguments = arguments,
-                                      .environment = environ,
-                                      .directory = cluster->directory,
-                                      .log_path = cluster->severd_log,
-                                      .own_log_path =
-                                          cluster_own_path(cluster, cluster->severd_log, own_log)};
-        code = process_start(&setup, &cluster->severd, error);
-    }
+    struct severd_setup severd = {
+        .options = {"--listen", listen.data, "--run-dir", pages.data,
+                    setup->control_port ? on_port : NULL,
+                    needs_stalls(cluster->experiment) ? "--stall-only" : NULL},
+        .seed = cluster->seed,
+        .token = cluster->token,
+        .directory = cluster->directory,
+        .log_path = cluster_own_path(cluster, cluster->severd_log, own_log),
+        .abort_fd = cluster->abort_fd,
+    };
+    if (code == 0)
+        code = severd_start(&severd, &cluster->severd, error);
     snprintf(socket, sizeof(socket), "unix:/proc/self/fd/%d/severd.sock", cluster->directory_fd);
     if (code == 0)
         code = wire_client_create(socket, "sever", &cluster->client, error);
@@ -133,8 +103,8 @@ static int start_severd(struct real_cluster *cluster, unsigned port, struct erro
     if (code == 0)
         wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
     if (code == 0)
-        code = wait_for_severd(cluster, error);
-    free(program);
+        code = wire_client_request(cluster->client, "GET", "/v1/status", NULL, &cluster->status,
+                                   error);
     text_free(&listen);
     text_free(&pages);
     return code;
@@ -142,7 +112,7 @@ static int start_severd(struct real_cluster *cluster, unsigned port, struct erro
 
 static void end_severd(struct real_cluster *cluster)
 {
-    process_end(&cluster->severd, SEVERD_END_S * NS_PER_S);
+    severd_stop(&cluster->severd, SEVERD_END_S * NS_PER_S);
 }
 
 /* ---- the cluster ----------------------------------------------------------------------------- */
@@ -151,10 +121,13 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
                    struct error *error)
 {
     if (setup->experiment->cluster.has_disks &&
-        setup->experiment->cluster.network != EXPERIMENT_LAB)
+        !cluster_type_of(setup->experiment->cluster.network)->creates_namespaces)
         return error_set_at(error, -EOPNOTSUPP, "cluster.network",
                             "power loss and disk faults need a mount namespace for each node: "
                             "write 'network: lab'");
+    int code = cluster_raise_file_limit(setup->experiment, error);
+    if (code < 0)
+        return code;
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
     cluster->experiment = setup->experiment;
     cluster->directory = memory_copy_text(setup->directory);
@@ -164,34 +137,30 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->extra_count = setup->extra_count;
     cluster->abort_fd = setup->abort_fd;
     cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
-    cluster->wanted_subnet = setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
     cluster->progress = setup->progress;
-    cluster->on_adoption = setup->on_adoption;
     cluster->context = setup->context;
-    cluster->network =
-        setup->ruleset ? &network_kubernetes : network_of(setup->experiment->cluster.network);
+    cluster->type = cluster_type_of(setup->experiment->cluster.network);
+    cluster->backend = backend_of(setup->experiment->cluster.network);
+    cluster->state = memory_allocate_zeroed(1, cluster->backend->state_size);
     cluster->node_count = setup->experiment->cluster.node_count;
     cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
     cluster->public_addresses =
         memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
-    cluster->subnet.lock = -1;
+    cluster->lock_fd = -1;
 
     if (setup->experiment->cluster.system == EXPERIMENT_POSTGRES)
         postgres_path_add("/usr");
-    int code = cluster_make_room(setup->experiment, error);
+    code = cluster->backend->acquire(cluster, setup, error);
     if (code == 0)
-        code = cluster->network->take(cluster, error);
+        code = process_init(cluster->lock_fd, error);
     if (code == 0)
-        code = process_init(cluster->subnet.lock, error);
+        code = cluster->backend->connect(cluster, setup, error);
     if (code == 0)
-        code = cluster->network->connect ? cluster->network->connect(cluster, setup, error)
-                                         : start_severd(cluster, setup->control_port, error);
-    if (code == 0)
-        code = cluster->network->build(cluster, error);
+        code = cluster->backend->build(cluster, error);
     if (code == 0) {
         set_addresses(cluster);
-        code = cluster->network->nodes->prepare(cluster, error);
+        code = cluster->backend->nodes->prepare(cluster, error);
     }
     if (code == 0)
         code = cluster_clients_prepare(cluster, error);
@@ -210,7 +179,8 @@ void cluster_destroy(struct real_cluster *cluster)
     wire_client_destroy(cluster->client);
     end_severd(cluster);
     proc_kill_children(ORPHAN_TIMEOUT_NS);
-    cluster->network->give_back(cluster);
+    cluster->backend->release(cluster);
+    free(cluster->state);
     json_decref(cluster->status);
     free(cluster->places);
     free(cluster->public_addresses);
@@ -225,24 +195,24 @@ void cluster_destroy(struct real_cluster *cluster)
     free(cluster);
 }
 
-const struct network *network_of(enum experiment_network kind)
+const struct cluster_backend *backend_of(enum experiment_network kind)
 {
-    static const struct network *const networks[] = {[EXPERIMENT_ROUTES] = &network_routes,
-                                                     [EXPERIMENT_LAB] = &network_lab,
-                                                     [EXPERIMENT_ADOPT] = &network_adopt};
-    return networks[kind];
+#define ENTRY(NAME, name) &backend_##name,
+    static const struct cluster_backend *const backends[] = {CLUSTER_TYPE_LIST(ENTRY)};
+#undef ENTRY
+    return backends[kind];
 }
 
 const char *cluster_fault_useless(enum experiment_network network,
                                   const struct ruleset_fault *fault)
 {
-    return network_of(network)->useless(fault);
+    return backend_of(network)->useless(fault);
 }
 
 int cluster_leave(struct real_cluster *cluster, struct error *error)
 {
-    if (!cluster->network->leave)
+    if (!cluster->backend->leave)
         return 0;
     end_severd(cluster);
-    return cluster->network->leave(cluster, error);
+    return cluster->backend->leave(cluster, error);
 }

@@ -65,14 +65,14 @@ void cluster_destroy(struct real_cluster *cluster);
  * `first` must respond before the others start. Fails with -ETIMEDOUT, -ECANCELED or -ECHILD. */
 int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, struct error *error);
 /* Sends SIGTERM to every node's processes. cluster_poll_exit reports when they exit. */
-void cluster_ask_to_end(struct real_cluster *cluster);
+void cluster_terminate(struct real_cluster *cluster);
 /* Waits until each node responds directly and is ready (experiment.h), and, if a leader is required
  * and the experiment has a leader line, until one node shows it. Fails with -ETIMEDOUT, -ECANCELED,
  * or -ECHILD and the log tail if a node or severd exited. */
-int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
+int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
                        struct error *error);
 /* Returns whether the node responds to a ping that bypasses severd. */
-bool cluster_node_answers(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 /* Requests the node's status (driver.h), bypassing severd. Returns 0 or a negative errno. */
 int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
                        struct text *info);
@@ -82,6 +82,8 @@ struct wire_client *cluster_client(struct real_cluster *cluster);
 const char *cluster_token(const struct real_cluster *cluster);
 /* Appends a description such as "127.20.7.0/24". */
 void cluster_describe_network(const struct real_cluster *cluster, struct text *out);
+/* Appends lines that explain how the user can get a shell in a node. */
+void cluster_describe_access(const struct real_cluster *cluster, struct text *out);
 size_t cluster_node_count(const struct real_cluster *cluster);
 const char *cluster_node_name(const struct real_cluster *cluster, size_t node);
 enum cluster_node_state cluster_node_state(const struct real_cluster *cluster, size_t node);
@@ -92,7 +94,7 @@ uint16_t cluster_sentinel_port(const struct real_cluster *cluster);
 /* Returns the client programs of `system: client`, and otherwise NULL. */
 struct programs *cluster_programs(const struct real_cluster *cluster);
 /* Appends the last line that the client programs of each node wrote to standard error. */
-void cluster_append_client_words(const struct real_cluster *cluster, struct text *out);
+void cluster_append_client_log_tails(const struct real_cluster *cluster, struct text *out);
 /* Returns the address at which the node itself listens. Any thread may call this. The pointer
  * changes when an adopted node restarts, because the node then has a new network namespace. */
 const struct address *cluster_private_address(const struct real_cluster *cluster, size_t node);
@@ -136,7 +138,7 @@ int cluster_signal(struct real_cluster *cluster, const struct experiment_step *s
 int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                     struct cluster_outcome *outcome, struct error *error);
 /* Starts a node again, and first kills it if it runs. The node must not be an adopted one. It is
- * ready when cluster_node_answers says so. */
+ * ready when cluster_node_responds says so. */
 int cluster_restart(struct real_cluster *cluster, size_t node, struct error *error);
 /* Returns whether a process of the node listens on the workload's port. If none does, it appends
  * that to `evidence`. */
@@ -175,6 +177,6 @@ void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *
                                uint64_t *intact_bytes);
 /* Checks that no packet bypassed severd since the last call (-EREMOTE), and that only steps started
  * adopted nodes (-ECHILD). `faulty` says that a cut or fault was active meanwhile. */
-int cluster_check_hold(struct real_cluster *cluster, bool faulty, struct error *error);
+int cluster_check_interception(struct real_cluster *cluster, bool faulty, struct error *error);
 
 #endif

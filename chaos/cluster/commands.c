@@ -117,8 +117,8 @@ int commands_start(struct real_cluster *cluster, const struct experiment_step *s
     int code = expand(cluster, step, node, leader, &arguments, error);
     if (code == 0)
         code = host ? start_on_host(cluster, arguments, command, error)
-                    : cluster_launch_beside(cluster, &cluster->nodes[node], arguments,
-                                            command->log_path, true, &command->process, error);
+                    : cluster_launch_in_node(cluster, &cluster->nodes[node], arguments,
+                                             command->log_path, true, &command->process, error);
     placeholders_free_words(arguments);
     return code;
 }

@@ -8,8 +8,8 @@
 #include <sys/wait.h>
 
 #include "chaos/cluster/commands.h"
-#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
@@ -19,7 +19,7 @@
 #define INFO_TIMEOUT_NS (300 * NS_PER_MS)
 #define SILENT_AFTER_NS (250 * NS_PER_MS) /* The observer's query may start 50 ms later. */
 #define RESPONSE_TIMEOUT_NS (100 * NS_PER_MS)
-#define HOLD_INTERVAL_NS (200 * NS_PER_MS)
+#define INTERCEPTION_INTERVAL_NS (200 * NS_PER_MS)
 #define BYPASS_INTERVAL_NS NS_PER_S
 
 static struct real_cluster *cluster_of(void *context)
@@ -118,9 +118,9 @@ static int check(void *context, struct error *error)
     uint64_t now_ns = monotonic_now_ns();
     note_logs(control);
     int code = cluster_check_severd(control->cluster, error);
-    if (code == 0 && now_ns >= control->next_hold_ns) {
-        control->next_hold_ns = now_ns + HOLD_INTERVAL_NS;
-        code = cluster_check_hold(control->cluster, control->was_faulty, error);
+    if (code == 0 && now_ns >= control->next_interception_ns) {
+        control->next_interception_ns = now_ns + INTERCEPTION_INTERVAL_NS;
+        code = cluster_check_interception(control->cluster, control->was_faulty, error);
         control->was_faulty = control->partition_count || control->fault_count;
     }
     if (code == 0 && control->partition_count && now_ns >= control->next_bypass_ns) {
@@ -143,7 +143,7 @@ static int change_network(void *context, const struct cluster_change *change, st
     for (size_t i = 0; i < change->added_count; i++)
         ++*count_of(control, change->added[i]);
     control->was_faulty = true;
-    control->next_hold_ns = control->next_bypass_ns = 0;
+    control->next_interception_ns = control->next_bypass_ns = 0;
     return cluster_change_rules(control->cluster, change, error);
 }
 
@@ -156,7 +156,7 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
 static uint64_t starved(void *context, size_t node)
 {
     struct cluster_control *control = context;
-    return control->cluster->adopted
+    return control->cluster->type->adopts_nodes
                ? 0
                : starvation_measure(control->cluster, node, &control->scheduled[node]);
 }
@@ -205,7 +205,7 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
 static int confirm(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error)
 {
-    ((struct cluster_control *)context)->next_hold_ns = 0;
+    ((struct cluster_control *)context)->next_interception_ns = 0;
     return cluster_confirm(cluster_of(context), step, node, outcome, error);
 }
 
@@ -267,7 +267,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
     for (size_t i = 0; i < cluster->node_count; i++)
         cluster_note_serving(cluster, i, true);
     note_logs(control);
-    return (struct cluster){&operations, control, .signals_are_slow = cluster->adopted != NULL};
+    return (struct cluster){&operations, control, .signals_are_slow = cluster->type->adopts_nodes};
 }
 
 void cluster_control_free(struct cluster_control *control)

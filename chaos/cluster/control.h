@@ -4,7 +4,7 @@
 #define SEVER_CHAOS_CLUSTER_CONTROL_H
 
 #include "chaos/cluster/cluster.h"
-#include "chaos/cluster/starvation.h"
+#include "chaos/cluster/local/starvation.h"
 #include "chaos/nemesis/record.h"
 
 /* This is the context of the interface. Initialize it with zeros. */
@@ -12,8 +12,8 @@ struct cluster_control {
     struct real_cluster *cluster;
     struct nemesis_log logs[EXPERIMENT_NODES_MAX]; /* They outlive the cluster, for the report. */
     size_t partition_count, fault_count;           /* the numbers of active rules */
-    bool was_faulty; /* A rule was active at some time since cluster_check_hold. */
-    uint64_t next_hold_ns, next_bypass_ns;
+    bool was_faulty; /* A rule was active at some time since cluster_check_interception. */
+    uint64_t next_interception_ns, next_bypass_ns;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
 };
 

@@ -26,7 +26,7 @@ struct pidfd_response {
 #define PIDFD_QUERY _IOWR(0xFF, 11, struct pidfd_response)
 #define PIDFD_EXIT (1u << 3)
 
-bool crash_is_one(int status)
+bool crash_is_status(int status)
 {
     static const int signals[] = {SIGSEGV, SIGABRT, SIGBUS, SIGILL, SIGFPE, SIGSYS, SIGTRAP};
     for (size_t i = 0; WIFSIGNALED(status) && i < sizeof(signals) / sizeof(signals[0]); i++) {
@@ -45,7 +45,7 @@ static struct crash_process *find(struct crash_watch *watch, pid_t pid)
     return NULL;
 }
 
-void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, const size_t *owners)
+void crash_watch_add(struct crash_watch *watch, const struct proc_tree *tree, const size_t *owners)
 {
     for (size_t i = 0; i < tree->count; i++) {
         struct crash_process *known = find(watch, tree->items[i].stat.pid);
@@ -65,12 +65,12 @@ void crash_watch_look(struct crash_watch *watch, const struct proc_tree *tree, c
  * succeeds. */
 static bool read_status(int fd, int *status)
 {
-    struct pidfd_response answer = {.mask = PIDFD_EXIT};
-    int code = ioctl(fd, PIDFD_QUERY, &answer);
+    struct pidfd_response response = {.mask = PIDFD_EXIT};
+    int code = ioctl(fd, PIDFD_QUERY, &response);
     if (code < 0)
-        code = ioctl(fd, PIDFD_QUERY, &answer);
-    *status = code < 0 ? 0 : answer.exit_code;
-    return code < 0 || (answer.mask & PIDFD_EXIT); /* The kernel may be too old. */
+        code = ioctl(fd, PIDFD_QUERY, &response);
+    *status = code < 0 ? 0 : response.exit_code;
+    return code < 0 || (response.mask & PIDFD_EXIT); /* The kernel may be too old. */
 }
 
 bool crash_watch_poll(struct crash_watch *watch, struct crash_process *found, int *status)
@@ -86,7 +86,7 @@ bool crash_watch_poll(struct crash_watch *watch, struct crash_process *found, in
         *found = watch->items[i];
         close(found->fd);
         watch->items[i] = watch->items[--watch->count];
-        if (crash_is_one(*status))
+        if (crash_is_status(*status))
             return true;
     }
     return false;
@@ -104,26 +104,26 @@ static void scan_nodes(struct real_cluster *cluster)
 {
     size_t roots_max = 0, count = 0;
     for (size_t i = 0; i < cluster->node_count; i++)
-        roots_max += 2 + cluster->nodes[i].also_count;
+        roots_max += 2 + cluster->nodes[i].sidecar_count;
     pid_t *roots = memory_allocate_zeroed(roots_max, sizeof(*roots));
     size_t *owners = memory_allocate_zeroed(roots_max, sizeof(*owners));
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_node *node = &cluster->nodes[i];
-        const struct cluster_site *site = node->site;
+        const struct cluster_location *location = node->location;
         if (cluster_node_state(cluster, i) == CLUSTER_DOWN)
             continue;
         owners[count] = i;
-        roots[count++] = site ? site->pid : node->process.reaper;
+        roots[count++] = location ? location->pid : node->process.reaper;
         owners[count] = i;
-        roots[count++] = node->home;
-        for (size_t k = 0; k < node->also_count; k++) {
+        roots[count++] = node->init_pid;
+        for (size_t k = 0; k < node->sidecar_count; k++) {
             owners[count] = i;
-            roots[count++] = node->also[k].process.reaper;
+            roots[count++] = node->sidecars[k].process.reaper;
         }
     }
     struct proc_tree tree;
     proc_read_tree(roots, count, &tree);
-    crash_watch_look(&cluster->crashes, &tree, owners);
+    crash_watch_add(&cluster->crashes, &tree, owners);
     proc_tree_free(&tree);
     free(owners);
     free(roots);
@@ -133,8 +133,8 @@ static void scan_nodes(struct real_cluster *cluster)
 static bool is_command(const struct cluster_node *node, pid_t pid)
 {
     bool is = node->process.pid == pid;
-    for (size_t k = 0; k < node->also_count; k++)
-        is |= node->also[k].process.pid == pid;
+    for (size_t k = 0; k < node->sidecar_count; k++)
+        is |= node->sidecars[k].process.pid == pid;
     return is;
 }
 
@@ -164,8 +164,8 @@ int cluster_poll_crash(struct real_cluster *cluster, char *what, size_t size)
         text_free(&tail);
         return (int)found.owner;
     }
-    if (now_ns >= cluster->crashes.next_look_ns) {
-        cluster->crashes.next_look_ns = now_ns + SCAN_INTERVAL_NS;
+    if (now_ns >= cluster->crashes.next_scan_ns) {
+        cluster->crashes.next_scan_ns = now_ns + SCAN_INTERVAL_NS;
         scan_nodes(cluster);
     }
     return -1;

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <string.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/commands.h"
-#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/stop.h"
 #include "chaos/cluster/membership.h"
-#include "chaos/cluster/network.h"
-#include "chaos/cluster/stop.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 
@@ -28,7 +28,7 @@ static bool may_select(const struct experiment_step *step, const char *name)
 int cluster_check_step(const struct real_cluster *cluster, const struct experiment_step *step,
                        struct error *error)
 {
-    const struct nodes *nodes = cluster->network->nodes;
+    const struct nodes *nodes = cluster->backend->nodes;
     bool hits = step->action == EXPERIMENT_KILL || step->action == EXPERIMENT_RESTART ||
                 step->action == EXPERIMENT_PAUSE || step->action == EXPERIMENT_RESUME;
     if (step->command.count && !step->group_count)
@@ -54,7 +54,7 @@ static bool still_serves(struct real_cluster *cluster, size_t i)
 {
     const struct experiment_cluster *described = &cluster->experiment->cluster;
     if (!system_type_of(described->system)->answers_by_program)
-        return cluster_node_answers(cluster, i, SILENCE_NS);
+        return cluster_node_responds(cluster, i, SILENCE_NS);
     return cluster_node_state(cluster, i) == CLUSTER_DOWN && described->port_count > 0 &&
            cluster_ports_are_open(cluster, i, SILENCE_NS);
 }
@@ -102,7 +102,7 @@ static int start_silence_test(struct real_cluster *cluster, size_t i, struct err
 static int signal_node(struct real_cluster *cluster, const struct experiment_step *step, size_t i,
                        struct error *error)
 {
-    const struct nodes *nodes = cluster->network->nodes;
+    const struct nodes *nodes = cluster->backend->nodes;
     bool pauses = step->action == EXPERIMENT_PAUSE, resumes = step->action == EXPERIMENT_RESUME;
     if (step->action == EXPERIMENT_STOP)
         return cluster_begin_stop(cluster, i, error);
@@ -149,10 +149,10 @@ int cluster_confirm(struct real_cluster *cluster, const struct experiment_step *
                    ? code
                    : require_silence(cluster, i, still_serves(cluster, i), "powered off", error);
     }
-    if (step->wipes && (code = nodes_started.complete(cluster, i, EXPERIMENT_KILL, error)) == 0)
+    if (step->wipes && (code = nodes_local.complete(cluster, i, EXPERIMENT_KILL, error)) == 0)
         code = cluster_wipe(cluster, i, error);
     if (code == 0 && !node->silence_test.cluster)
-        code = cluster->network->nodes->complete(cluster, i, step->action, error);
+        code = cluster->backend->nodes->complete(cluster, i, step->action, error);
     if (code == 0 && step->action == EXPERIMENT_PAUSE && !node->silence_test.cluster)
         code = start_silence_test(cluster, i, error);
     if (code < 0)
@@ -174,7 +174,7 @@ int cluster_poll_exit(struct real_cluster *cluster, char *what, size_t size)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (cluster_node_state(cluster, i) == CLUSTER_DOWN ||
-            !cluster->network->nodes->has_ended(cluster, i, what, size))
+            !cluster->backend->nodes->has_ended(cluster, i, what, size))
             continue;
         cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
         return (int)i;

@@ -8,31 +8,30 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/crash.h"
 #include "chaos/cluster/process/process.h"
-#include "chaos/cluster/subnet.h"
+#include "chaos/cluster/severd.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/wire/lab.h"
 #include "proxy/wire/token.h"
 
 struct experiment;
 
 #define CONTROL_TIMEOUT_NS (15 * NS_PER_S) /* This is enough even on a busy machine. */
 
-struct cluster_also { /* a process that runs beside a node's command */
+struct cluster_sidecar { /* a process that runs beside a node's command */
     struct process process;
     char **arguments;
     char *log_path;
 };
 
-/* Where an adopted node is, until it is started again. Other threads may still be at earlier ones,
- * so all are kept, unchanged, to the end. */
-struct cluster_site {
-    int network;            /* its namespace, open; 0 for a pod, which clients do not enter */
-    struct address address; /* with the workload's port */
-    pid_t pid;              /* 0: of a bare namespace */
-    int process;            /* pidfd of that */
-    struct cluster_site *before;
+/* A node that can move gets a new location with each restart. Other threads may still use an
+ * earlier one, so all are kept unchanged until the end of the run. */
+struct cluster_location {
+    int network;            /* a descriptor of its namespace, or 0 if clients do not enter it */
+    struct address address; /* its address, with the workload's port */
+    pid_t pid;              /* its main process, or 0 if that is unknown */
+    int process;            /* a pidfd of that process, or -1 */
+    struct cluster_location *before;
 };
 
 /* A thread that tests whether a paused node is silent. That takes 100 ms, in which the timeline
@@ -77,8 +76,8 @@ struct cluster_node {
     struct cluster_silence_test silence_test;
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;
-    struct cluster_also *also;
-    size_t also_count;
+    struct cluster_sidecar *sidecars;
+    size_t sidecar_count;
     char **init; /* the init command, or NULL */
     char *init_log;
     char **arguments; /* the expanded command, with the program's absolute path */
@@ -92,11 +91,11 @@ struct cluster_node {
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;
     size_t listener_count;
-    struct cluster_site *_Atomic site; /* NULL: it is not adopted */
-    pid_t home;                        /* the PID of the node init in a lab, and otherwise 0 */
-    _Atomic uint64_t since_ns;         /* when its state last changed */
-    _Atomic uint64_t unanswered_ns;    /* since when the observer has awaited its status, or 0 */
-    _Atomic uint64_t answered_ns;      /* when the observer sent the last query that it answered */
+    struct cluster_location *_Atomic location; /* This is NULL if the node never moves. */
+    pid_t init_pid;                 /* the PID of the node init in a lab, and otherwise 0 */
+    _Atomic uint64_t since_ns;      /* when its state last changed */
+    _Atomic uint64_t unanswered_ns; /* since when the observer has awaited its status, or 0 */
+    _Atomic uint64_t answered_ns;   /* when the observer sent the last query that it answered */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
     uint64_t earliest_ns;                 /* See struct cluster_outcome. */
@@ -113,19 +112,16 @@ struct real_cluster {
     char *file_directory;
     uid_t user; /* the user of the nodes' processes, or 0 for our own */
     gid_t group;
-    const struct network *network;
-    struct subnet subnet;      /* of routes; the lock is -1 without */
-    const char *wanted_subnet; /* of a lab; "": the default */
-    char cluster_subnet[WIRE_LAB_ADDRESS_MAX];
+    const struct cluster_type *type;
+    const struct cluster_backend *backend;
+    void *state; /* Only the backend knows its type. */
+    int lock_fd; /* The reapers keep this descriptor open, unless it is -1. */
     char token[WIRE_TOKEN_MAX];
     cluster_progress_fn progress; /* This may be NULL. */
-    cluster_adoption_fn on_adoption;
-    void *context;           /* the argument of both callbacks */
-    struct adopted *adopted; /* NULL: the nodes are ours */
-    struct pods *pods;       /* This is set as well if the adopted nodes are pods. */
-    pid_t *client_homes;     /* of a lab's client nodes */
-    size_t client_node_count;
-    struct process severd;
+    void *context;                /* the argument of the setup's callbacks */
+    size_t client_node_count;     /* severd knows these clients as "client-1" and so on. */
+    pid_t *client_init_pids;      /* the node init of each, or NULL if they have no namespaces */
+    struct severd severd;
     char *severd_log;
     struct wire_client *client;
     json_t *status;
@@ -146,6 +142,9 @@ struct real_cluster {
     size_t shared_count;
 };
 
+/* Starts the run's own severd. This implements `connect` of struct cluster_backend. */
+int cluster_start_severd(struct real_cluster *cluster, const struct cluster_setup *setup,
+                         struct error *error);
 /* Creates the node's directories, and sets its `directory` and `log_path`. */
 int cluster_make_directories(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_set_state(struct cluster_node *node, enum cluster_node_state state);
@@ -167,17 +166,14 @@ bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_
 /* Returns whether all sockets that listened on the workload's port at the last call are closed,
  * even if new ones listen now. It makes no connection. */
 bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
-/* Works like cluster_node_answers. A node without a system serves once one of its ports is open. */
+/* Works like cluster_node_responds. A node without a system serves once one of its ports is
+ * open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
-/* Returns the number of clients that severd knows as "client-1" and so on. */
-size_t cluster_count_named_clients(const struct real_cluster *cluster);
-/* Returns whether the workload's command reaches the nodes by routes of its own (load.c). */
-bool cluster_load_has_routes(const struct real_cluster *cluster);
 uint16_t cluster_workload_port(const struct experiment *experiment);
 
 /* Raises the limit on open files for the workload's clients. Fails with -EMFILE if the hard limit
  * is too low. */
-int cluster_make_room(const struct experiment *experiment, struct error *error);
+int cluster_raise_file_limit(const struct experiment *experiment, struct error *error);
 
 /* Returns whether the experiment's directory must be made visible below a private one. */
 bool cluster_shows_file_directory(const struct real_cluster *cluster);
@@ -212,15 +208,15 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
                                    const struct experiment_words *words, const char *what,
                                    const char *log_name, char ***arguments, char **log,
                                    struct error *error);
-/* Starts a process with the node's directory, environment and namespaces. If `visits` is set, its
- * exit does not kill the orphaned processes in the node. */
-int cluster_launch_beside(const struct real_cluster *cluster, struct cluster_node *node,
-                          char *const *arguments, const char *log_path, bool visits,
-                          struct process *process, struct error *error);
-int cluster_launch_also(struct real_cluster *cluster, size_t node, struct error *error);
-void cluster_launch_kill_also(struct cluster_node *node);
+/* Starts a process with the node's directory, environment and namespaces. If `shares_node` is set,
+ * its exit does not kill the orphaned processes in the node. */
+int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
+                           char *const *arguments, const char *log_path, bool shares_node,
+                           struct process *process, struct error *error);
+int cluster_launch_sidecars(struct real_cluster *cluster, size_t node, struct error *error);
+void cluster_kill_sidecars(struct cluster_node *node);
 /* Returns the first sidecar process that has exited, or NULL. */
-struct cluster_also *cluster_launch_poll_also(struct cluster_node *node);
+struct cluster_sidecar *cluster_poll_sidecars(struct cluster_node *node);
 
 /* ---- waits ----------------------------------------------------------------------------------- */
 
@@ -231,8 +227,9 @@ struct cluster_wait {
 /* Call this repeatedly. Every two seconds it reports how long the wait has lasted. */
 void cluster_report_wait(const struct real_cluster *cluster, struct cluster_wait *wait);
 /* Sends severd a request that may take long. It reports progress, and can be interrupted. */
-int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
-                          const char *path, json_t *body, json_t **answer, struct error *error);
+int cluster_send_slow_request(struct real_cluster *cluster, const char *what, const char *method,
+                              const char *path, json_t *body, json_t **response,
+                              struct error *error);
 
 /* Sets *path to a file outside the run's directory that the node has open for writing, and that was
  * modified after the wall-clock time `since_ns`, if there is one. */

@@ -12,7 +12,7 @@ enum {
     SEVERD_RESERVE = 1024,  /* severd reserves these, or at most half (proxy/io/descriptors.h). */
 };
 
-int cluster_make_room(const struct experiment *experiment, struct error *error)
+int cluster_raise_file_limit(const struct experiment *experiment, struct error *error)
 {
     struct rlimit limit;
     unsigned clients = experiment->workload.clients;
@@ -23,8 +23,8 @@ int cluster_make_room(const struct experiment *experiment, struct error *error)
     if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
         return error_set(error, -errno, "can't read the limit on open files");
     rlim_t kept = limit.rlim_max / 2 < SEVERD_RESERVE ? limit.rlim_max / 2 : SEVERD_RESERVE;
-    rlim_t most =
-        (limit.rlim_max - kept) / (experiment->cluster.network == EXPERIMENT_ROUTES ? 2 : 1);
+    rlim_t most = (limit.rlim_max - kept) /
+                  (cluster_type_of(experiment->cluster.network)->relays_streams ? 2 : 1);
     if (clients > most)
         return error_set_at(error, -EMFILE, "workload.clients",
                             "%u clients need more than the limit of %llu open files (ulimit -Hn): "

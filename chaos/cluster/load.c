@@ -14,26 +14,17 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/text_file.h"
-
-bool cluster_load_has_routes(const struct real_cluster *cluster)
-{
-    const struct experiment *experiment = cluster->experiment;
-    bool has_others = experiment->probe_count || experiment->cluster.system == EXPERIMENT_CLIENT;
-    for (size_t i = 0; i < experiment->step_count; i++)
-        has_others |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
-    return has_others && experiment->workload.kind == EXPERIMENT_COMMAND &&
-           experiment->cluster.network == EXPERIMENT_ROUTES;
-}
 
 /* The command has the variables of the first node, but reaches that node as it does the others. */
 static void find_places(const struct real_cluster *cluster, struct template_place *places)
 {
     memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
-    for (size_t i = 0; cluster_load_has_routes(cluster) && i < cluster->node_count; i++)
-        subnet_for_command(&cluster->subnet, i, places[i].seen);
+    if (cluster->backend->redirect_command)
+        cluster->backend->redirect_command(cluster, places);
     memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
 }
 
@@ -104,7 +95,9 @@ int cluster_start_load(struct real_cluster *cluster, struct error *error)
         .directory = cluster->file_directory,
         .log_path = text_get(&log),
         .own_log_path = cluster_own_path(cluster, text_get(&log), own),
-        .home = cluster->client_homes ? cluster->client_homes[cluster->client_node_count - 1] : 0,
+        .init_pid = cluster->client_init_pids
+                        ? cluster->client_init_pids[cluster->client_node_count - 1]
+                        : 0,
         .privileged = cluster->experiment->cluster.privileged};
     if (code == 0)
         code = process_start(&setup, &cluster->load, error);
@@ -130,14 +123,14 @@ static uint64_t count_traffic(struct real_cluster *cluster, size_t number)
 {
     static const char *const counters[] = {"units", "held_bytes", "held_connections", "refused"};
     char client[RULESET_NAME_MAX], path[2 * RULESET_NAME_MAX];
-    json_t *answer = NULL, *link, *dropped;
+    json_t *response = NULL, *link, *dropped;
     const char *cause;
     json_int_t sum = 0;
     size_t i;
     snprintf(client, sizeof(client), "client-%zu", number);
     snprintf(path, sizeof(path), "/v1/links?node=%s", client);
-    wire_client_request(cluster->client, "GET", path, NULL, &answer, NULL);
-    json_array_foreach(json_object_get(answer, "links"), i, link)
+    wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
+    json_array_foreach(json_object_get(response, "links"), i, link)
     {
         const char *name = json_string_value(json_object_get(link, "link"));
         if (!name || strncmp(name, client, strlen(client)) != 0 || name[strlen(client)] != '-')
@@ -147,20 +140,20 @@ static uint64_t count_traffic(struct real_cluster *cluster, size_t number)
         json_object_foreach(json_object_get(link, "dropped"), cause, dropped) sum +=
             json_integer_value(dropped);
     }
-    json_decref(answer);
+    json_decref(response);
     return (uint64_t)sum;
 }
 
 uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
 {
-    return count_traffic(cluster, cluster_count_named_clients(cluster));
+    return count_traffic(cluster, cluster->client_node_count);
 }
 
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
 {
     uint64_t sum = 0;
     bool has_command = cluster->experiment->workload.kind == EXPERIMENT_COMMAND;
-    for (size_t i = 1; i + has_command <= cluster_count_named_clients(cluster); i++)
+    for (size_t i = 1; i + has_command <= cluster->client_node_count; i++)
         sum += count_traffic(cluster, i);
     return sum;
 }
@@ -188,8 +181,9 @@ static long long read_network_counter(pid_t pid, const char *file, const char *w
 
 bool cluster_load_never_connected(const struct real_cluster *cluster)
 {
-    pid_t home = cluster->client_homes ? cluster->client_homes[cluster->client_node_count - 1] : 0;
-    return home && read_network_counter(home, "snmp", "AttemptFails") > 0 &&
-           read_network_counter(home, "snmp", "InDatagrams") == 0 &&
-           read_network_counter(home, "netstat", "TCPOrigDataSent") == 0;
+    pid_t init_pid =
+        cluster->client_init_pids ? cluster->client_init_pids[cluster->client_node_count - 1] : 0;
+    return init_pid && read_network_counter(init_pid, "snmp", "AttemptFails") > 0 &&
+           read_network_counter(init_pid, "snmp", "InDatagrams") == 0 &&
+           read_network_counter(init_pid, "netstat", "TCPOrigDataSent") == 0;
 }

@@ -38,7 +38,7 @@ void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *
             intact_bytes[i] = LOG_FILE_KEPT_BYTES;
         for (size_t k = 0; k < sizeof(others) / sizeof(others[0]); k++)
             warn_of_node(cluster, i, others[k], ".log", warnings);
-        for (size_t k = 0; k < cluster->nodes[i].also_count; k++)
+        for (size_t k = 0; k < cluster->nodes[i].sidecar_count; k++)
             warn_of_node(cluster, i, cluster->experiment->cluster.launches[i].also[k].name, ".log",
                          warnings);
     }

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
 #include "chaos/driver/resp_client.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/file_tree.h"

@@ -2,3 +2,5 @@ $(eval $(call module,chaos/cluster,proxy/base proxy/clock proxy/fault/ruleset.h 
     proxy/fault/type.h chaos/cluster/process chaos/disk chaos/driver chaos/driver/external chaos/experiment \
     chaos/nemesis proxy/kubernetes proxy/kubernetes/gateway,))
 $(eval $(call tests,unit,chaos/cluster,chaos/cluster,))
+$(eval $(call tests,unit,chaos/cluster/adopted,chaos/cluster,))
+$(eval $(call tests,unit,chaos/cluster/local,chaos/cluster,))

@@ -26,6 +26,6 @@ struct nodes {
     bool (*has_ended)(struct real_cluster *cluster, size_t node, char *what, size_t size);
 };
 
-extern const struct nodes nodes_started, nodes_adopted, nodes_kubernetes;
+extern const struct nodes nodes_local, nodes_adopted, nodes_kubernetes;
 
 #endif

@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
-#include "chaos/cluster/network.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
@@ -31,11 +31,11 @@ static struct proof_counters read_counters(json_t *link)
     };
 }
 
-void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline)
+void rules_read_links(json_t *response, struct proof_link *links, size_t count, bool baseline)
 {
     json_t *state;
     size_t k;
-    json_array_foreach(json_object_get(answer, "links"), k, state)
+    json_array_foreach(json_object_get(response, "links"), k, state)
     {
         const char *name = json_string_value(json_object_get(state, "link"));
         for (size_t i = 0; name && i < count; i++) {
@@ -48,9 +48,9 @@ void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bo
     }
 }
 
-static int get(struct wire_client *client, const char *path, json_t **answer, struct error *error)
+static int get(struct wire_client *client, const char *path, json_t **response, struct error *error)
 {
-    return wire_client_request(client, "GET", path, NULL, answer, error);
+    return wire_client_request(client, "GET", path, NULL, response, error);
 }
 
 /* Returns the names that one end of a partition's link stands for. */
@@ -69,7 +69,7 @@ static json_t *list_names(const struct real_cluster *cluster, const struct clust
 static void cut_clients_from(const struct real_cluster *cluster, const char *node,
                              struct ruleset_partition *partition)
 {
-    for (size_t i = 0; i < cluster_count_named_clients(cluster); i++) {
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
         char client[RULESET_NAME_MAX];
         snprintf(client, sizeof(client), "client-%zu", i + 1);
         ruleset_partition_add_link(partition, client, node);
@@ -129,10 +129,10 @@ static int replace_ruleset(struct wire_client *client, const struct cluster_chan
 static int count_affected(struct wire_client *client, const struct cluster_rule *rule,
                           uint64_t *affected, struct text *applied, struct error *error)
 {
-    json_t *answer = NULL, *fault;
+    json_t *response = NULL, *fault;
     size_t k;
-    int code = get(client, "/v1/faults", &answer, error);
-    json_array_foreach(json_object_get(answer, "faults"), k, fault)
+    int code = get(client, "/v1/faults", &response, error);
+    json_array_foreach(json_object_get(response, "faults"), k, fault)
     {
         const char *name = json_string_value(json_object_get(fault, "name"));
         const char *where = json_string_value(json_object_get(fault, "applied"));
@@ -144,7 +144,7 @@ static int count_affected(struct wire_client *client, const struct cluster_rule 
             text_append(applied, "%s", where ? where : "?");
         }
     }
-    json_decref(answer);
+    json_decref(response);
     return code;
 }
 
@@ -166,10 +166,10 @@ static bool is_end(const char *end, const char *name)
 static int count_units(struct wire_client *client, const struct cluster_rule *rule,
                        uint64_t units[2], struct error *error)
 {
-    json_t *answer = NULL, *state;
+    json_t *response = NULL, *state;
     size_t k;
-    int code = get(client, "/v1/links", &answer, error);
-    json_array_foreach(json_object_get(answer, "links"), k, state)
+    int code = get(client, "/v1/links", &response, error);
+    json_array_foreach(json_object_get(response, "links"), k, state)
     {
         struct ruleset_link link;
         bool both_ways;
@@ -183,7 +183,7 @@ static int count_units(struct wire_client *client, const struct cluster_rule *ru
                 units[1] += number(state, "units");
         }
     }
-    json_decref(answer);
+    json_decref(response);
     return code;
 }
 
@@ -229,8 +229,8 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
     for (size_t i = 0; code == 0 && i < change->added_count; i++) {
         struct cluster_rule *rule = change->added[i];
         struct text applied = {0};
-        proof_read_links(before, rule->links, rule->link_count, true);
-        proof_read_links(after, rule->links, rule->link_count, false);
+        rules_read_links(before, rule->links, rule->link_count, true);
+        rules_read_links(after, rule->links, rule->link_count, false);
         for (size_t k = 0; k < rule->link_count; k++)
             rule->links[k].before.held_connections = rule->links[k].now.held_connections;
         if (replaces(change, rule))
@@ -278,7 +278,7 @@ int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rul
     if (rule->fault_count)
         return measure_faults(client, on_routes, rule, evidence, error);
     int code = get(client, "/v1/links", &links, error);
-    proof_read_links(links, rule->links, rule->link_count, false);
+    rules_read_links(links, rule->links, rule->link_count, false);
     proof_describe_links(rule->links, rule->link_count, evidence);
     json_decref(links);
     return code < 0 ? code : proof_count_effective(rule->links, rule->link_count) > 0;
@@ -295,11 +295,11 @@ int cluster_change_rules(struct real_cluster *cluster, const struct cluster_chan
 int cluster_measure_rule(struct real_cluster *cluster, struct cluster_rule *rule,
                          struct text *evidence, struct error *error)
 {
-    bool on_routes = cluster->experiment->cluster.network == EXPERIMENT_ROUTES;
+    bool on_routes = cluster->type->relays_streams;
     int effect = rules_measure(cluster->client, on_routes, rule, evidence, error);
-    if (effect != 0 || !rule->is_ending || !cluster->network->refresh)
+    if (effect != 0 || !rule->is_ending || !cluster->backend->refresh)
         return effect;
     text_clear(evidence);
-    int code = cluster->network->refresh(cluster, error);
+    int code = cluster->backend->refresh(cluster, error);
     return code < 0 ? code : rules_measure(cluster->client, on_routes, rule, evidence, error);
 }

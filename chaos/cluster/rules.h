@@ -18,6 +18,6 @@ int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rul
 
 /* Fills `now` of each link from the response to GET /v1/links, and `before` too for a baseline.
  * Links that the response lacks keep their values. */
-void proof_read_links(json_t *answer, struct proof_link *links, size_t count, bool baseline);
+void rules_read_links(json_t *response, struct proof_link *links, size_t count, bool baseline);
 
 #endif

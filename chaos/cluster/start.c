@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/cluster/disks.h"
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
@@ -43,7 +43,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
     if (!node->init)
         return 0;
     int code =
-        cluster_launch_beside(cluster, node, node->init, node->init_log, false, &process, error);
+        cluster_launch_in_node(cluster, node, node->init, node->init_log, false, &process, error);
     if (code < 0)
         return code;
     struct cluster_wait progress = {.what = "'init'"};
@@ -74,8 +74,8 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
     struct cluster_wait progress = {.what = "'once'"};
     for (;;) {
         struct process process = {0};
-        int code = cluster_launch_beside(cluster, &cluster->nodes[0], arguments, log, true,
-                                         &process, error);
+        int code = cluster_launch_in_node(cluster, &cluster->nodes[0], arguments, log, true,
+                                          &process, error);
         if (code < 0)
             return code;
         code = await_end(cluster, &process, &progress, deadline_ns, error);
@@ -136,7 +136,7 @@ static bool lacks_system(const struct real_cluster *cluster)
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
     return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
-                                 : cluster_node_answers(cluster, node, timeout_ns);
+                                 : cluster_node_responds(cluster, node, timeout_ns);
 }
 
 static bool reports_ready(const struct real_cluster *cluster)
@@ -204,14 +204,14 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
                     waiting);
     else
         text_append(&why, "is not ready");
-    if (cluster->adopted)
+    if (cluster->type->adopts_nodes)
         text_append(&why,
                     "; sever contacts it at %s (if it is not a server of the cluster, leave it out "
                     "of '%s')",
-                    cluster_node_address(cluster, i), cluster->pods ? "pods" : "adopt");
+                    cluster_node_address(cluster, i), cluster->type->targets_key);
     error_set(error, -ETIMEDOUT, "%s %s", cluster_node_name(cluster, i), text_get(&why));
     text_clear(&why);
-    if (!cluster->adopted)
+    if (!cluster->type->adopts_nodes)
         text_append(&why, " (its log: %s%s)", cluster->nodes[i].log_path,
                     cluster->programs ? "; see also clients.log in the same directory" : "");
     cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
@@ -279,7 +279,7 @@ int cluster_start_nodes(struct real_cluster *cluster, uint64_t deadline_ns, stru
     const char *first = cluster->experiment->cluster.first;
     bool one_by_one = cluster->experiment->cluster.one_by_one;
     int code = 0;
-    if (cluster->adopted)
+    if (cluster->type->adopts_nodes)
         return 0;
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
         if (strcmp(cluster_node_name(cluster, i), first) != 0)
@@ -319,10 +319,10 @@ static int report_no_leader(struct real_cluster *cluster, struct error *error)
     return -ETIMEDOUT;
 }
 
-int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline_ns,
+int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t deadline_ns,
                        struct error *error)
 {
-    led = led && cluster->experiment->cluster.leader_line;
+    needs_leader = needs_leader && cluster->experiment->cluster.leader_line;
     size_t ready = 0; /* The nodes before this index are ready. */
     /* The wait for open ports has its own limit, because a port may be for UDP or never open. */
     uint64_t ports_until_ns = is_client_blind(cluster) ? monotonic_now_ns() + PORTS_WAIT_NS : 0;
@@ -334,7 +334,7 @@ int cluster_wait_ready(struct real_cluster *cluster, bool led, uint64_t deadline
         while (ready < cluster->node_count && is_ready(cluster, ready) &&
                (!by_port || cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
             ready++;
-        if (ready == cluster->node_count && (!led || has_leader(cluster)))
+        if (ready == cluster->node_count && (!needs_leader || has_leader(cluster)))
             return 0;
         if (!by_port && monotonic_now_ns() >= deadline_ns)
             return ready < cluster->node_count ? report_not_ready(cluster, ready, error)

@@ -32,13 +32,14 @@ static bool keep_waiting(void *context)
     return poll(&abort, 1, 0) != 1;
 }
 
-int cluster_ask_patiently(struct real_cluster *cluster, const char *what, const char *method,
-                          const char *path, json_t *body, json_t **answer, struct error *error)
+int cluster_send_slow_request(struct real_cluster *cluster, const char *what, const char *method,
+                              const char *path, json_t *body, json_t **response,
+                              struct error *error)
 {
     struct slow_request slow_request = {.cluster = cluster, .wait = {.what = what}};
     wire_client_set_timeout(cluster->client, SLOW_REQUEST_TIMEOUT_NS);
     wire_client_set_wait(cluster->client, keep_waiting, &slow_request);
-    int code = wire_client_request(cluster->client, method, path, body, answer, error);
+    int code = wire_client_request(cluster->client, method, path, body, response, error);
     wire_client_set_wait(cluster->client, NULL, NULL);
     wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
     return code;

@@ -129,7 +129,7 @@ static int take_nodes(const struct reader *reader, const struct document_node *n
     memcpy(cluster->prefix, adoption->prefix, sizeof(cluster->prefix));
     for (size_t i = 0; i < adoption->node_count; i++) {
         const char *name = adoption->nodes[i];
-        if (reader_is_reserved(name) && !cluster->kubernetes.image)
+        if (reader_is_reserved(name) && cluster->network != EXPERIMENT_KUBERNETES)
             return reader_refuse(
                 reader, node,
                 "'%s' is a reserved word: give that node another name, as in adopt: [n1=%s, ...]",
@@ -147,7 +147,7 @@ int experiment_read_adopt(const struct reader *reader, const struct document_nod
     const struct document_node *pods = document_get(cluster, "kubernetes");
     const struct document_node *node = pods ?: document_get(cluster, "adopt");
     int result = check_keys(reader, cluster);
-    reader->experiment->cluster.network = EXPERIMENT_ADOPT;
+    reader->experiment->cluster.network = pods ? EXPERIMENT_KUBERNETES : EXPERIMENT_ADOPT;
     if (!result)
         result = pods ? read_kubernetes(reader, node)
                       : read_strings(reader, node, "adopt", "what to adopt", EXPERIMENT_NODES_MAX,

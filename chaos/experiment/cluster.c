@@ -50,7 +50,7 @@ static int read_ports(const struct reader *reader, const struct document_node *m
 {
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *node = document_get(map, "ports");
-    if (!node && cluster->network != EXPERIMENT_ROUTES)
+    if (!node && !cluster_type_of(cluster->network)->relays_streams)
         return 0;
     if (!node)
         return reader_refuse(reader, map, "the cluster needs the key 'ports'");
@@ -125,21 +125,18 @@ static int read_simulate_startup(const struct reader *reader, const struct docum
                        &reader->experiment->cluster.simulates_startup);
 }
 
-static const char *const networks[] = {
-    [EXPERIMENT_ROUTES] = "routes", [EXPERIMENT_LAB] = "lab", [EXPERIMENT_ADOPT] = "adopt"};
-
 const char *experiment_network_name(enum experiment_network network)
 {
-    return networks[network];
+    return cluster_type_of(network)->network;
 }
 
 int experiment_parse_network(const char *text, enum experiment_network *network,
                              struct error *error)
 {
-    for (size_t i = 0; i < sizeof(networks) / sizeof(networks[0]); i++) {
-        if (strcmp(text, networks[i]) != 0)
+    for (enum experiment_network i = 0; i < EXPERIMENT_NETWORKS; i++) {
+        if (strcmp(text, experiment_network_name(i)) != 0)
             continue;
-        *network = (enum experiment_network)i;
+        *network = i;
         return 0;
     }
     return error_set(error, -EINVAL, "unknown network '%.60s': write routes, lab or adopt", text);

@@ -4,6 +4,7 @@
 
 #include "chaos/disk/fault.h"
 #include "chaos/experiment/client.h"
+#include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/limits.h"
 #include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
@@ -27,9 +28,6 @@ struct experiment_launch {
     size_t also_count;
     struct experiment_words joining; /* the command with the membership's `join` arguments */
 };
-
-/* Nodes communicate through severd's loopback routes, its lab, or their own adopted network. */
-enum experiment_network { EXPERIMENT_ROUTES, EXPERIMENT_LAB, EXPERIMENT_ADOPT };
 
 struct experiment_membership {
     bool is_described; /* If this is false, so is everything else. */

@@ -230,8 +230,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     for (unsigned kind = 0; !nemesis->kinds_are_listed && kind < NEMESIS_KINDS; kind++)
         if (step_type_of(kinds[kind].action)->family != STEP_DISK && !why_unavailable(reader, kind))
             nemesis->kinds |= 1U << kind;
-    /* The kubelet doubles its delay with each restart, so repeated kills take minutes. */
-    if (!nemesis->kinds_are_listed && experiment->cluster.kubernetes.image)
+    if (!nemesis->kinds_are_listed && cluster_type_of(experiment->cluster.network)->restarts_slowly)
         nemesis->kinds &= ~(1U << NEMESIS_KILL);
     if (!experiment->duration_ns)
         experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;

@@ -224,7 +224,7 @@ int reader_flag(const struct reader *reader, const struct document_node *node, c
 
 bool reader_adopts(const struct reader *reader)
 {
-    return reader->experiment->cluster.network == EXPERIMENT_ADOPT;
+    return cluster_type_of(reader->experiment->cluster.network)->adopts_nodes;
 }
 
 bool reader_awaits_nodes(const struct reader *reader)

@@ -36,8 +36,9 @@ void account_open(struct account *account, const struct run_options *options)
 static int check_options(const struct account *account, struct error *error)
 {
     const struct run_options *options = &account->options;
-    bool adopts = account->experiment.cluster.network == EXPERIMENT_ADOPT;
-    if (options->has_network && adopts != (options->network == EXPERIMENT_ADOPT))
+    const struct cluster_type *type = cluster_type_of(account->experiment.cluster.network);
+    bool adopts = type->adopts_nodes;
+    if (options->has_network && adopts != cluster_type_of(options->network)->adopts_nodes)
         return error_set_at(
             error, -EINVAL, "--network", "%s",
             adopts ? "the file adopts its nodes, which keep their own network: omit this option"
@@ -47,10 +48,8 @@ static int check_options(const struct account *account, struct error *error)
         return error_set_at(error, -EINVAL, "--",
                             "the file adopts its nodes, which are already running: pass these "
                             "arguments where the nodes are started");
-    if (options->hold && account->experiment.cluster.kubernetes.image)
-        return error_set_at(
-            error, -EINVAL, "--hold",
-            "the pods keep running anyway: to repeat a fault by hand, use 'severctl --kube'");
+    if (options->hold && type->hold_refusal)
+        return error_set_at(error, -EINVAL, "--hold", "%s", type->hold_refusal);
     return 0;
 }
 
@@ -122,7 +121,7 @@ int account_read(struct account *account, struct error *error)
         print_combination(account);
     if (options->has_seed)
         account->experiment.seed = options->seed;
-    if (options->has_network)
+    if (options->has_network && !cluster_type_of(options->network)->adopts_nodes)
         account->experiment.cluster.network = options->network;
     return code;
 }

@@ -48,7 +48,7 @@ struct pool {
 /* Real runs leave half of the cores free, because their results depend on timing. */
 unsigned children_choose_jobs(const struct experiment *experiment, unsigned wanted, bool simulated)
 {
-    if (experiment && experiment->cluster.network == EXPERIMENT_ADOPT)
+    if (experiment && cluster_type_of(experiment->cluster.network)->adopts_nodes)
         return 1;
     return wanted ? wanted : simulated ? workers_count() : (workers_count() + 1) / 2;
 }

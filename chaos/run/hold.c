@@ -71,20 +71,11 @@ static void append_faults(const struct real_cluster *cluster, const struct nemes
 static void append_commands(const struct account *account, const struct real_cluster *cluster,
                             struct text *out)
 {
-    enum experiment_network network = account->experiment.cluster.network;
     text_append(out, "To inspect it, run these commands in another terminal:\n"
                      "  export SEVER_URL=unix:");
     report_append_shell_word(out, account->absolute);
     text_append(out, "/severd.sock\n  severctl status\n");
-    if (network == EXPERIMENT_LAB)
-        text_append(out,
-                    "  severctl lab exec %s -- sh        # a shell in a node\n"
-                    "The client addresses work only inside the lab, such as in that shell.\n",
-                    cluster_node_name(cluster, 0));
-    else if (network == EXPERIMENT_ROUTES)
-        text_append(out, "The nodes are processes of this host, where the addresses work too.\n");
-    else
-        text_append(out, "For a shell in a node, use the exec command of your container engine.\n");
+    cluster_describe_access(cluster, out);
 }
 
 /* Without any input, as with /dev/null, only a signal ends the wait. */

@@ -31,7 +31,8 @@ int replay_file_write(const struct account *account, struct error *error)
     text_append(&text, "# These are the steps of one run, as they happened.\n%s",
                 report->options.extra_count ? "# To repeat it, give the same arguments after --.\n"
                                             : "");
-    bool edits = report->options.network_given && replay.cluster.network != EXPERIMENT_ADOPT;
+    bool edits =
+        report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;
     int code =
         experiment_write(account->text, account->length, &replay, &network, edits, &text, error);
     if (code == 0)

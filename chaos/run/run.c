@@ -18,7 +18,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/control.h"
-#include "chaos/cluster/disks.h"
+#include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/observer.h"
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/type.h"
@@ -129,12 +129,14 @@ static void print_waiting(void *context, const struct error *error)
 }
 
 /* With `needs_leader`, this also waits for a leader if the nodes report their roles. */
-static int wait_until_ready(struct run *run, bool led, uint64_t deadline_ns, struct error *error)
+static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadline_ns,
+                            struct error *error)
 {
     for (;;) {
         uint64_t until_ns = monotonic_now_ns() + READY_INTERVAL_NS;
         bool last = until_ns >= deadline_ns;
-        int code = cluster_wait_ready(run->cluster, led, last ? deadline_ns : until_ns, error);
+        int code =
+            cluster_wait_ready(run->cluster, needs_leader, last ? deadline_ns : until_ns, error);
         if (code != -ETIMEDOUT || last)
             return code;
         print_waiting(run, error);
@@ -186,7 +188,7 @@ static void fill_workload_setup(struct run *run)
         .direct = run->direct,
         .go_to_client = go_to_client,
         .go_to_node = go_to_node,
-        .locate = experiment->cluster.network == EXPERIMENT_ADOPT ? locate : NULL,
+        .locate = cluster_type_of(experiment->cluster.network)->adopts_nodes ? locate : NULL,
         .prefix = experiment->cluster.prefix,
         .context = run->cluster,
         .programs = cluster_programs(run->cluster),
@@ -275,7 +277,7 @@ static int bring_up(struct run *run, struct error *error)
         .ruleset = pod ? pod->ruleset : NULL,
         .context = run,
     };
-    if (experiment->cluster.network == EXPERIMENT_LAB)
+    if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
         event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
                       "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
                       experiment->workload.clients);
@@ -411,7 +413,7 @@ static void collect_log_tails(struct run *run)
     struct report *report = &run->account.report;
     cluster_warn_of_long_logs(run->cluster, &report->verdicts.warnings,
                               report->observed.intact_log_bytes);
-    cluster_append_client_words(run->cluster, &report->observed.clients);
+    cluster_append_client_log_tails(run->cluster, &report->observed.clients);
 }
 
 static void bring_down(struct run *run)
@@ -444,7 +446,8 @@ static enum report_outcome close_and_hold(struct run *run)
 static enum report_outcome perform(struct run *run)
 {
     struct error error = {0};
-    if (run->account.experiment.cluster.kubernetes.image && !run->account.options.pod)
+    if (cluster_type_of(run->account.experiment.cluster.network)->runs_in_pod &&
+        !run->account.options.pod)
         return kubernetes_run(&run->account, run->file_directory);
     int code = bring_up(run, &error);
     if (code == 0)

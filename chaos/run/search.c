@@ -43,7 +43,7 @@ int search_check(const struct account *account, struct error *error)
                          "a search of %" PRIu64 " seeds from %" PRIu64
                          " exceeds the largest seed: use a lower --seed",
                          options->search, first);
-    if (options->jobs > 1 && account->experiment.cluster.network == EXPERIMENT_ADOPT)
+    if (options->jobs > 1 && cluster_type_of(account->experiment.cluster.network)->adopts_nodes)
         return error_set_at(error, -EINVAL, "--jobs",
                             "the file adopts its nodes, which only one run can use at a time");
     return 0;

@@ -366,7 +366,7 @@ static void allow_time(struct shrink *shrink, uint64_t share_ns)
     uint64_t cleanup_ns = time_ns / 10 < CLEANUP_MAX_NS ? time_ns / 10 : CLEANUP_MAX_NS;
     share_ns = share_ns < time_ns - cleanup_ns ? share_ns : time_ns - cleanup_ns;
     shrink->cancel_ns = time_ns ? shrink->began_ns + share_ns : UINT64_MAX;
-    if (time_ns && shrink->best->cluster.network != EXPERIMENT_ADOPT)
+    if (time_ns && !cluster_type_of(shrink->best->cluster.network)->adopts_nodes)
         shrink->kill_ns = shrink->began_ns + time_ns - cleanup_ns / 2;
 }
 

@@ -80,7 +80,7 @@ static enum suite_result check(const struct plan *plan, struct account *account,
                      "'%.200s' is not in the list 'expect': copy the expectation exactly", failure);
         return SUITE_CANNOT_RUN;
     }
-    if (experiment->cluster.kubernetes.image && !options->simulated &&
+    if (cluster_type_of(experiment->cluster.network)->runs_in_pod && !options->simulated &&
         !plan->options->allows_kubernetes) {
         error_set(error, -EPERM,
                   "it injects faults into a Kubernetes cluster: add --kubernetes to allow that");
@@ -117,7 +117,8 @@ static void add_test(struct plan *plan, struct account *account, size_t first_of
                               .timeout_ns = children_timeout_ns(experiment, &account->options),
                               .expected_to_fail = experiment->expected_to_fail,
                               .random_faults = experiment->random_faults,
-                              .exclusive = experiment->cluster.network == EXPERIMENT_ADOPT};
+                              .exclusive =
+                                  cluster_type_of(experiment->cluster.network)->adopts_nodes};
     enum suite_result result = check(plan, account, &error);
     if (result != SUITE_PASS) {
         add_unrun(plan, test, result, &error);

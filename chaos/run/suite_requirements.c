@@ -41,7 +41,8 @@ static bool has_program(const struct experiment_words *command, struct error *er
 
 static bool has_programs(const struct experiment_cluster *cluster, struct error *error)
 {
-    if (cluster->kubernetes.image) /* The client's programs are in the image. */
+    if (cluster_type_of(cluster->network)
+            ->runs_in_pod) /* The client's programs are in the image. */
         return has_program(&(struct experiment_words){(char *[]){(char[]){"kubectl"}}, 1}, error);
     if (cluster->system == EXPERIMENT_POSTGRES)
         postgres_path_add("/usr");

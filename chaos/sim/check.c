@@ -30,12 +30,9 @@ static bool is_program(const char *word, const char *program)
 static int check_cluster(const struct experiment_cluster *cluster, struct error *error)
 {
     const struct sim_system *system = systems[cluster->system];
-    if (cluster->kubernetes.image)
-        return error_set_at(error, -EOPNOTSUPP, "cluster.kubernetes",
-                            "sever sim can't simulate pods: use sever run");
-    if (cluster->network == EXPERIMENT_ADOPT)
-        return error_set_at(error, -EOPNOTSUPP, "cluster.adopt",
-                            "sever sim can't simulate adopted nodes: use sever run");
+    const struct cluster_type *type = cluster_type_of(cluster->network);
+    if (type->sim_refusal)
+        return error_set_at(error, -EOPNOTSUPP, type->key, "%s", type->sim_refusal);
     if (!system)
         return error_set_at(error, -EOPNOTSUPP, "cluster.system",
                             "sever sim can simulate only raftkv and apkv: use sever run for %s",

@@ -6,11 +6,11 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "chaos/cluster/severd.h"
 #include "proxy/wire/client.h"
 
 struct with_daemon {
-    pid_t pid; /* 0 unless it runs */
-    int log;   /* a file in memory with its output */
+    struct severd severd;
     struct wire_client *client;
 };
 

@@ -6,5 +6,7 @@
 
 /* Appends ": " and the last line of a log that is not empty, if there is one, to a message. */
 void process_append_log_tail(const char *path, struct text *message);
+/* Does the same for an open log, and does not change its offset. */
+void process_append_open_log_tail(int fd, struct text *message);
 
 #endif

@@ -224,9 +224,9 @@ void proc_signal_children(int number)
         each_process(0, signal_child, &number);
 }
 
-void proc_kill_children(uint64_t patience_ns)
+void proc_kill_children(uint64_t timeout_ns)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
     /* The children of a killed child become ours, so repeat until none is left. */
     for (;;) {
         proc_signal_children(SIGKILL);

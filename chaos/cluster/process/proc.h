@@ -40,6 +40,6 @@ void proc_each_socket(pid_t pid, proc_socket_fn fn, void *context);
 void proc_signal_children(int number);
 /* Kills and reaps every child of this process, including adopted orphans, until none is left or the
  * timeout expires. */
-void proc_kill_children(uint64_t patience_ns);
+void proc_kill_children(uint64_t timeout_ns);
 
 #endif

@@ -23,9 +23,9 @@
  *     reaper -> entrant, which enters the node's namespaces -> process, in its PID namespace
  *
  * The entrant makes the process a child of the reaper (CLONE_PARENT) and exits, so no parent stands
- * between the two. Orphans in the node become children of the node init, its *home*, which runs
- * nothing else. The descendants of home therefore count like those of the reaper, and the kernel
- * kills them all when home exits.
+ * between the two. Orphans in the node become children of the node init, which runs nothing else.
+ * Its descendants therefore count like those of the reaper, and the kernel kills them all when it
+ * exits.
  *
  * The tracer that gives a node its clock is not below the reaper. It is not paused with the node,
  * and exits by itself afterwards.
@@ -120,34 +120,34 @@ static int reaper_wait(int *output, int timeout_ms)
 
 /* Copies what is still in the pipe. Other processes in the node may still write to it. They must
  * not die of SIGPIPE, so a child of the reaper keeps copying until they have exited. */
-static void reaper_finish_log(int output, bool visits)
+static void reaper_finish_log(int output, bool shares_node)
 {
     int unread = 0;
     ioctl(REAPER_OUTPUT, FIONREAD, &unread);
     for (int turns = unread / PIPE_BYTES + 2; turns > 0; turns--)
         reaper_wait(&output, 0);
-    if (visits && output >= 0 && fork() == 0)
+    if (shares_node && output >= 0 && fork() == 0)
         while (output >= 0)
             reaper_wait(&output, -1);
 }
 
-/* Reads the descendants of the roots. `home` counts only while home_fd shows that it is alive,
- * because its number may be reused. */
-static void read_tree(pid_t reaper, pid_t home, int home_fd, struct proc_tree *tree)
+/* Reads the descendants of the roots. The node init counts only while init_fd shows that it is
+ * alive, because its number may be reused. */
+static void read_tree(pid_t reaper, pid_t init_pid, int init_fd, struct proc_tree *tree)
 {
-    struct pollfd ended = {.fd = home_fd, .events = POLLIN};
-    bool lives = home_fd >= 0 && poll(&ended, 1, 0) == 0;
-    const pid_t roots[] = {reaper, home};
+    struct pollfd ended = {.fd = init_fd, .events = POLLIN};
+    bool lives = init_fd >= 0 && poll(&ended, 1, 0) == 0;
+    const pid_t roots[] = {reaper, init_pid};
     proc_read_tree(roots, lives ? 2 : 1, tree);
 }
 
 /* Returns the number of descendants of the node init, and kills them if `killing` is set. */
-static size_t reaper_signal_home(pid_t home, int home_fd, bool killing)
+static size_t reaper_signal_orphans(pid_t init_pid, int init_fd, bool killing)
 {
     struct proc_tree tree;
-    if (home_fd < 0)
+    if (init_fd < 0)
         return 0;
-    read_tree(0, home, home_fd, &tree);
+    read_tree(0, init_pid, init_fd, &tree);
     for (size_t i = 0; killing && i < tree.count; i++)
         kill(tree.items[i].stat.pid, SIGKILL);
     size_t count = tree.count;
@@ -155,20 +155,20 @@ static size_t reaper_signal_home(pid_t home, int home_fd, bool killing)
     return count;
 }
 
-static bool has_descendants(pid_t home, int home_fd)
+static bool has_descendants(pid_t init_pid, int init_fd)
 {
     struct proc_tree tree;
-    read_tree(getpid(), home, home_fd, &tree);
+    read_tree(getpid(), init_pid, init_fd, &tree);
     bool lives = tree.count > 0;
     proc_tree_free(&tree);
     return lives;
 }
 
 /* Returns when the reaper has no descendants left. */
-static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
+static void reaper_watch(struct process_shared *shared, pid_t init_pid, int *output)
 {
     uint64_t killed_ns = 0; /* when the killing began */
-    int home_fd = home > 0 ? kernel_open_process(home) : -1;
+    int init_fd = init_pid > 0 ? kernel_open_process(init_pid) : -1;
     bool ended = false, killing = false;
     for (;;) {
         int status;
@@ -177,10 +177,10 @@ static void reaper_watch(struct process_shared *shared, pid_t home, int *output)
             if (pid != shared->pid)
                 continue;
             shared->status = status;
-            shared->left = !killing && has_descendants(home, home_fd);
+            shared->left = !killing && has_descendants(init_pid, init_fd);
             ended = killing = true;
         }
-        if (pid < 0 && errno == ECHILD && reaper_signal_home(home, home_fd, killing) == 0)
+        if (pid < 0 && errno == ECHILD && reaper_signal_orphans(init_pid, init_fd, killing) == 0)
             return;
         /* The children of a killed child become ours, so repeat until none is left. */
         if (killing)
@@ -236,7 +236,7 @@ static void child_main(const struct process_setup *setup, pid_t parent, int log_
     int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
     int output = setup->output ? setup->output : log_fd;
     if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2 &&
-        chdir(setup->directory) == 0 && change_user(setup, parent) == 0)
+        (!setup->directory || chdir(setup->directory) == 0) && change_user(setup, parent) == 0)
         execve(setup->arguments[0], setup->arguments, setup->environment);
     report_failure(report_fd);
     _exit(127);
@@ -252,9 +252,9 @@ static pid_t fork_for_parent(void)
 static void __attribute__((noreturn)) entrant_main(const struct process_setup *setup, int log_fd,
                                                    int report_fd, struct process_shared *shared)
 {
-    int code = lab_entry_join(setup->home, NULL);
+    int code = lab_entry_join(setup->init_pid, NULL);
     if (code == 0)
-        code = lab_entry_enter(setup->home, NULL);
+        code = lab_entry_enter(setup->init_pid, NULL);
     pid_t pid = code < 0 ? -1 : fork_for_parent();
     errno = code < 0 ? -code : errno;
     if (pid == 0) {
@@ -280,7 +280,7 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
 {
     pid_t self = getpid();
     pid_t pid = fork();
-    if (pid == 0 && setup->home > 0)
+    if (pid == 0 && setup->init_pid > 0)
         entrant_main(setup, log_fd, report_fd, shared);
     if (pid == 0) {
         clock_tracer_join(shared->tracer, setup->clock.insist);
@@ -288,7 +288,7 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
     }
     if (pid < 0)
         report_failure(report_fd);
-    else if (setup->home > 0)
+    else if (setup->init_pid > 0)
         waitpid(pid, NULL, 0);
     else
         shared->pid = pid;
@@ -303,7 +303,7 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     setpgid(0, 0); /* Ctrl-C at the terminal must not reach the reaper. */
     /* A sanitizer's prctl takes a lock, which another thread may have held during the fork. */
     syscall(SYS_prctl, PR_SET_NAME, "sever-guard");
-    prctl(PR_SET_PDEATHSIG, SIGUSR1);
+    prctl(PR_SET_PDEATHSIG, setup->cleans_up ? SIGTERM : SIGUSR1);
     if (getppid() != parent || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         _exit(127);
     int ends[2], signals = signalfd(-1, &all, SFD_CLOEXEC), output = REAPER_OUTPUT;
@@ -314,8 +314,8 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     reaper_start(setup, ends[1], report_fd, shared);
     /* This closes our end of the report, so from here on only the exec holds it open. */
     reaper_arrange_files((int[]){ends[0], log_fd, signals, kept_fd});
-    reaper_watch(shared, setup->visits ? 0 : setup->home, &output);
-    reaper_finish_log(output, setup->visits);
+    reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, &output);
+    reaper_finish_log(output, setup->shares_node);
     _exit(0);
 }
 
@@ -333,9 +333,10 @@ static int await_exec(int fd)
 int process_start(const struct process_setup *setup, struct process *process, struct error *error)
 {
     int report[2];
-    int log_fd = log_file_open(setup->own_log_path ? setup->own_log_path : setup->log_path);
+    int log_fd = setup->log_path ? log_file_open(setup->own_log_path ?: setup->log_path)
+                                 : fcntl(setup->log_fd, F_DUPFD_CLOEXEC, 0);
     if (log_fd < 0)
-        return error_set_at(error, -errno, setup->log_path, "can't be written: %s",
+        return error_set_at(error, -errno, setup->log_path ?: "the log", "can't be written: %s",
                             strerror(errno));
     struct process_shared *shared =
         mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -361,8 +362,8 @@ int process_start(const struct process_setup *setup, struct process *process, st
         *process = (struct process){
             .pid = shared->pid,
             .reaper = reaper,
-            .home = setup->home,
-            .home_fd = setup->home > 0 ? kernel_open_process(setup->home) : -1,
+            .init_pid = setup->init_pid,
+            .init_fd = setup->init_pid > 0 ? kernel_open_process(setup->init_pid) : -1,
             .running = true,
             .disk = setup->disk,
             .shared = shared,
@@ -384,10 +385,10 @@ static void take_status(struct process *process, int reaper_status)
 {
     process->running = false;
     process->status = WIFSIGNALED(reaper_status) ? reaper_status : process->shared->status;
-    process->went_back = process->status == 0 && process->shared->left;
+    process->daemonized = process->status == 0 && process->shared->left;
     munmap(process->shared, sizeof(*process->shared));
     process->shared = NULL;
-    kernel_close(&process->home_fd);
+    kernel_close(&process->init_fd);
 }
 
 bool process_poll(struct process *process)
@@ -407,10 +408,10 @@ static void pause_briefly(const struct process *process)
 
 void process_read_tree(const struct process *process, struct proc_tree *tree)
 {
-    read_tree(process->reaper, process->home, process->running ? process->home_fd : -1, tree);
+    read_tree(process->reaper, process->init_pid, process->running ? process->init_fd : -1, tree);
 }
 
-void process_ask_to_end(struct process *process)
+void process_terminate(struct process *process)
 {
     if (process->running)
         kill(process->reaper, SIGTERM);
@@ -432,10 +433,10 @@ void process_kill(struct process *process)
     process->pid = process->reaper = 0;
 }
 
-void process_end(struct process *process, uint64_t patience_ns)
+void process_end(struct process *process, uint64_t timeout_ns)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
-    process_ask_to_end(process);
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    process_terminate(process);
     while (process_poll(process) && monotonic_now_ns() < deadline_ns)
         pause_briefly(process);
     process_kill(process);
@@ -461,10 +462,10 @@ static size_t signal_tree(const struct proc_tree *tree, bool stopped)
 
 /* A scan of /proc is not atomic, and can miss a process that is forked meanwhile. A second scan
  * finds it, because stopped processes do not fork. */
-static int set_stopped(const struct process *process, bool stopped, uint64_t patience_ns,
+static int set_stopped(const struct process *process, bool stopped, uint64_t timeout_ns,
                        size_t *count, struct error *error)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + patience_ns;
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
     if (!process->running)
         return error_set(error, -ESRCH, "it is not running");
     for (unsigned agreeing = 0; agreeing < 2;) {
@@ -485,15 +486,15 @@ static int set_stopped(const struct process *process, bool stopped, uint64_t pat
     return 0;
 }
 
-int process_pause(struct process *process, uint64_t patience_ns, size_t *count, struct error *error)
+int process_pause(struct process *process, uint64_t timeout_ns, size_t *count, struct error *error)
 {
-    return set_stopped(process, true, patience_ns, count, error);
+    return set_stopped(process, true, timeout_ns, count, error);
 }
 
-int process_resume(struct process *process, uint64_t patience_ns, struct error *error)
+int process_resume(struct process *process, uint64_t timeout_ns, struct error *error)
 {
     size_t count;
-    return set_stopped(process, false, patience_ns, &count, error);
+    return set_stopped(process, false, timeout_ns, &count, error);
 }
 
 void process_signal(const struct process *process, int signal)

@@ -31,11 +31,11 @@ struct process_shared;
 struct process {
     pid_t pid;      /* its PID and process group ID, or 0 before its start and after process_kill */
     pid_t reaper;   /* All its descendants are below this process or below the node init. */
-    pid_t home;     /* See struct process_setup. */
-    int home_fd;    /* A pidfd that shows whether `home` is still alive, or -1. */
+    pid_t init_pid; /* See struct process_setup. */
+    int init_fd;    /* A pidfd that shows whether the node init is still alive, or -1. */
     bool running;   /* The process or one of its descendants is alive. */
     int status;     /* its wait status, once `running` is false */
-    bool went_back; /* It exited with status 0 and left descendants running. */
+    bool daemonized; /* It exited with status 0 and left descendants running. */
     struct process_disk disk;
     struct process_shared *shared; /* This is private, and shared with the reaper. */
 };
@@ -49,13 +49,16 @@ struct process_clock {
 struct process_setup {
     char *const *arguments; /* a NULL-terminated list that begins with an absolute path */
     char *const *environment;
-    const char *directory;    /* the working directory */
+    const char *directory;    /* the working directory, or NULL for ours */
     const char *log_path;     /* the absolute path of the log for its output (log_file.h) */
     const char *own_log_path; /* the path by which we open the log, or NULL to use log_path */
+    int log_fd;               /* an open log, which is used if log_path is NULL */
+    bool cleans_up;           /* If we die, it gets SIGTERM instead of SIGKILL. */
     uid_t user;               /* the user to run as, which needs root, or 0 for our own */
     gid_t group;
-    pid_t home;  /* the init process of the lab node to run in, or 0 */
-    bool visits; /* Its exit does not kill the orphans in the node, which it shares with others. */
+    pid_t init_pid; /* the init process of the lab node to run in, or 0 */
+    bool
+        shares_node; /* Its exit does not kill the orphans in the node, which it shares with others. */
     bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
     int input;       /* its standard input, or 0 for /dev/null */
     int output;      /* its standard output, or 0 for the log */
@@ -70,18 +73,17 @@ bool process_poll(struct process *process);
 /* Lists the process and its live descendants. The caller frees the tree. */
 void process_read_tree(const struct process *process, struct proc_tree *tree);
 /* Sends SIGTERM to the process, unless it has exited. */
-void process_ask_to_end(struct process *process);
+void process_terminate(struct process *process);
 /* Kills the process and its descendants, and waits until they are gone. The wait is limited,
  * because a stopped process elsewhere can keep one of them from exiting. */
 enum { PROCESS_GIVE_UP_S = 30 };
 void process_kill(struct process *process);
 /* Sends SIGTERM, and calls process_kill once the process has exited or the timeout has expired. */
-void process_end(struct process *process, uint64_t patience_ns);
+void process_end(struct process *process, uint64_t timeout_ns);
 /* These stop or continue the process and its descendants, and wait until /proc confirms it. *count
  * gets their number. They fail with -ETIMEDOUT, or with -ESRCH if none is alive. */
-int process_pause(struct process *process, uint64_t patience_ns, size_t *count,
-                  struct error *error);
-int process_resume(struct process *process, uint64_t patience_ns, struct error *error);
+int process_pause(struct process *process, uint64_t timeout_ns, size_t *count, struct error *error);
+int process_resume(struct process *process, uint64_t timeout_ns, struct error *error);
 /* Sends SIGKILL, SIGSTOP or SIGCONT to the process and to all that it started, and does not wait.
  * process_kill, process_pause or process_resume then completes the job. */
 void process_signal(const struct process *process, int signal);

@@ -273,7 +273,7 @@ static int read_pattern(const struct sentence *sentence, struct experiment_expec
                                  "as [0-9] or [[:space:]]",
                                  at[1]);
     int result = experiment_check_regex(sentence->reader, sentence->node, expectation->pattern);
-    if (!result && sentence->reader->experiment->cluster.network == EXPERIMENT_ADOPT)
+    if (!result && cluster_type_of(sentence->reader->experiment->cluster.network)->adopts_nodes)
         return reader_refuse(sentence->reader, sentence->node,
                              "Sever does not have the logs of adopted nodes: remove this "
                              "expectation");

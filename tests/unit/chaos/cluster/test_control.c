@@ -3,9 +3,9 @@
 
 #include <errno.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/control.h"
 #include "chaos/cluster/internal.h"
-#include "chaos/cluster/network.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/cluster.h"
 
@@ -25,9 +25,12 @@ static void an_unresponsive_node_is_not_queried_for_leadership(void **state)
     (void)state;
     static struct cluster_control control;
     static struct experiment experiment;
-    struct network network = {.go_to_node = count_attempt};
+    struct cluster_backend backend = {.go_to_node = count_attempt};
     struct cluster_node node = {0};
-    struct real_cluster real = {.experiment = &experiment, .network = &network, .nodes = &node};
+    struct real_cluster real = {.experiment = &experiment,
+                                .type = cluster_type_of(EXPERIMENT_LAB),
+                                .backend = &backend,
+                                .nodes = &node};
     struct cluster cluster = cluster_control_open(&control, &real);
     uint64_t term, future_ns = monotonic_now_ns() + 3600 * NS_PER_S;
     const struct {
@@ -49,9 +52,12 @@ static void a_slow_node_responds_once_it_has_answered_the_observer(void **state)
     (void)state;
     static struct cluster_control control;
     static struct experiment experiment;
-    struct network network = {.go_to_node = count_attempt};
+    struct cluster_backend backend = {.go_to_node = count_attempt};
     struct cluster_node node = {.since_ns = 2, .answered_ns = 1};
-    struct real_cluster real = {.experiment = &experiment, .network = &network, .nodes = &node};
+    struct real_cluster real = {.experiment = &experiment,
+                                .type = cluster_type_of(EXPERIMENT_LAB),
+                                .backend = &backend,
+                                .nodes = &node};
     struct cluster cluster = cluster_control_open(&control, &real);
     assert_false(cluster.operations->responds(cluster.context, 0));
     node.answered_ns = 3;

@@ -13,11 +13,11 @@
 static void only_program_error_signals_count_as_crashes(void **state)
 {
     (void)state;
-    assert_true(crash_is_one(SIGSEGV));
-    assert_true(crash_is_one(SIGABRT | 0x80)); /* It has dumped core. */
-    assert_false(crash_is_one(SIGKILL));
-    assert_false(crash_is_one(SIGTERM));
-    assert_false(crash_is_one(SIGSEGV << 8)); /* exit status 11 */
+    assert_true(crash_is_status(SIGSEGV));
+    assert_true(crash_is_status(SIGABRT | 0x80)); /* It has dumped core. */
+    assert_false(crash_is_status(SIGKILL));
+    assert_false(crash_is_status(SIGTERM));
+    assert_false(crash_is_status(SIGSEGV << 8)); /* exit status 11 */
 }
 
 /* Starts a supervisor, which starts a child, reaps it and keeps running. */
@@ -47,7 +47,7 @@ static bool find_crash(int signal, struct crash_process *found, int *status)
     while (watch.count == 0 && monotonic_now_ns() - began_ns < 10 * NS_PER_S) {
         proc_tree_free(&tree);
         proc_read_tree(&supervisor, 1, &tree);
-        crash_watch_look(&watch, &tree, owners);
+        crash_watch_add(&watch, &tree, owners);
     }
     assert_int_equal(watch.count, 1);
     kill(watch.items[0].stat.pid, signal);

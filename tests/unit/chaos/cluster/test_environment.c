@@ -34,20 +34,20 @@ static void variables_are_inherited_unless_already_set(void **state)
 
 static void another_user_gets_only_login_variables(void **state)
 {
-    char **words = NULL, home[512];
+    char **words = NULL, init_pid[512];
     const struct passwd *user = getpwnam("nobody");
     (void)state;
     if (!user) {
         print_message("skipped: there is no user nobody\n");
         skip();
     }
-    snprintf(home, sizeof(home), "HOME=%s", user->pw_dir);
+    snprintf(init_pid, sizeof(init_pid), "HOME=%s", user->pw_dir);
     setenv("SECRET", "s3cret", 1);
     setenv("HOME", "/root", 1);
     setenv("LC_TIME", "C", 1);
     placeholders_add_word(&words, memory_copy_text("SHELL=/bin/mine"));
     environment_inherit("nobody", &words);
-    assert_value(words, home);
+    assert_value(words, init_pid);
     assert_value(words, "USER=nobody");
     assert_value(words, "LOGNAME=nobody");
     assert_value(words, "LC_TIME=C");

@@ -34,19 +34,19 @@ static void many_clients_raise_the_file_limit_or_are_refused(void **state)
     struct experiment many = with_clients(1000, EXPERIMENT_ROUTES);
     struct experiment all = with_clients(EXPERIMENT_CLIENTS_MAX, EXPERIMENT_ROUTES);
     set_limit(1024, 4096);
-    assert_int_equal(cluster_make_room(&few, &error), 0);
+    assert_int_equal(cluster_raise_file_limit(&few, &error), 0);
     assert_int_equal(soft_limit(), 1024);
-    assert_int_equal(cluster_make_room(&many, &error), 0);
+    assert_int_equal(cluster_raise_file_limit(&many, &error), 0);
     assert_int_equal(soft_limit(), 4096);
-    assert_int_equal(cluster_make_room(&all, &error), -EMFILE);
+    assert_int_equal(cluster_raise_file_limit(&all, &error), -EMFILE);
     assert_string_equal(error.place, "workload.clients");
     assert_non_null(strstr(error.message, "use at most 1536"));
 
     set_limit(1024, 1024);
     struct experiment lab = with_clients(512, EXPERIMENT_LAB);
     struct experiment routes = with_clients(512, EXPERIMENT_ROUTES);
-    assert_int_equal(cluster_make_room(&lab, &error), 0);
-    assert_int_equal(cluster_make_room(&routes, &error), -EMFILE);
+    assert_int_equal(cluster_raise_file_limit(&lab, &error), 0);
+    assert_int_equal(cluster_raise_file_limit(&routes, &error), -EMFILE);
     assert_non_null(strstr(error.message, "use at most 256"));
 }
 

@@ -19,8 +19,8 @@ static size_t effect(const char *link, int held_bytes, int held, int cut, int lo
     struct proof_link links[] = {{.link = "n1->n2"}, {.link = "n2->n1"}};
     json_t *before = links_response("n1->n2", 100, 5, 7, 3, 2);
     json_t *after = links_response(link, held_bytes, held, cut, loss, refused);
-    proof_read_links(before, links, 2, true);
-    proof_read_links(after, links, 2, false);
+    rules_read_links(before, links, 2, true);
+    rules_read_links(after, links, 2, false);
     if (evidence)
         proof_describe_links(links, 2, evidence);
     size_t result = proof_count_effective(links, 2);
@@ -64,7 +64,7 @@ static void malformed_responses_leave_the_counters_unchanged(void **state)
     json_t *odd[] = {NULL, json_object(), json_pack("{s:i}", "links", 3),
                      json_pack("{s:[i,{}]}", "links", 1)};
     for (size_t i = 0; i < 4; i++) {
-        proof_read_links(odd[i], links, 1, false);
+        rules_read_links(odd[i], links, 1, false);
         assert_int_equal(links[0].now.held_bytes, 1);
         json_decref(odd[i]);
     }

@@ -118,7 +118,7 @@ static void pods_are_adopted_nodes_with_further_settings(void **state)
     };
     struct experiment experiment;
     assert_int_equal(parse(text, &experiment, NULL), 0);
-    assert_int_equal(experiment.cluster.network, EXPERIMENT_ADOPT);
+    assert_int_equal(experiment.cluster.network, EXPERIMENT_KUBERNETES);
     assert_string_equal(experiment.cluster.targets.items[1], "a in (b)");
     assert_string_equal(experiment.cluster.kubernetes.image, "sever:latest");
     assert_string_equal(experiment.cluster.kubernetes.context, "c");

@@ -1,0 +1,58 @@
+#include "chaos/cluster/adopted/runtime.h"
+
+#include <errno.h>
+
+enum { TIMEOUT_S = 60 };
+
+static const char *const verbs[] = {
+    [RUNTIME_INSPECT] = "inspect", [RUNTIME_KILL] = "kill",   [RUNTIME_PAUSE] = "pause",
+    [RUNTIME_UNPAUSE] = "unpause", [RUNTIME_START] = "start",
+};
+
+/* The podman command responds with a list of one container. */
+static bool read_state(const json_t *response, struct runtime_state *state)
+{
+    const json_t *one = json_is_array(response) ? json_array_get(response, 0) : response;
+    const json_t *reported = json_object_get(one, "State");
+    *state = (struct runtime_state){
+        .pid = (pid_t)json_number_value(json_object_get(reported, "Pid")),
+        .exit_code = (int)json_number_value(json_object_get(reported, "ExitCode")),
+        .paused = json_is_true(json_object_get(reported, "Paused")),
+        .ephemeral =
+            json_is_true(json_object_get(json_object_get(one, "HostConfig"), "AutoRemove")),
+    };
+    return json_is_object(reported);
+}
+
+/* Only RUNTIME_INSPECT sets *state. */
+static int request(const struct runtime_container *container, enum runtime_verb verb,
+                   struct runtime_state *state, struct error *error)
+{
+    struct runtime_call call;
+    struct error cause = {.message = "it gave no reason"};
+    json_t *response = NULL;
+    int code =
+        verb == RUNTIME_INSPECT
+            ? runtime_call_begin(&call, container->runtime, container->id, &cause)
+            : runtime_call_change(&call, container->runtime, verbs[verb], container->id, &cause);
+    call.timeout_s = TIMEOUT_S;
+    code = code ?: runtime_call_wait(&call, -1, &response, &cause);
+    if (code || (verb == RUNTIME_INSPECT && !read_state(response, state)))
+        code =
+            error_set(error, -EIO, "the container runtime (%s) can't %s %s: %s", container->runtime,
+                      verbs[verb], container->name, call.reason[0] ? call.reason : cause.message);
+    json_decref(response);
+    return code;
+}
+
+const char *runtime_describe(const struct runtime_state *state)
+{
+    return state->paused ? "is paused" : state->pid ? "runs" : "has ended";
+}
+
+int runtime_do(const struct runtime_container *container, enum runtime_verb verb,
+               struct runtime_state *state, struct error *error)
+{
+    int code = verb == RUNTIME_INSPECT ? 0 : request(container, verb, state, error);
+    return code < 0 ? code : request(container, RUNTIME_INSPECT, state, error);
+}

@@ -1,0 +1,61 @@
+/* A backend implements one kind of real cluster. chaos/experiment/cluster_type.h has the kind's
+ * capabilities.
+ *
+ * With `routes`, each node has its own loopback address, severd listens in front of it, and clients
+ * are identified by address. With `lab`, nodes and clients are in the network namespaces of
+ * severd's lab. With `adopt`, nodes keep their network, and their clients run inside them. On
+ * Kubernetes, they are adopted too, but a gateway takes the place of severd.
+ *
+ * With `routes` and `lab`, clients are nodes too, on the side of the node that they talk to. Routes
+ * give them no path to another node, and a lab's partitions list them with their node. */
+#ifndef SEVER_CHAOS_CLUSTER_BACKEND_H
+#define SEVER_CHAOS_CLUSTER_BACKEND_H
+
+#include "chaos/cluster/cluster.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/experiment/placeholders.h"
+
+struct cluster_backend {
+    const struct nodes *nodes;
+    size_t state_size; /* cluster->state gets this many zeroed bytes. */
+    /* Initializes the state and reserves resources, before any other process is started. */
+    int (*acquire)(struct real_cluster *cluster, const struct cluster_setup *setup,
+                   struct error *error);
+    /* Sets cluster->client. Most kinds use cluster_start_severd. */
+    int (*connect)(struct real_cluster *cluster, const struct cluster_setup *setup,
+                   struct error *error);
+    /* Configures the network before the nodes start, and fills in the addresses and namespaces of
+ * the nodes and the clients. */
+    int (*build)(struct real_cluster *cluster, struct error *error);
+    /* This is called after all processes have ended, even if one of the above has failed. */
+    void (*release)(struct real_cluster *cluster);
+    /* These implement cluster_describe_network and cluster_fault_useless. */
+    void (*describe)(const struct real_cluster *cluster, struct text *out);
+    const char *(*useless)(const struct ruleset_fault *fault);
+    /* This implements cluster_describe_access. It is required unless the kind refuses --hold. */
+    void (*describe_access)(const struct real_cluster *cluster, struct text *out);
+
+    /* The rest is optional. These implement the cluster_ functions of the same names. */
+    int (*go_to_node)(const struct real_cluster *cluster, size_t node, struct error *error);
+    int (*go_to_client)(const struct real_cluster *cluster, unsigned client, struct error *error);
+    int (*check_interception)(struct real_cluster *cluster, bool faulty, struct error *error);
+    int (*check_bypass)(struct real_cluster *cluster, struct error *error);
+    int (*leave)(struct real_cluster *cluster, struct error *error);
+    /* This implements cluster_fault_unavailable. */
+    const char *(*unavailable)(const struct real_cluster *cluster,
+                               const struct ruleset_fault *fault);
+    /* Adds the names of the node's clients to a group of a partition. */
+    void (*append_clients)(const struct real_cluster *cluster, size_t node, json_t *group);
+    /* Changes the addresses at which the workload's command reaches the nodes. */
+    void (*redirect_command)(const struct real_cluster *cluster, struct template_place *places);
+    /* Brings the counters of the links up to date. */
+    int (*refresh)(struct real_cluster *cluster, struct error *error);
+};
+
+#define DECLARE(NAME, name) extern const struct cluster_backend backend_##name;
+CLUSTER_TYPE_LIST(DECLARE)
+#undef DECLARE
+
+const struct cluster_backend *backend_of(enum experiment_network kind);
+
+#endif

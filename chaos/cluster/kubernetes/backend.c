@@ -1,0 +1,140 @@
+/* Connects a run to the hosts of a Kubernetes cluster, and checks that their reports allow a pass.
+ *
+ * A change succeeds only when every host has reported it, and the run ends with a request for new
+ * reports. A dead host or a fail-open interval is therefore noticed before the verdict. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/backend.h"
+#include "chaos/cluster/kubernetes/pods.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/json_text.h"
+
+#define LEASE_NS (8 * NS_PER_S)
+#define HOST_TIMEOUT_NS (10 * NS_PER_S)
+
+static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
+                   struct error *error)
+{
+    (void)error;
+    pods_of(cluster)->adopted.on_adoption = setup->on_adoption;
+    return 0;
+}
+
+static int connect_gateway(struct real_cluster *cluster, const struct cluster_setup *setup,
+                           struct error *error)
+{
+    const struct gateway_options options = {.namespace = setup->namespace,
+                                            .name = setup->ruleset,
+                                            .lease_ns = LEASE_NS,
+                                            .timeout_ns = HOST_TIMEOUT_NS};
+    int code = gateway_start(&options, &pods_of(cluster)->gateway, error);
+    if (code == 0)
+        code = wire_client_create(gateway_url(pods_of(cluster)->gateway), "sever", &cluster->client,
+                                  error);
+    if (code == 0)
+        wire_client_set_timeout(cluster->client, CONTROL_TIMEOUT_NS);
+    return code;
+}
+
+static void release(struct real_cluster *cluster)
+{
+    gateway_stop(pods_of(cluster)->gateway);
+    adopted_release(cluster);
+}
+
+static int refresh(struct real_cluster *cluster, struct error *error)
+{
+    return gateway_refresh(pods_of(cluster)->gateway, error);
+}
+
+/* A pod may be replaced while a step keeps it down. Its restart then finds the new one. */
+static int check_pod(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    const char *name = cluster_node_name(cluster, node),
+               *host = adopted_text(cluster, node, "host");
+    const char *problem =
+        kube_text(kube_named(kube_at(adopted_of(cluster)->status, "hosts"), host), "problem");
+    if (adopted_of(cluster)->nodes[node].is_changing ||
+        node_set_has(pods_of(cluster)->killed.sent, node))
+        return 0;
+    if (pods_is_replaced(cluster, node))
+        return error_set(error, -EREMOTE,
+                         "pod %s was deleted or replaced, but not by a step of the timeline: run "
+                         "the experiment again",
+                         name);
+    if (*problem)
+        return error_set(error, -EREMOTE, "the faults of %s may not be in force on host %s: %s",
+                         name, host, problem);
+    if (cluster_node_state(cluster, node) == CLUSTER_DOWN &&
+        strcmp(adopted_text(cluster, node, "process"), "running") == 0)
+        return error_set(error, -ECHILD,
+                         "a container of %s exited, and Kubernetes has restarted it: see kubectl "
+                         "logs --previous %s",
+                         name, name);
+    return adopted_require(cluster, node, error);
+}
+
+static int check_reports(struct real_cluster *cluster, struct error *error)
+{
+    json_t *status = adopted_of(cluster)->status, *notes = kube_at(status, "notes"), *pod;
+    size_t i;
+    if (kube_number(status, "lapses") > 0)
+        return error_set(
+            error, -EREMOTE,
+            "the faults may not have been in force all the time (%.300s): run the experiment again",
+            json_text(json_array_get(notes, json_array_size(notes) - 1)));
+    json_array_foreach(kube_at(status, "nodes"), i, pod)
+    {
+        const char *name = kube_text(pod, "name"), *bypass = kube_text(pod, "bypass");
+        if (*bypass)
+            return error_set(error, -EREMOTE, "traffic of %s may bypass the faults: %s", name,
+                             bypass);
+        if (cluster_find_node(&cluster->experiment->cluster, name) == cluster->node_count)
+            return error_set(error, -EREMOTE,
+                             "pod %s has appeared during the run, and no partition covers it: wait "
+                             "until the rollout is complete, and run the experiment again",
+                             name);
+    }
+    int code = 0;
+    for (i = 0; code == 0 && i < cluster->node_count; i++)
+        code = check_pod(cluster, i, error);
+    return code;
+}
+
+/* A report can arrive after its fault has ended, so a fail-open interval counts even if no fault is
+ * active. */
+static int check_interception(struct real_cluster *cluster, bool faulty, struct error *error)
+{
+    (void)faulty;
+    int code = adopted_refresh(cluster, error);
+    code = code < 0 ? code : check_reports(cluster, error);
+    pods_of(cluster)->is_sound = code == 0;
+    return code;
+}
+
+/* If the resource cannot be deleted, the faults end with its lease, and Kubernetes deletes it with
+ * its owner. */
+static int leave(struct real_cluster *cluster, struct error *error)
+{
+    int code = 0;
+    if (pods_of(cluster)->is_sound && (code = refresh(cluster, error)) == 0)
+        code = check_interception(cluster, true, error);
+    wire_client_request(cluster->client, "DELETE", "/v1/adopted", NULL, NULL, NULL);
+    return code;
+}
+
+const struct cluster_backend backend_kubernetes = {
+    .nodes = &nodes_kubernetes,
+    .state_size = sizeof(struct pods),
+    .acquire = acquire,
+    .connect = connect_gateway,
+    .build = adopted_take_nodes,
+    .release = release,
+    .describe = adopted_describe,
+    .useless = adopted_fault_useless,
+    .check_interception = check_interception,
+    .leave = leave,
+    .refresh = refresh,
+};

@@ -1,0 +1,196 @@
+/* Kills and pauses pods by listing them in the run's Ruleset, which their hosts then enforce. A pod
+ * that leaves the list `killed` runs again whenever the kubelet restarts its containers. */
+#include <ctype.h>
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "chaos/cluster/kubernetes/pods.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/experiment/experiment.h"
+
+#define RESTART_TIMEOUT_NS (330 * NS_PER_S) /* The kubelet's backoff grows to five minutes. */
+#define REPORT_DELAY_NS (2 * NS_PER_S)      /* A pod's start may be reported this late. */
+enum { POLL_MS = 50 };
+
+static bool has_process(const struct real_cluster *cluster, size_t i, const char *state)
+{
+    return strcmp(adopted_text(cluster, i, "process"), state) == 0;
+}
+
+bool pods_is_replaced(const struct real_cluster *cluster, size_t i)
+{
+    return strcmp(adopted_text(cluster, i, "uid"), pods_of(cluster)->nodes[i].uid) != 0 ||
+           json_is_true(kube_at(adopted_reported(cluster, i), "deleted"));
+}
+
+/* The kubelet gives each pod a variable for every Service of its namespace that has a ClusterIP. */
+static int find_service(const struct real_cluster *cluster, size_t node, struct address *address,
+                        struct error *error)
+{
+    const char *name = cluster_node_name(cluster, node);
+    char variable[RULESET_NAME_MAX + sizeof("_SERVICE_HOST")];
+    snprintf(variable, sizeof(variable), "%s_SERVICE_HOST", name);
+    for (char *at = variable; *at; at++)
+        *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
+    if (address_parse_host(getenv(variable) ?: "", address, NULL) < 0)
+        return error_set_at(error, -EADDRNOTAVAIL, "cluster.kubernetes.services",
+                            "there is no Service %s with a ClusterIP: create one that selects only "
+                            "that pod, or remove this key",
+                            name);
+    address_set_port(address, cluster_workload_port(cluster->experiment));
+    return 0;
+}
+
+static int locate(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct address address;
+    if (cluster->experiment->cluster.kubernetes.uses_services) {
+        if (find_service(cluster, i, &address, error) < 0)
+            return -EADDRNOTAVAIL;
+    } else {
+        /* A pod's report lists its addresses in the same way as a device's. */
+        json_t *devices = json_pack("[O]", adopted_reported(cluster, i));
+        address = location_choose_address(cluster, i, devices);
+        json_decref(devices);
+    }
+    return location_set(cluster, i, 0, &address, error);
+}
+
+/* Returns -EAGAIN until the pod runs, and then points the clients to its address. The restart count
+ * of a pod that is new to the run can be trusted only once the kubelet has seen it run. */
+static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_ns,
+                      struct error *error)
+{
+    struct pod *pod = &pods_of(cluster)->nodes[i];
+    char what[RULESET_NAME_MAX + 48];
+    int code = adopted_refresh(cluster, error);
+    if (code < 0 || strcmp(adopted_text(cluster, i, "state"), "failed") == 0)
+        return code < 0 ? code : adopted_require(cluster, i, error);
+    json_t *reported = adopted_reported(cluster, i);
+    bool is_new = pods_is_replaced(cluster, i);
+    if (!has_process(cluster, i, "running") || adopted_require(cluster, i, NULL) < 0 ||
+        (is_new && !json_is_true(kube_at(reported, "settled")))) {
+        snprintf(what, sizeof(what), "waiting for the kubelet to start %s",
+                 cluster_node_name(cluster, i));
+        pod->wait.what = what;
+        cluster_report_wait(cluster, &pod->wait);
+        pod->wait.what = NULL;
+        if (monotonic_now_ns() - pod->wait.began_ns < timeout_ns)
+            return -EAGAIN;
+        return error_set(error, -ETIMEDOUT,
+                         "pod %s has not started in time: see kubectl describe pod %s",
+                         cluster_node_name(cluster, i), cluster_node_name(cluster, i));
+    }
+    pod->wait = (struct cluster_wait){0};
+    if (is_new || kube_number(reported, "restarts") > pod->restarts)
+        pod->restarts = kube_number(reported, "restarts");
+    snprintf(pod->uid, sizeof(pod->uid), "%s", kube_text(reported, "uid"));
+    cluster->nodes[i].earliest_ns = monotonic_now_ns() - REPORT_DELAY_NS;
+    code = locate(cluster, i, error);
+    if (code == 0)
+        cluster_set_state(&cluster->nodes[i], CLUSTER_RUNNING);
+    return code;
+}
+
+static int prepare(struct real_cluster *cluster, struct error *error)
+{
+    struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
+        while ((code = poll_start(cluster, i, cluster->experiment->cluster.ready_within_ns,
+                                  error)) == -EAGAIN)
+            if (poll(&abort, 1, POLL_MS) == 1)
+                return error_set(error, -ECANCELED, "interrupted");
+        code = code < 0 ? code : cluster_make_directories(cluster, i, error);
+    }
+    return code;
+}
+
+/* The restart count reveals an exit that was too brief for the host to report. */
+static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
+{
+    if (adopted_of(cluster)->nodes[i].is_changing || pods_is_replaced(cluster, i) ||
+        (!has_process(cluster, i, "stopped") &&
+         kube_number(adopted_reported(cluster, i), "restarts") <=
+             pods_of(cluster)->nodes[i].restarts))
+        return false;
+    cluster->nodes[i].status = W_EXITCODE(0, SIGKILL); /* The real status is not known yet. */
+    snprintf(what, size,
+             "ended by itself, or failed a liveness probe (see kubectl describe pod %s)",
+             cluster_node_name(cluster, i));
+    return true;
+}
+
+/* This only records the change, so that one request covers all nodes of a step. */
+static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                 struct error *error)
+{
+    struct pods *pods = pods_of(cluster);
+    node_set bit = node_set_of(i);
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    if (cluster_node_state(cluster, i) != CLUSTER_DOWN && has_ended(cluster, i, what, sizeof(what)))
+        return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
+    pods->paused.wanted =
+        action == EXPERIMENT_PAUSE ? pods->paused.wanted | bit : pods->paused.wanted & ~bit;
+    if ((action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART) &&
+        !(pods->killed.wanted & bit)) {
+        pods->killed.wanted |= bit;
+        pods->nodes[i].restarts += kube_number(adopted_reported(cluster, i), "containers");
+    }
+    adopted_of(cluster)->nodes[i].is_changing = true;
+    return 0;
+}
+
+static int send_list(struct real_cluster *cluster, const char *key, struct pod_list *list,
+                     struct error *error)
+{
+    if (list->sent == list->wanted)
+        return 0;
+    json_t *names = json_array();
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(list->wanted, i))
+            json_array_append_new(names, json_string(cluster_node_name(cluster, i)));
+    list->sent = list->wanted;
+    return gateway_set(pods_of(cluster)->gateway, key, names, error);
+}
+
+static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                    struct error *error)
+{
+    struct pods *pods = pods_of(cluster);
+    struct cluster_node *node = &cluster->nodes[i];
+    const char *state = action == EXPERIMENT_KILL    ? "killed"
+                        : action == EXPERIMENT_PAUSE ? "paused"
+                                                     : "running";
+    int code = send_list(cluster, "killed", &pods->killed, error);
+    if (code == 0)
+        code = send_list(cluster, "paused", &pods->paused, error);
+    if (code == 0 && action == EXPERIMENT_RESTART) {
+        pods->killed.wanted &= ~node_set_of(i);
+        code = send_list(cluster, "killed", &pods->killed, error);
+    }
+    if (code == 0)
+        code = action == EXPERIMENT_RESTART ? poll_start(cluster, i, RESTART_TIMEOUT_NS, error)
+                                            : adopted_refresh(cluster, error);
+    if (code < 0)
+        return code;
+    adopted_of(cluster)->nodes[i].is_changing = false;
+    snprintf(node->evidence, sizeof(node->evidence), "host %s reports that pod %s is %s",
+             adopted_text(cluster, i, "host"), cluster_node_name(cluster, i),
+             adopted_text(cluster, i, "process"));
+    return has_process(cluster, i, state)
+               ? 0
+               : error_set(error, -EREMOTE, "%s, but it should be %s", node->evidence, state);
+}
+
+const struct nodes nodes_kubernetes = {
+    .prepare = prepare,
+    .begin = begin,
+    .complete = complete,
+    .has_ended = has_ended,
+};

@@ -1,0 +1,418 @@
+/* Theory of operation. Each node has a server, sever-disk (chaos/disk/control.h), which runs
+ * outside the node and so sees the directory that the mount covers. A power loss ends the server.
+ * A new server and a new mount then take over, so nothing survives in the kernel's caches.
+ *
+ * The mount ends with the node's namespace, whoever is killed. The server has no reaper, because it
+ * must write its files back even if sever is killed. It ends when its socket closes.
+ *
+ * A node's data is in the files that it writes while it serves the workload, and reads after a
+ * restart. A PID file or a configuration fails the first test, and a log fails the second. After
+ * each power loss, the files that pass the first test get DATA_MARK, and the server reports when
+ * one of them is read. Each damaged file gets one of the other marks. */
+#include "chaos/cluster/local/disks.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mount.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/cluster/process/log_file.h"
+#include "chaos/disk/control.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/base/array.h"
+#include "proxy/base/file_tree.h"
+#include "proxy/base/kernel.h"
+#include "proxy/clock/clock_filter.h"
+#include "proxy/clock/sync_trap.h"
+#include "proxy/wire/lab_disk.h"
+#include "proxy/wire/lab_entry.h"
+
+_Static_assert(SYNC_TRAP_IOCTL == DISK_IOCTL_SYNC, "the server must know the request");
+
+enum { TIMEOUT_MS = 30000, DATA_MARK = 1 };
+
+/* Returns the server's wait status. One that does not end within the time is killed. */
+static int end_server(struct cluster_disk *disk, int timeout_ms)
+{
+    int status = 0;
+    shutdown(disk->socket, SHUT_WR);
+    if (TEMP_FAILURE_RETRY(poll(&(struct pollfd){.fd = disk->socket}, 1, timeout_ms)) != 1)
+        kill(disk->server, SIGKILL);
+    (void)TEMP_FAILURE_RETRY(waitpid(disk->server, &status, 0));
+    kernel_close(&disk->socket);
+    disk->server = 0;
+    return status;
+}
+
+/* Sends the request unless it is NULL, and waits for the response. A server that fails to give one
+ * is ended, and cluster_check_disks reports that. */
+static bool call_server(struct cluster_disk *disk, const struct disk_request *request,
+                        struct disk_response *response)
+{
+    struct pollfd wait = {.fd = disk->socket, .events = POLLIN};
+    if (!disk->server)
+        return false;
+    if (request)
+        send(disk->socket, request, sizeof(*request), MSG_NOSIGNAL);
+    if (TEMP_FAILURE_RETRY(poll(&wait, 1, TIMEOUT_MS)) == 1 &&
+        recv(disk->socket, response, sizeof(*response), 0) == sizeof(*response)) {
+        const struct disk_usage *usage = &response->usage;
+        disk->was_written |= response->effect.counters.written_bytes > 0;
+        disk->has_synced |= disk->serves && usage->synced_ns > disk->serving_ns;
+        /* Finding a file empty shows a truncation, but recovers no data. */
+        disk->read_marks |= usage->read_marks | (usage->opened_marks & ~(uint64_t)DATA_MARK);
+        return true;
+    }
+    disk->status = end_server(disk, 0);
+    disk->has_failed = true;
+    return false;
+}
+
+static uint64_t damage_mark(uint64_t damage)
+{
+    return UINT64_C(2) << damage % 63;
+}
+
+int cluster_check_disks(struct real_cluster *cluster, struct error *error)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].disk;
+        struct text tail = {0};
+        char status[64];
+        if (disk->server && poll(&(struct pollfd){.fd = disk->socket}, 1, 0) == 1)
+            call_server(disk, NULL, &(struct disk_response){0});
+        if (!disk->has_failed)
+            continue;
+        cluster_append_log_tail(cluster, text_get(&disk->log_path), &tail);
+        error_set(error, -EIO, "sever-disk, which serves the disk of %s, failed: %s%s",
+                  cluster_node_name(cluster, i),
+                  process_describe_status(disk->status, status, sizeof(status)), text_get(&tail));
+        text_free(&tail);
+        return -EIO;
+    }
+    return 0;
+}
+
+static int inject(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
+                  struct disk_response *response, struct error *error)
+{
+    struct disk_request request = {.command = DISK_INJECT,
+                                   .fault = *fault,
+                                   .mark = damage_mark(cluster->nodes[i].disk.damage_count)};
+    if (!call_server(&cluster->nodes[i].disk, &request, response) &&
+        cluster_check_disks(cluster, error))
+        return -EIO;
+    if (response->code == 0 && cluster->nodes[i].disk.server)
+        return 0;
+    return error_set(error, -EIO, "%s could not be applied to the disk of %s: %s",
+                     disk_fault_name(fault->kind), cluster_node_name(cluster, i),
+                     strerror(response->code ? -response->code : ENOTCONN));
+}
+
+/* ---- mounting -------------------------------------------------------------------------------- */
+
+/* A child replaces the previous mount. It also tries the filter that every process will need. */
+static int mount_in_node(const struct cluster_node *node, int device, bool again)
+{
+    int status = 0;
+    pid_t child = fork();
+    if (child == 0) {
+        int code = chdir("/") < 0 ? -errno : lab_entry_enter(node->init_pid, NULL);
+        if (code == 0 && again)
+            umount2(node->directory, MNT_DETACH);
+        code = code ? code : lab_disk_mount(device, node->directory);
+        code = code ? code : clock_filter_install(CLOCK_FILTER_SYNC);
+        _exit(code < 0 ? -code : 0);
+    }
+    if (child < 0 || TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
+        return -errno;
+    return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+}
+
+static int start_server(struct real_cluster *cluster, struct cluster_node *node,
+                        const char *program, int device)
+{
+    const struct disk_options *options = &cluster->experiment->cluster.disk;
+    char memory[24], own[PATH_MAX];
+    int ends[2];
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return -errno;
+    int log = log_file_open(cluster_own_path(cluster, text_get(&node->disk.log_path), own));
+    snprintf(memory, sizeof(memory), "%llu", (unsigned long long)options->memory_bytes);
+    cluster_own_path(cluster, node->directory, own);
+    pid_t pid = log < 0 ? -1 : fork();
+    if (pid == 0) {
+        if (setsid() > 0 && chdir(own) == 0 && dup2(device, 0) == 0 && dup2(ends[1], 1) == 1 &&
+            dup2(log, 2) == 2 && kernel_close_from(3) == 0)
+            execl(program, program, options->strict_names ? "posix" : "ext4", memory, (char *)NULL);
+        _exit(127);
+    }
+    int code = pid < 0 ? -errno : 0;
+    kernel_close(&log);
+    close(ends[1]);
+    if (code < 0)
+        kernel_close(&ends[0]);
+    node->disk.socket = ends[0];
+    node->disk.server = code < 0 ? 0 : pid;
+    return code;
+}
+
+static void mark_data(struct cluster_disk *disk, struct disk_interval during,
+                      struct disk_response *response)
+{
+    call_server(disk,
+                &(struct disk_request){.command = DISK_MARK, .mark = DATA_MARK, .during = during},
+                response);
+}
+
+int cluster_mount_disk(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    struct disk_response response = {0};
+    bool again = node->disk.path.length > 0;
+    if (!cluster->experiment->cluster.has_disks)
+        return 0;
+    int data = file_tree_open(cluster->directory_fd,
+                              node->directory + strlen(cluster->directory) + 1, O_DIRECTORY);
+    if (data < 0)
+        return error_set_at(error, data, node->directory, "can't have disk faults: %s",
+                            file_tree_describe_error(data));
+    close(data);
+    if (!again) {
+        text_append(&node->disk.path, "/proc/%d/root%s", (int)node->init_pid, node->directory);
+        text_append(&node->disk.log_path, "%s/%s/disk.log", cluster->directory,
+                    cluster_node_name(cluster, i));
+    }
+    int device = open(LAB_DISK_DEVICE, O_RDWR | O_CLOEXEC);
+    int code = device < 0 ? -errno : mount_in_node(node, device, again);
+    if (code < 0)
+        error_set(error, code,
+                  "power loss and disk faults need FUSE, but %s (%s): " LAB_DISK_ADVICE
+                  "; severctl doctor tests this",
+                  device < 0 ? LAB_DISK_DEVICE " can't be opened" : "it can't be mounted",
+                  strerror(-code));
+    char *program = code < 0 ? NULL : process_find_program("sever-disk", error);
+    if (program && (code = start_server(cluster, node, program, device)) < 0)
+        error_set(error, code, "can't start %s: %s", program, strerror(-code));
+    code = code || program ? code : -ENOENT;
+    kernel_close(&device);
+    free(program);
+    if (code == 0)
+        call_server(&node->disk, NULL, &response);
+    for (size_t k = 0; code == 0 && k < node->disk.data_time_count; k++)
+        mark_data(&node->disk, node->disk.data_times[k], &response);
+    return code < 0 ? code : inject(cluster, i, &node->disk.fault, &response, error);
+}
+
+static void await_server(struct cluster_disk *disk)
+{
+    if (disk->server && (disk->status = end_server(disk, TIMEOUT_MS)) != 0)
+        disk->has_failed = true;
+}
+
+void cluster_end_disk(struct real_cluster *cluster, size_t i)
+{
+    cluster->nodes[i].disk.affected_before = cluster_count_disk(cluster, i);
+    await_server(&cluster->nodes[i].disk);
+}
+
+void cluster_free_disks(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].disk;
+        await_server(disk);
+        text_free(&disk->path);
+        text_free(&disk->log_path);
+        text_free(&disk->outside);
+        free(disk->data_times);
+    }
+}
+
+/* ---- faults ---------------------------------------------------------------------------------- */
+
+void cluster_hurry_disk(void *disk)
+{
+    call_server(disk, &(struct disk_request){.command = DISK_HURRY}, &(struct disk_response){0});
+}
+
+int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_fault *fault,
+                     struct text *evidence, struct error *error)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
+    struct disk_response response = {0};
+    int code = inject(cluster, i, fault, &response, error);
+    if (code < 0)
+        return code;
+    if (disk_fault_lasts(fault->kind)) {
+        disk->fault = *fault;
+        disk->affected_before = 0;
+        return 0;
+    }
+    disk->recent_marks |= damage_mark(disk->damage_count++);
+    if (!response.effect.damaged)
+        return 0;
+    text_append(evidence, "%s ", cluster_node_name(cluster, i));
+    disk_effect_format(&response.effect, fault->kind, evidence);
+    return 1;
+}
+
+uint64_t cluster_count_disk(struct real_cluster *cluster, size_t i)
+{
+    struct disk_response response = {0};
+    call_server(&cluster->nodes[i].disk, &(struct disk_request){.command = DISK_COUNT}, &response);
+    return cluster->nodes[i].disk.affected_before + response.effect.counters.affected;
+}
+
+bool cluster_has_read_damage(struct real_cluster *cluster, size_t i, size_t damage)
+{
+    cluster_count_disk(cluster, i);
+    return cluster->nodes[i].disk.read_marks & damage_mark(damage);
+}
+
+/* A data file remains one if the node modifies it while it starts, for example to cut off a torn
+ * record. Other files that it writes in that time, such as a PID file, do not become data. */
+static void follow_data_files(struct cluster_disk *disk)
+{
+    struct disk_response response = {0};
+    if (!disk->has_lost_power || disk->serves)
+        return;
+    mark_data(disk, (struct disk_interval){disk->started_ns, 0}, &response);
+    for (size_t i = 0; i < response.modified_count; i++)
+        ARRAY_APPEND(disk->data_times, disk->data_time_count,
+                     (struct disk_interval){response.modified_ns[i], response.modified_ns[i]});
+}
+
+void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
+    if (!serves)
+        cluster_count_disk(cluster, i); /* This collects the syncs of the previous process. */
+    follow_data_files(disk);
+    if (disk->serves)
+        disk->data_times[disk->data_time_count - 1].last_ns = wall_now_ns();
+    if (serves)
+        ARRAY_APPEND(disk->data_times, disk->data_time_count,
+                     (struct disk_interval){wall_now_ns(), INT64_MAX});
+    else
+        disk->started_ns = wall_now_ns();
+    disk->has_restarted = disk->has_lost_power;
+    disk->serves = serves;
+    disk->is_off = false;
+    disk->serving_ns = serves ? wall_now_ns() : disk->serving_ns;
+    disk->recent_marks = serves ? 0 : disk->recent_marks;
+}
+
+/* Finding the processes takes much longer than killing them, so all are found first. The reapers
+ * then kill whatever was forked in between. */
+void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
+{
+    struct proc_tree tree;
+    pid_t *roots = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
+        if (!node_set_has(nodes, i) || !node->process.running)
+            continue;
+        if (!node->disk.has_lost_power) /* The search takes time, so later power losses omit it. */
+            cluster_find_outside_file(cluster, i, node->disk.serving_ns, &node->disk.outside);
+        ARRAY_APPEND(roots, count, node->process.reaper);
+        ARRAY_APPEND(roots, count, node->init_pid);
+        for (size_t k = 0; k < node->sidecar_count; k++)
+            ARRAY_APPEND(roots, count,
+                         node->sidecars[k].process.running ? node->sidecars[k].process.reaper : 0);
+    }
+    proc_read_tree(roots, count, &tree);
+    for (size_t k = 0; k < tree.count; k++)
+        kill(tree.items[k].stat.pid, SIGKILL);
+    proc_tree_free(&tree);
+    free(roots);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (node_set_has(nodes, i) && nodes_local.begin(cluster, i, EXPERIMENT_KILL, NULL) == 0)
+            cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
+    }
+}
+
+/* One node that has written nothing may have been idle. If none has, the disks are not in use. */
+static void note_power_off(struct real_cluster *cluster, struct cluster_disk *disk,
+                           const struct disk_effect *effect, struct cluster_outcome *outcome)
+{
+    bool unused = !disk->was_written, all_are_off = true;
+    disk->is_off = disk->has_lost_power = true;
+    disk->read_marks |=
+        disk->recent_marks; /* The next server cannot track these, so they count as read. */
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (unused)
+            cluster_count_disk(cluster, i);
+        unused &= !cluster->nodes[i].disk.was_written;
+        all_are_off &= cluster->nodes[i].disk.is_off;
+    }
+    cluster->blackout_ns = all_are_off ? outcome->effect_ns : cluster->blackout_ns;
+    outcome->failed = unused || effect->missed;
+    disk_effect_format(effect, DISK_POWER_OFF, &outcome->evidence);
+    if (disk->outside.length)
+        text_append(&outcome->evidence, "; %s is outside {dir} and can lose nothing",
+                    text_get(&disk->outside));
+    if (unused && !effect->missed)
+        text_append(&outcome->evidence, " (the node must keep its data in {dir})");
+}
+
+/* A node that reads nothing back may have been idle, or may get its data from the others. That is
+ * impossible only if all of them were without power at once. */
+bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
+                                struct text *doubt)
+{
+    bool has_restarted = false, has_synced = false;
+    const char *outside = NULL;
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_disk *disk = &cluster->nodes[i].disk;
+        cluster_count_disk(cluster, i);
+        if (disk->read_marks & DATA_MARK)
+            return false;
+        has_restarted |= disk->has_restarted;
+        has_synced |= disk->has_synced;
+        outside = disk->outside.length ? text_get(&disk->outside) : outside;
+    }
+    if (!has_restarted)
+        return false;
+    text_append(doubt, "no node that lost power read back a file that it had written under {dir} "
+                       "during the workload: keep the data in {dir}");
+    if (outside)
+        text_append(doubt, " (%s is elsewhere)", outside);
+    text_append(doubt, ", and cut the power after some writes");
+    return cluster->blackout_ns > written_ns || (outside && !has_synced);
+}
+
+/* An exiting process hands over the pages that it changed through a mapping, so that they count as
+ * lost. The disk therefore loses power last, unless the wait would complete a delayed fsync. */
+int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
+                               const struct disk_fault *fault, struct cluster_outcome *outcome,
+                               struct error *error)
+{
+    struct cluster_disk *disk = &cluster->nodes[i].disk;
+    struct disk_response response = {0};
+    struct disk_fault own = *fault;
+    bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC;
+    own.seed += i;
+    int code = disk_first ? 0 : nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
+    outcome->effect_ns = monotonic_now_ns(); /* Writing a large tree back takes a while. */
+    follow_data_files(disk);
+    if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
+        return code;
+    await_server(disk);
+    disk->affected_before += response.effect.counters.affected;
+    text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
+    note_power_off(cluster, disk, &response.effect, outcome);
+    code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
+    code = code < 0 ? code : cluster_check_disks(cluster, error);
+    return code < 0 ? code : cluster_mount_disk(cluster, i, error);
+}

@@ -1,0 +1,42 @@
+/* The disks of real nodes. Each is a FUSE file system over the node's directory, which only the
+ * node's mount namespace has. Only the thread that created the cluster may call these functions. */
+#ifndef SEVER_CHAOS_CLUSTER_LOCAL_DISKS_H
+#define SEVER_CHAOS_CLUSTER_LOCAL_DISKS_H
+
+#include "chaos/cluster/cluster.h"
+
+/* Starts the node's server and mounts it, if the experiment has disks. What the directory holds
+ * at this moment is durable. */
+int cluster_mount_disk(struct real_cluster *cluster, size_t node, struct error *error);
+/* Lets the node's server, if it has one, write its files back, and waits until it has ended. */
+void cluster_end_disk(struct real_cluster *cluster, size_t node);
+/* Lets all servers write their files back, and waits until they have ended. */
+void cluster_free_disks(struct real_cluster *cluster);
+/* Fails with -EIO if a server has ended, because nothing that its node does can be trusted then. */
+int cluster_check_disks(struct real_cluster *cluster, struct error *error);
+/* Completes the delayed operations of a struct cluster_disk, which may keep a signal from taking
+ * effect. */
+void cluster_hurry_disk(void *disk);
+
+/* These implement `set_disk`, `count_disk` and `has_read_damage` of chaos/nemesis/cluster.h. */
+int cluster_set_disk(struct real_cluster *cluster, size_t node, const struct disk_fault *fault,
+                     struct text *evidence, struct error *error);
+uint64_t cluster_count_disk(struct real_cluster *cluster, size_t node);
+bool cluster_has_read_damage(struct real_cluster *cluster, size_t node, size_t damage);
+
+/* Notes that a node begins to serve the workload, or else that it is about to be started. */
+void cluster_note_serving(struct real_cluster *cluster, size_t node, bool serves);
+/* Explains in *doubt why the run's power losses may not have reached the data, and leaves it empty
+ * if they have. Returns true if there is evidence that the data is elsewhere. `written_ns` is when
+ * the first write was acknowledged, or UINT64_MAX. */
+bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
+                                struct text *doubt);
+
+/* Sends SIGKILL to every process of these nodes at the same moment. */
+void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes);
+/* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
+int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
+                               const struct disk_fault *fault, struct cluster_outcome *outcome,
+                               struct error *error);
+
+#endif

@@ -1,0 +1,243 @@
+/* Theory of operation. severd creates the lab on request (PUT /v1/lab), with a node for each member
+ * and for each client of the workload. Above a limit, clients of the same member share a node. A
+ * node's processes are started in its namespaces, by the PID of its init (process/process.c).
+ *
+ * This process stays outside, with two exceptions. It joins the user namespace of an ordinary
+ * user's lab, once, while it has one thread. And because network namespaces are per thread, a
+ * thread enters a node's or client's namespace before it opens a socket there. A request from the
+ * node's own namespace reaches the node whatever is cut.
+ *
+ * No traffic can bypass severd, because a node's only device leads to it. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/cluster/backend.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/experiment/experiment.h"
+#include "proxy/wire/lab.h"
+#include "proxy/wire/lab_entry.h"
+
+enum { CLIENT_NODES_MAX = 64 }; /* This must be at least EXPERIMENT_NODES_MAX. */
+
+struct lab_state {
+    const char *wanted_subnet; /* An empty string selects the default. */
+    char subnet[WIRE_LAB_ADDRESS_MAX];
+};
+
+static struct lab_state *lab_of(const struct real_cluster *cluster)
+{
+    return cluster->state;
+}
+
+static int acquire(struct real_cluster *cluster, const struct cluster_setup *setup,
+                   struct error *error)
+{
+    (void)error;
+    lab_of(cluster)->wanted_subnet =
+        setup->subnet ? setup->subnet : setup->experiment->cluster.subnet;
+    return 0;
+}
+
+static void release(struct real_cluster *cluster)
+{
+    free(cluster->client_init_pids);
+}
+
+static void describe(const struct real_cluster *cluster, struct text *out)
+{
+    text_append(out, "%s, each in its own network namespace", lab_of(cluster)->subnet);
+}
+
+/* ---- building -------------------------------------------------------------------------------- */
+
+/* Clients are assigned round-robin both to client nodes and to members. The limit is a multiple of
+ * the number of members, so the clients that share a node use the same member. */
+static size_t count_client_nodes(const struct real_cluster *cluster)
+{
+    size_t clients = cluster->experiment->workload.clients;
+    size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % cluster->node_count;
+    /* The command is the last client. It must not share its node with a probe. */
+    return clients < most || cluster->experiment->workload.kind == EXPERIMENT_COMMAND ? clients
+                                                                                      : most;
+}
+
+static void format_client(size_t client, char name[RULESET_NAME_MAX])
+{
+    snprintf(name, RULESET_NAME_MAX, "client-%zu", client + 1);
+}
+
+/* The text is an IPv4 subnet, optionally followed by a comma and an IPv6 subnet or "none". */
+static void set_subnets(const char *text, struct wire_lab_wanted *wanted)
+{
+    size_t length = strcspn(text, ",");
+    snprintf(wanted->subnet, sizeof(wanted->subnet), "%.*s", (int)length, text);
+    if (!text[length])
+        return;
+    wanted->subnet6_optional = false;
+    const char *ipv6 = text + length + 1;
+    snprintf(wanted->subnet6, sizeof(wanted->subnet6), "%s", strcmp(ipv6, "none") ? ipv6 : "");
+}
+
+/* The lists have one path per line. The experiment's and the run's directory stay visible. */
+static int add_directories(const struct real_cluster *cluster, struct wire_lab_wanted *wanted,
+                           struct error *error)
+{
+    const struct experiment_words *directories = &cluster->experiment->cluster.private_directories;
+    struct text list = {0}, shared = {0};
+    for (size_t i = 0; i < directories->count; i++)
+        text_append(&list, "%s%s", i ? "\n" : "", directories->items[i]);
+    if (cluster_shows_file_directory(cluster))
+        text_append(&shared, "%s\n", cluster->file_directory);
+    if (directories->count)
+        text_append(&shared, "%s", cluster->directory);
+    int code = list.length < sizeof(wanted->private_directories) &&
+                       shared.length < sizeof(wanted->shared_directories)
+                   ? 0
+                   : error_set_at(error, -EINVAL, "cluster.private", "the list is too long");
+    snprintf(wanted->private_directories, sizeof(wanted->private_directories), "%s",
+             text_get(&list));
+    snprintf(wanted->shared_directories, sizeof(wanted->shared_directories), "%s",
+             text_get(&shared));
+    text_free(&list);
+    text_free(&shared);
+    return code;
+}
+
+static json_t *encode_wanted(const struct real_cluster *cluster, struct error *error)
+{
+    struct wire_lab_wanted *wanted = memory_allocate_zeroed(1, sizeof(*wanted));
+    wire_lab_wanted_init(wanted);
+    for (size_t i = 0; i < cluster->node_count; i++)
+        snprintf(wanted->nodes[wanted->node_count++].name, RULESET_NAME_MAX, "%s",
+                 cluster_node_name(cluster, i));
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
+        struct wire_lab_member *member = &wanted->nodes[wanted->node_count++];
+        member->kind = RULESET_NODE_CLIENT;
+        format_client(i, member->name);
+    }
+    for (size_t i = 0; i < wanted->node_count; i++)
+        memcpy(wanted->nodes[i].dns, cluster->experiment->cluster.dns, RULESET_NAME_MAX);
+    if (lab_of(cluster)->wanted_subnet[0])
+        set_subnets(lab_of(cluster)->wanted_subnet, wanted);
+    json_t *body = add_directories(cluster, wanted, error) ? NULL : wire_encode_lab_wanted(wanted);
+    free(wanted);
+    return body;
+}
+
+static const struct wire_lab_node *find(const struct wire_lab *made, const char *name,
+                                        struct error *error)
+{
+    const struct wire_lab_node *node = wire_lab_find_node(made, name);
+    if (node && node->address_count > 0)
+        return node;
+    error_set(error, -EPROTO, "severd's lab has no node %s with an address", name);
+    return NULL;
+}
+
+static int record_nodes(struct real_cluster *cluster, const struct wire_lab *made,
+                        struct error *error)
+{
+    snprintf(lab_of(cluster)->subnet, sizeof(lab_of(cluster)->subnet), "%s", made->subnet);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        const struct wire_lab_node *node = find(made, cluster_node_name(cluster, i), error);
+        if (!node)
+            return -EPROTO;
+        cluster->nodes[i].init_pid = node->pid;
+        snprintf(cluster->places[i].own, sizeof(cluster->places[i].own), "%s", node->addresses[0]);
+        snprintf(cluster->places[i].seen, sizeof(cluster->places[i].seen), "%s",
+                 node->addresses[0]);
+    }
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
+        char name[RULESET_NAME_MAX];
+        format_client(i, name);
+        const struct wire_lab_node *node = find(made, name, error);
+        if (!node)
+            return -EPROTO;
+        cluster->client_init_pids[i] = node->pid;
+    }
+    return lab_entry_join(cluster->nodes[0].init_pid, error);
+}
+
+/* This takes a few milliseconds for each node on an idle machine. */
+static int request_lab(struct real_cluster *cluster, json_t **response, struct error *error)
+{
+    json_t *body = encode_wanted(cluster, error);
+    if (!body)
+        return -EINVAL;
+    int code = cluster_send_slow_request(cluster, "creating the lab", "PUT", "/v1/lab", body,
+                                         response, error);
+    json_decref(body);
+    return code;
+}
+
+static int build(struct real_cluster *cluster, struct error *error)
+{
+    json_t *response = NULL;
+    cluster->client_node_count = count_client_nodes(cluster);
+    cluster->client_init_pids =
+        memory_allocate_zeroed(cluster->client_node_count + 1, sizeof(pid_t));
+    int code = request_lab(cluster, &response, error);
+    struct wire_lab *made = memory_allocate_zeroed(1, sizeof(*made));
+    if (code == 0)
+        code = wire_decode_lab(response, made, error);
+    if (code == 0)
+        code = record_nodes(cluster, made, error);
+    free(made);
+    json_decref(response);
+    return code;
+}
+
+/* ---- running --------------------------------------------------------------------------------- */
+
+static void describe_access(const struct real_cluster *cluster, struct text *out)
+{
+    text_append(out,
+                "  severctl lab exec %s -- sh        # a shell in a node\n"
+                "The client addresses work only inside the lab, such as in that shell.\n",
+                cluster_node_name(cluster, 0));
+}
+
+static int go_to_node(const struct real_cluster *cluster, size_t node, struct error *error)
+{
+    return lab_entry_use_network(cluster->nodes[node].init_pid, error);
+}
+
+static int go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
+{
+    return lab_entry_use_network(cluster->client_init_pids[client % cluster->client_node_count],
+                                 error);
+}
+
+static void append_clients(const struct real_cluster *cluster, size_t node, json_t *group)
+{
+    for (size_t i = node; i < cluster->client_node_count; i += cluster->node_count) {
+        char name[RULESET_NAME_MAX];
+        format_client(i, name);
+        json_array_append_new(group, json_string(name));
+    }
+}
+
+static const char *useless(const struct ruleset_fault *fault)
+{
+    return fault_acts_on_packets(fault->type)
+               ? NULL
+               : "this fault acts on TCP streams, but a lab forwards packets (it needs network: "
+                 "routes)";
+}
+
+const struct cluster_backend backend_lab = {
+    .nodes = &nodes_local,
+    .state_size = sizeof(struct lab_state),
+    .acquire = acquire,
+    .connect = cluster_start_severd,
+    .describe_access = describe_access,
+    .build = build,
+    .release = release,
+    .describe = describe,
+    .go_to_node = go_to_node,
+    .go_to_client = go_to_client,
+    .append_clients = append_clients,
+    .useless = useless,
+};

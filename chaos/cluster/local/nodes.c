@@ -1,0 +1,292 @@
+/* Controls the nodes whose processes Sever starts itself.
+ *
+ * A node's command and environment are computed once, before its first start, so that a restart
+ * repeats that start. Its clock page and the clock library come from severd. Without the library a
+ * clock can't be shifted, and a step that tries it is refused (see clocks.c). */
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/cluster/environment.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/nodes.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/placeholders.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/clock/clock_page.h"
+#include "proxy/clock/clock_program.h"
+
+#define PROOF_TIMEOUT_NS (2 * NS_PER_S)
+
+/* ---- preparing ------------------------------------------------------------------------------- */
+
+static char *join(const char *head, const char *tail)
+{
+    struct text text = {0};
+    text_append(&text, "%s%s", head, tail);
+    char *result = memory_copy_text(text_get(&text));
+    text_free(&text);
+    return result;
+}
+
+/* Returns a new JSON object with the path of each node's clock page. */
+static json_t *read_clock_pages(struct real_cluster *cluster)
+{
+    json_t *response = NULL, *pages = json_object(), *clock;
+    size_t i;
+    if (wire_client_request(cluster->client, "GET", "/v1/clocks", NULL, &response, NULL) == 0) {
+        json_array_foreach(json_object_get(response, "clocks"), i, clock)
+        {
+            const char *node = json_string_value(json_object_get(clock, "node"));
+            json_t *page = json_object_get(clock, "page");
+            if (node && json_is_string(page))
+                json_object_set(pages, node, page);
+        }
+    }
+    json_decref(response);
+    return pages;
+}
+
+static const char *clock_library(const struct real_cluster *cluster)
+{
+    json_t *mechanisms = json_object_get(cluster->status, "mechanisms");
+    json_t *clock = json_object_get(mechanisms, "clock");
+    return json_string_value(json_object_get(clock, "library"));
+}
+
+static bool shifts_clocks(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (step_type_of(experiment->steps[i].action)->family == STEP_CLOCK)
+            return true;
+    return experiment->nemesis.kinds >> NEMESIS_CLOCK & 1;
+}
+
+static void add_clock(struct real_cluster *cluster, const char *page, struct cluster_node *node)
+{
+    char ***words = &node->environment;
+    const char *library = clock_library(cluster);
+    /* A run without a clock step leaves its programs alone. In wrap, which has no duration,
+     * severctl may set a clock at any time. */
+    bool wanted = shifts_clocks(cluster->experiment);
+    if (!wanted && cluster->experiment->duration_ns != 0)
+        return;
+    if (!page || !library || access(library, R_OK) < 0)
+        return;
+    /* Forcing the tracer sets no_new_privs, so do it only if the library cannot be preloaded. */
+    struct clock_program program = clock_program_inspect_path(node->arguments[0]);
+    node->clock = (struct process_clock){memory_copy_text(page),
+                                         wanted && (program.is_static || program.is_go)};
+    environment_put_first("LD_PRELOAD", library, words);
+    environment_put_first("ASAN_OPTIONS", CLOCK_SANITIZER_OPTION, words);
+    placeholders_add_word(words, join(CLOCK_PAGE_ENVIRONMENT "=", page));
+}
+
+static int prepare(struct real_cluster *cluster, size_t i, json_t *pages, struct error *error)
+{
+    const struct experiment_cluster *described = &cluster->experiment->cluster;
+    struct cluster_node *node = &cluster->nodes[i];
+    int code = cluster_make_directories(cluster, i, error);
+    if (code == 0)
+        code = placeholders_expand_words(described, cluster->places, i, node->directory,
+                                         &described->launches[i].command, "cluster.command",
+                                         &node->arguments, error);
+    if (code == 0)
+        code = placeholders_expand_environment(described, cluster->places, i, node->directory,
+                                               &node->environment, error);
+    if (code < 0)
+        return code;
+    char *program = cluster_find_program(cluster, node->arguments[0], error);
+    if (!program) {
+        error_prefix_place(error, "cluster.command");
+        return -ENOENT;
+    }
+    free(node->arguments[0]);
+    node->arguments[0] = program;
+    for (size_t k = 0; k < cluster->extra_count; k++)
+        placeholders_add_word(&node->arguments, memory_copy_text(cluster->extra_arguments[k]));
+    add_clock(cluster, json_string_value(json_object_get(pages, described->nodes[i])), node);
+    environment_inherit(cluster->user ? described->user : NULL, &node->environment);
+    return cluster_launch_prepare(cluster, i, error);
+}
+
+static int prepare_all(struct real_cluster *cluster, struct error *error)
+{
+    json_t *pages = read_clock_pages(cluster);
+    int code = cluster_launch_find_user(cluster, error);
+    for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
+        code = prepare(cluster, i, pages, error);
+    json_decref(pages);
+    return code;
+}
+
+/* ---- starting -------------------------------------------------------------------------------- */
+
+int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    cluster_note_serving(cluster, i, false);
+    int code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
+                                      &node->process, error);
+    if (code == 0)
+        code = cluster_launch_sidecars(cluster, i, error);
+    if (code == 0)
+        cluster_set_state(node, CLUSTER_RUNNING);
+    return code;
+}
+
+void cluster_terminate(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        process_terminate(&cluster->nodes[i].process);
+        for (size_t k = 0; k < cluster->nodes[i].sidecar_count; k++)
+            process_terminate(&cluster->nodes[i].sidecars[k].process);
+    }
+}
+
+/* ---- faults on processes --------------------------------------------------------------------- */
+
+static void describe_exit(const struct real_cluster *cluster, const struct process *process,
+                          const char *name, const char *log_path, char *what, size_t size)
+{
+    char status[64];
+    struct text tail = {0};
+    cluster_append_log_tail(cluster, log_path, &tail);
+    snprintf(what, size, "%s%sended by itself, %s%s%s", name, *name ? " " : "",
+             process_describe_status(process->status, status, sizeof(status)),
+             process->daemonized
+                 ? " (it went to the background, which ends a node; keep it in the foreground with "
+                   "an option such as -f, --foreground or --daemonize no)"
+                 : "",
+             text_get(&tail));
+    text_free(&tail);
+}
+
+/* Kills all processes of the node. Returns false if its command had already exited. */
+static bool kill_all(struct cluster_node *node)
+{
+    process_kill(&node->process);
+    cluster_kill_sidecars(node);
+    node->status = node->process.status;
+    return WIFSIGNALED(node->status) && WTERMSIG(node->status) == SIGKILL;
+}
+
+void cluster_end_nodes(struct real_cluster *cluster)
+{
+    for (size_t i = 0; !cluster->type->adopts_nodes && i < cluster->node_count; i++) {
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN && kill_all(&cluster->nodes[i]))
+            cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
+    }
+}
+
+static int begin(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                 struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    int signal = action == EXPERIMENT_PAUSE    ? SIGSTOP
+                 : action == EXPERIMENT_RESUME ? SIGCONT
+                                               : SIGKILL;
+    (void)error;
+    node->dying = signal == SIGKILL && cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    process_signal(&node->process, signal);
+    for (size_t k = 0; k < node->sidecar_count; k++)
+        process_signal(&node->sidecars[k].process, signal);
+    return 0;
+}
+
+static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
+                     struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    bool ran = node->dying || cluster_node_state(cluster, i) != CLUSTER_DOWN;
+    node->dying = false;
+    cluster_set_state(node, CLUSTER_DOWN);
+    bool by_us = kill_all(node);
+    process_describe_status(node->status, evidence, evidence_size);
+    if (by_us || !ran)
+        return 0;
+    char what[CLUSTER_EXIT_TEXT_MAX];
+    describe_exit(cluster, &node->process, "", node->log_path, what, sizeof(what));
+    cluster_set_state(node, CLUSTER_RUNNING); /* cluster_poll_exit has yet to report this exit. */
+    return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
+}
+
+static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
+                      struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    size_t count = 0;
+    int code = process_pause(&node->process, PROOF_TIMEOUT_NS, &count, error);
+    for (size_t k = 0; code == 0 && k < node->sidecar_count; k++) {
+        size_t more = 0;
+        code = process_pause(&node->sidecars[k].process, PROOF_TIMEOUT_NS, &more, error);
+        count += more;
+    }
+    if (count > 1)
+        snprintf(evidence, evidence_size, "process %d and %zu of its descendants are paused",
+                 (int)node->process.pid, count - 1);
+    else
+        snprintf(evidence, evidence_size, "process %d is paused", (int)node->process.pid);
+    return code;
+}
+
+static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, size_t evidence_size,
+                       struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    int code = process_resume(&node->process, PROOF_TIMEOUT_NS, error);
+    for (size_t k = 0; code == 0 && k < node->sidecar_count; k++)
+        code = process_resume(&node->sidecars[k].process, PROOF_TIMEOUT_NS, error);
+    snprintf(evidence, evidence_size, "pid %d is running again", (int)node->process.pid);
+    return code;
+}
+
+int cluster_restart(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    char evidence[CLUSTER_EXIT_TEXT_MAX];
+    int code = kill_node(cluster, i, evidence, sizeof(evidence), error);
+    return code < 0 ? code : cluster_start_node(cluster, i, error);
+}
+
+static int complete(struct real_cluster *cluster, size_t i, enum experiment_action action,
+                    struct error *error)
+{
+    char *evidence = cluster->nodes[i].evidence;
+    size_t size = sizeof(cluster->nodes[i].evidence);
+    if (action == EXPERIMENT_RESTART)
+        return cluster_restart(cluster, i, error);
+    if (action == EXPERIMENT_KILL)
+        return kill_node(cluster, i, evidence, size, error);
+    return action == EXPERIMENT_PAUSE ? pause_node(cluster, i, evidence, size, error)
+                                      : resume_node(cluster, i, evidence, size, error);
+}
+
+static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    bool ended = !process_poll(&node->process);
+    struct cluster_sidecar *sidecar = ended ? NULL : cluster_poll_sidecars(node);
+    if (!ended && !sidecar)
+        return false;
+    node->status = ended ? node->process.status : sidecar->process.status;
+    if (ended)
+        describe_exit(cluster, &node->process, "", node->log_path, what, size);
+    else
+        describe_exit(cluster, &sidecar->process,
+                      cluster->experiment->cluster.launches[i].also[sidecar - node->sidecars].name,
+                      sidecar->log_path, what, size);
+    return true;
+}
+
+const struct nodes nodes_local = {
+    .prepare = prepare_all,
+    .begin = begin,
+    .complete = complete,
+    .has_ended = has_ended,
+};

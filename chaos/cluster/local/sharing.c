@@ -1,0 +1,222 @@
+/* Theory of operation
+ *
+ * Nodes have their own networks but share the host's file system. Two nodes that use the same Unix
+ * socket or data file can communicate whatever is partitioned, or can overwrite each other's state.
+ * This file looks for such paths in /proc: open files, shared memory mappings, and Unix sockets.
+ * Files are compared by device and inode, as each node sees them, so `private` directories never
+ * match. It is a snapshot, and misses a file that is open only briefly. */
+#include <dirent.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "chaos/cluster/internal.h"
+#include "proxy/base/array.h"
+#include "proxy/base/sorted.h"
+
+enum { WARNINGS_MAX = 5 };
+
+struct use {
+    dev_t device;
+    ino_t inode;
+    size_t node;
+    bool writes; /* For a socket, this means that the node is its server. */
+    bool is_socket;
+    int64_t modified_ns;
+    char *path;
+};
+
+struct survey {
+    struct use *uses;
+    size_t count;
+    size_t node; /* the node and the process that are being examined */
+    pid_t pid;
+    uint32_t *sockets; /* inodes of that process's sockets */
+    size_t socket_count;
+};
+
+/* `path` is in the process's mount namespace. */
+static void add_use(struct survey *survey, const char *path, bool writes)
+{
+    struct text inside = {0};
+    struct stat file;
+    text_append(&inside, "/proc/%d/%s/%s", survey->pid, path[0] == '/' ? "root" : "cwd", path);
+    if (strncmp(path, "/proc/", 6) != 0 && strncmp(path, "/sys/", 5) != 0 &&
+        stat(text_get(&inside), &file) == 0 && (S_ISREG(file.st_mode) || S_ISSOCK(file.st_mode))) {
+        ARRAY_APPEND(survey->uses, survey->count,
+                     (struct use){.device = file.st_dev,
+                                  .inode = file.st_ino,
+                                  .node = survey->node,
+                                  .writes = writes,
+                                  .is_socket = S_ISSOCK(file.st_mode),
+                                  .modified_ns = file.st_mtim.tv_sec * (int64_t)NS_PER_S +
+                                                 file.st_mtim.tv_nsec,
+                                  .path = memory_copy_text(path)});
+    }
+    text_free(&inside);
+}
+
+/* The permissions of a link in /proc/PID/fd show how the file was opened. */
+static void add_descriptors(struct survey *survey)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "/proc/%d/fd", survey->pid);
+    DIR *directory = opendir(path);
+    survey->socket_count = 0;
+    for (struct dirent *entry; directory && (entry = readdir(directory));) {
+        struct stat link;
+        unsigned inode;
+        ssize_t n = readlinkat(dirfd(directory), entry->d_name, path, sizeof(path) - 1);
+        if (n < 0 || fstatat(dirfd(directory), entry->d_name, &link, AT_SYMLINK_NOFOLLOW) < 0)
+            continue;
+        path[n] = '\0';
+        if (path[0] == '/')
+            add_use(survey, path, link.st_mode & S_IWUSR);
+        if (sscanf(path, "socket:[%u]", &inode) != 1)
+            continue;
+        ARRAY_APPEND(survey->sockets, survey->socket_count, inode);
+    }
+    if (directory)
+        closedir(directory);
+}
+
+static void add_mapping(struct survey *survey, const char *line, bool own_network)
+{
+    (void)own_network;
+    char mode[5];
+    int path = 0;
+    if (sscanf(line, "%*s %4s %*s %*s %*s %n", mode, &path) == 1 && path && mode[3] == 's')
+        add_use(survey, line + path, mode[1] == 'w');
+}
+
+/* The server's end of a connection is listed in the client's network namespace, with its path. */
+static void add_socket(struct survey *survey, const char *line, bool own_network)
+{
+    unsigned inode;
+    int path = 0;
+    if (sscanf(line, "%*s %*s %*s %*s %*s %*s %u %n", &inode, &path) != 1 || !path || !line[path])
+        return;
+    bool held = false;
+    for (size_t i = 0; i < survey->socket_count; i++)
+        held |= survey->sockets[i] == inode;
+    if (held || own_network)
+        add_use(survey, line + path, held);
+}
+
+static void add_lines(struct survey *survey, const char *name, bool own_network,
+                      void (*add)(struct survey *survey, const char *line, bool own_network))
+{
+    char path[64], *line = NULL;
+    size_t size = 0;
+    snprintf(path, sizeof(path), "/proc/%d/%s", survey->pid, name);
+    FILE *file = fopen(path, "re");
+    while (file && getline(&line, &size, file) > 0) {
+        line[strcspn(line, "\n")] = '\0';
+        add(survey, line, own_network);
+    }
+    if (file)
+        fclose(file);
+    free(line);
+}
+
+static void add_process_tree(struct survey *survey, const struct process *process)
+{
+    struct proc_tree tree = {0};
+    if (process->running)
+        process_read_tree(process, &tree);
+    for (size_t i = 0; i < tree.count; i++) {
+        survey->pid = tree.items[i].stat.pid;
+        add_descriptors(survey);
+        add_lines(survey, "maps", false, add_mapping);
+        add_lines(survey, "net/unix", process->init_pid > 0, add_socket);
+    }
+    proc_tree_free(&tree);
+}
+
+static void add_node(struct survey *survey, const struct cluster_node *node)
+{
+    add_process_tree(survey, &node->process);
+    for (size_t k = 0; k < node->sidecar_count; k++)
+        add_process_tree(survey, &node->sidecars[k].process);
+}
+
+static void free_survey(struct survey *survey)
+{
+    for (size_t i = 0; i < survey->count; i++)
+        free(survey->uses[i].path);
+    free(survey->uses);
+    free(survey->sockets);
+}
+
+static int compare_files(const struct use *a, const struct use *b)
+{
+    return COMPARE(a->device, b->device) ?: COMPARE(a->inode, b->inode);
+}
+
+static int compare_uses(const void *left, const void *right)
+{
+    const struct use *a = left, *b = right;
+    return compare_files(a, b) ?: COMPARE(a->node, b->node);
+}
+
+/* `uses` lists all uses of one file, sorted by node. Returns whether the file is shared. */
+static bool warn_if_shared(struct real_cluster *cluster, const struct use *uses, size_t count,
+                           struct text *warnings)
+{
+    bool written = false;
+    for (size_t i = 0; i < count; i++)
+        written |= uses[i].writes;
+    if (!written || uses[0].node == uses[count - 1].node)
+        return false;
+    for (size_t i = 0; i < cluster->shared_count; i++)
+        if (strcmp(cluster->shared_paths[i], uses->path) == 0)
+            return true;
+    ARRAY_APPEND(cluster->shared_paths, cluster->shared_count, memory_copy_text(uses->path));
+    for (size_t i = 0; i < count; i++)
+        if (i == 0 || uses[i].node != uses[i - 1].node)
+            text_append(warnings, "%s%s", i ? ", " : "", cluster_node_name(cluster, uses[i].node));
+    text_append(warnings,
+                " share the %s %s through the host's file system, which no partition affects: "
+                "move it to {dir}, or list its directory under private:%s\n",
+                uses->is_socket ? "Unix socket" : "file", uses->path,
+                cluster->type->creates_namespaces ? "" : " (this needs network: lab)");
+    return true;
+}
+
+void cluster_warn_of_shared_files(struct real_cluster *cluster, struct text *warnings)
+{
+    struct survey survey = {0};
+    for (; !cluster->type->adopts_nodes && cluster->node_count > 1 &&
+           survey.node < cluster->node_count;
+         survey.node++)
+        add_node(&survey, &cluster->nodes[survey.node]);
+    if (survey.count > 0)
+        qsort(survey.uses, survey.count, sizeof(*survey.uses), compare_uses);
+    size_t shared = 0;
+    for (size_t first = 0, end = 0; first < survey.count && shared < WARNINGS_MAX; first = end) {
+        while (end < survey.count && compare_files(&survey.uses[first], &survey.uses[end]) == 0)
+            end++;
+        shared += warn_if_shared(cluster, &survey.uses[first], end - first, warnings);
+    }
+    free_survey(&survey);
+}
+
+void cluster_find_outside_file(const struct real_cluster *cluster, size_t node, int64_t since_ns,
+                               struct text *path)
+{
+    struct survey survey = {0};
+    size_t length = strlen(cluster->directory);
+    add_node(&survey, &cluster->nodes[node]);
+    for (size_t i = 0; i < survey.count && !path->length; i++) {
+        const struct use *use = &survey.uses[i];
+        bool inside = !strncmp(use->path, cluster->directory, length) && use->path[length] == '/';
+        if (use->writes && use->modified_ns > since_ns && !use->is_socket && !inside &&
+            strncmp(use->path, "/dev/", 5) != 0)
+            text_append(path, "%s", use->path);
+    }
+    free_survey(&survey);
+}

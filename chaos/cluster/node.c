@@ -1,0 +1,99 @@
+/* Implements the operations on a node that are the same for every kind of cluster. */
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "chaos/cluster/commands.h"
+#include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/membership.h"
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/experiment.h"
+
+int cluster_make_directories(struct real_cluster *cluster, size_t i, struct error *error)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    struct text node_directory = {0}, data = {0}, log = {0};
+    char own[PATH_MAX];
+    text_append(&node_directory, "%s/%s", cluster->directory, cluster_node_name(cluster, i));
+    text_append(&data, "%s/data", text_get(&node_directory));
+    text_append(&log, "%s/log", text_get(&node_directory));
+    node->directory = data.data;
+    node->log_path = log.data;
+    bool made = mkdir(cluster_own_path(cluster, text_get(&node_directory), own), 0755) == 0 &&
+                mkdir(cluster_own_path(cluster, node->directory, own), 0755) == 0;
+    text_free(&node_directory);
+    if (!made)
+        return error_set_at(error, -errno, node->directory, "can't be created: %s",
+                            strerror(errno));
+    return 0;
+}
+
+void cluster_free_nodes(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++)
+        cluster_end_silence_test(&cluster->nodes[i]);
+    commands_free(cluster);
+    cluster_free_requests(cluster);
+    cluster_clients_free(cluster);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_node *node = &cluster->nodes[i];
+        process_kill(&node->process);
+        cluster_launch_free(node);
+        placeholders_free_words(node->arguments);
+        placeholders_free_words(node->environment);
+        free(node->clock.page);
+        free(node->listeners);
+        free(node->directory);
+        free(node->log_path);
+    }
+    cluster_free_disks(cluster);
+}
+
+/* Responses to earlier requests no longer describe the node. */
+void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
+{
+    atomic_store(&node->since_ns, monotonic_now_ns());
+    atomic_store(&node->state, state);
+}
+
+/* Moves the calling thread into the node's network and opens a client. Returns NULL on failure. */
+static void *open_client(const struct real_cluster *cluster, size_t i)
+{
+    struct driver_place place = {
+        .target = cluster_private_address(cluster, i),
+        .abort_fd = cluster->abort_fd,
+        .node_count = cluster->node_count,
+        .sentinel_port = cluster_sentinel_port(cluster),
+        .programs = cluster->programs,
+        .node = i,
+    };
+    if (cluster_go_to_node(cluster, i, NULL) < 0)
+        return NULL;
+    return driver_of(cluster->experiment->cluster.system)->open(&place);
+}
+
+bool cluster_node_responds(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    const struct driver *driver = driver_of(cluster->experiment->cluster.system);
+    void *client = open_client(cluster, node);
+    if (!client)
+        return false;
+    bool answers = driver->ping(client, monotonic_now_ns() + timeout_ns);
+    driver->close(client);
+    return answers;
+}
+
+int cluster_query_info(const struct real_cluster *cluster, size_t node, uint64_t timeout_ns,
+                       struct text *info)
+{
+    const struct driver *driver = driver_of(cluster->experiment->cluster.system);
+    void *client = open_client(cluster, node);
+    if (!client)
+        return -ESRCH;
+    int code = driver->read_status(client, monotonic_now_ns() + timeout_ns, info);
+    driver->close(client);
+    return code;
+}
