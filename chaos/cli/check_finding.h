@@ -3,7 +3,7 @@
 #define SEVER_CHAOS_CLI_CHECK_FINDING_H
 
 #include "chaos/history/file.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 
 enum { CHECK_HISTORY_MAX = 1 << 30 /* bytes */, CHECK_IGNORED_MAX = 16 };
 

@@ -3,7 +3,7 @@
 #ifndef SEVER_CHAOS_CLI_COMMANDS_H
 #define SEVER_CHAOS_CLI_COMMANDS_H
 
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "proxy/base/option.h"
 
 int run_command(int argc, char **argv); /* is also `sever sim` */

@@ -3,8 +3,9 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/run/children.h"
 #include "chaos/run/run.h"
+#include "chaos/search/children.h"
+#include "chaos/search/search.h"
 #include "proxy/base/monotonic.h"
 
 static int read_network(const struct option_value *value)
@@ -87,7 +88,8 @@ static const struct command_line sim_line = {
 int run_parse_options(int argc, char **argv, struct run_options *options, struct error *error)
 {
     struct option_words words;
-    *options = (struct run_options){.simulated = strcmp(argv[0], "sim") == 0, .shrinks = true};
+    *options = (struct run_options){
+        .simulated = strcmp(argv[0], "sim") == 0, .shrinks = true, .search_with = search_run};
     int code = command_parse(options->simulated ? &sim_line : &run_line, argc, argv, options,
                              &words, error);
     if (code != 0)

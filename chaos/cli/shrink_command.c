@@ -1,11 +1,11 @@
-/* The command line of `sever shrink`. chaos/run/shrink.c does the work. */
+/* The command line of `sever shrink`. chaos/search/shrink.c does the work. */
 #include <stdio.h>
 #include <string.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/run/children.h"
-#include "chaos/run/shrink.h"
 #include "chaos/run/signals.h"
+#include "chaos/search/children.h"
+#include "chaos/search/shrink.h"
 #include "proxy/base/monotonic.h"
 
 struct options {

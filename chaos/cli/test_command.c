@@ -1,7 +1,7 @@
-/* This file reads the command line of `sever test`, which chaos/run/suite.c carries out. */
+/* This file reads the command line of `sever test`, which chaos/search/suite.c carries out. */
 #include "chaos/cli/commands.h"
-#include "chaos/run/children.h"
-#include "chaos/run/suite.h"
+#include "chaos/search/children.h"
+#include "chaos/search/suite.h"
 #include "proxy/base/monotonic.h"
 
 #define AT(member) OPTION_FIELD(struct suite_options, member)

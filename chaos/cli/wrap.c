@@ -20,7 +20,7 @@
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/address.h"

@@ -12,7 +12,7 @@
 
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/local/disks.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"

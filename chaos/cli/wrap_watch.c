@@ -18,7 +18,7 @@
 
 #include "chaos/cluster/observer.h"
 #include "chaos/nemesis/verdict.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/signals.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_process.h"

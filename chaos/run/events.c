@@ -19,7 +19,7 @@ static const char *node_name(const struct event_printer *printer, size_t node)
     return printer->experiment->cluster.nodes[node];
 }
 
-void print_load(struct event_printer *printer, uint64_t start_ns)
+void events_print_load(struct event_printer *printer, uint64_t start_ns)
 {
     const struct experiment *experiment = printer->experiment;
     char duration[UNITS_TEXT_MAX];
@@ -47,8 +47,8 @@ void print_load(struct event_printer *printer, uint64_t start_ns)
         "applied)");
 }
 
-void print_role(const struct event_printer *printer, const char *before,
-                const struct report_role_change *now)
+void events_print_role(const struct event_printer *printer, const char *before,
+                       const struct report_role_change *now)
 {
     const struct experiment_cluster *cluster = &printer->experiment->cluster;
     const char *name = node_name(printer, now->node), *in_term = now->term[0] ? " in term " : "";
@@ -60,8 +60,8 @@ void print_role(const struct event_printer *printer, const char *before,
                       "%s stepped down: its role is %s%s%s", name, now->role, in_term, now->term);
 }
 
-void print_step(const struct event_printer *printer, const struct nemesis_record *record,
-                const char *evidence)
+void events_print_step(const struct event_printer *printer, const struct nemesis_record *record,
+                       const char *evidence)
 {
     bool ends = step_ends_fault(record->step);
     bool named = record->step->name[0] && !ends;
@@ -76,8 +76,8 @@ void print_step(const struct event_printer *printer, const struct nemesis_record
             (double)record->postponed_ns / (double)NS_PER_S);
 }
 
-void print_proof(const struct event_printer *printer, uint64_t at_ns,
-                 const struct nemesis_record *record)
+void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
+                        const struct nemesis_record *record)
 {
     bool proved = record->proof == NEMESIS_PROVED;
     /* Random faults are many, and the journal has their evidence. */
@@ -88,7 +88,7 @@ void print_proof(const struct event_printer *printer, uint64_t at_ns,
                   record->description, nemesis_proof_word(record), record->evidence);
 }
 
-void print_exit(const struct event_printer *printer, const struct nemesis_exit *exit)
+void events_print_exit(const struct event_printer *printer, const struct nemesis_exit *exit)
 {
     event_log_say(printer->event_log, exit->at_ns, EVENT_LOG_BAD, "%s %s",
                   node_name(printer, exit->node), exit->what);
@@ -110,8 +110,8 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns,
     printer->counts_ns = now_ns;
 }
 
-void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
-                 const struct workload_counts *now)
+void events_print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
+                        const struct workload_counts *now)
 {
     static const uint8_t none[EXPERIMENT_NODES_MAX];
     bool partitioned = memcmp(printer->side, none, sizeof(none)) != 0;
@@ -122,8 +122,8 @@ void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *
     memcpy(printer->side, side, sizeof(printer->side));
 }
 
-void print_audit(const struct event_printer *printer, const struct check_audit *audit,
-                 const struct history_final *final)
+void events_print_audit(const struct event_printer *printer, const struct check_audit *audit,
+                        const struct history_final *final)
 {
     double seconds = (double)(audit->ended_ns - audit->began_ns) / (double)NS_PER_S;
     size_t nodes = node_set_count(audit->read);

@@ -20,22 +20,22 @@ struct event_printer {
 };
 
 /* Prints the start of the workload, and makes it time 0 of the event log. */
-void print_load(struct event_printer *printer, uint64_t start_ns);
+void events_print_load(struct event_printer *printer, uint64_t start_ns);
 /* Prints a change of leadership. `before` is the node's previous role. */
-void print_role(const struct event_printer *printer, const char *before,
-                const struct report_role_change *now);
+void events_print_role(const struct event_printer *printer, const char *before,
+                       const struct report_role_change *now);
 /* `evidence` describes the step's effect, or is NULL if that is not known yet. */
-void print_step(const struct event_printer *printer, const struct nemesis_record *record,
-                const char *evidence);
-void print_proof(const struct event_printer *printer, uint64_t at_ns,
-                 const struct nemesis_record *record);
-void print_exit(const struct event_printer *printer, const struct nemesis_exit *exit);
+void events_print_step(const struct event_printer *printer, const struct nemesis_record *record,
+                       const char *evidence);
+void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
+                        const struct nemesis_record *record);
+void events_print_exit(const struct event_printer *printer, const struct nemesis_exit *exit);
 /* Prints the outcomes on each side of a partition, periodically and whenever the sides change.
  * `side` is as in check_sides, and `now` has each node's totals. */
-void print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
-                 const struct workload_counts *now);
+void events_print_sides(struct event_printer *printer, uint64_t now_ns, const uint8_t *side,
+                        const struct workload_counts *now);
 /* Prints the results of the final read and the audit. */
-void print_audit(const struct event_printer *printer, const struct check_audit *audit,
-                 const struct history_final *final);
+void events_print_audit(const struct event_printer *printer, const struct check_audit *audit,
+                        const struct history_final *final);
 
 #endif

@@ -14,14 +14,14 @@ bool hold_has_failed(const struct report *report)
 {
     struct report trial = *report;
     trial.verdicts.explanation = trial.verdicts.warnings = (struct text){0};
-    check_clients(&trial);
-    check_report(&trial, NULL, NULL);
+    verdicts_check_clients(&trial);
+    verdicts_check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == REPORT_FAIL;
     report_verdicts_free(&trial.verdicts);
     return failed;
 }
 
-static void append_nodes(const struct account *account, const struct real_cluster *cluster,
+static void append_nodes(const struct run_context *context, const struct real_cluster *cluster,
                          struct text *out)
 {
     static const char *const states[] = {
@@ -33,7 +33,7 @@ static void append_nodes(const struct account *account, const struct real_cluste
         text_append(out, "  %-10s %-8s %-21s ", name, states[cluster_node_state(cluster, i)],
                     address_format(&cluster_public_addresses(cluster)[i], address));
         if (cluster_node_log_size(cluster, i) >= 0)
-            text_append(out, "%s/%s/log", account->directory, name);
+            text_append(out, "%s/%s/log", context->directory, name);
         text_append(out, "\n");
     }
 }
@@ -68,12 +68,12 @@ static void append_faults(const struct real_cluster *cluster, const struct nemes
     text_free(&faults);
 }
 
-static void append_commands(const struct account *account, const struct real_cluster *cluster,
+static void append_commands(const struct run_context *context, const struct real_cluster *cluster,
                             struct text *out)
 {
     text_append(out, "To inspect it, run these commands in another terminal:\n"
                      "  export SEVER_URL=unix:");
-    report_append_shell_word(out, account->absolute);
+    report_append_shell_word(out, context->absolute);
     text_append(out, "/severd.sock\n  severctl status\n");
     cluster_describe_access(cluster, out);
 }
@@ -89,17 +89,17 @@ static void wait_for_user(int abort_fd)
     wait_input(abort_fd, -1, UINT64_MAX);
 }
 
-void hold_cluster(const struct account *account, const struct real_cluster *cluster,
+void hold_cluster(const struct run_context *context, const struct real_cluster *cluster,
                   const struct nemesis *nemesis, int abort_fd)
 {
     struct text text = {0};
     text_append(&text, "\nThe cluster keeps running, without the workload.\n");
-    append_nodes(account, cluster, &text);
+    append_nodes(context, cluster, &text);
     append_faults(cluster, nemesis, &text);
-    append_commands(account, cluster, &text);
+    append_commands(context, cluster, &text);
     text_append(&text, "Press Enter or Ctrl-C to end the run.\n");
     char *plain = plain_copy(text_get(&text), PLAIN_LINES);
-    fputs(plain, account->options.json ? stderr : stdout);
+    fputs(plain, context->options.json ? stderr : stdout);
     fflush(stdout);
     free(plain);
     text_free(&text);

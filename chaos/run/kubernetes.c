@@ -19,8 +19,7 @@
 
 #include "chaos/cluster/process/process.h"
 #include "chaos/driver/driver.h"
-#include "chaos/run/children.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/transfer.h"
 #include "proxy/base/kernel.h"
@@ -29,8 +28,8 @@
 #include "proxy/base/version.h"
 #include "proxy/kubernetes/resource.h"
 
-#define REQUEST_PATIENCE_NS (60 * NS_PER_S)
-#define START_PATIENCE_NS (300 * NS_PER_S) /* The host may have to pull the image. */
+#define REQUEST_TIMEOUT_NS (60 * NS_PER_S)
+#define START_TIMEOUT_NS (300 * NS_PER_S) /* The host may have to pull the image. */
 enum { WORDS_MAX = 16, POLL_MS = 200 };
 
 struct kubectl {
@@ -40,7 +39,7 @@ struct kubectl {
 };
 
 struct launch {
-    struct account *account;
+    struct run_context *context;
     const char *file_directory;
     int files; /* a descriptor of that directory */
     char *program, name[32];
@@ -57,7 +56,7 @@ struct launch {
 static _Noreturn void become_kubectl(const struct launch *launch, const char *const *words,
                                      bool cleans_up)
 {
-    const struct experiment_kubernetes *settings = &launch->account->experiment.cluster.kubernetes;
+    const struct experiment_kubernetes *settings = &launch->context->experiment.cluster.kubernetes;
     const char *all[WORDS_MAX + 1] = {
         "/bin/sh", "-c", "read -r line; exec \"$0\" \"$@\" >/dev/null", launch->program};
     const char *const options[][2] = {{"--context", settings->context},
@@ -127,9 +126,9 @@ static int finish(struct kubectl *kubectl, int signal, struct error *error)
 }
 
 /* The first signal during the run is passed on to the pod, and the second one ends the wait. */
-static ssize_t read_output(void *context, char *buffer, size_t size)
+static ssize_t read_output(void *argument, char *buffer, size_t size)
 {
-    struct launch *launch = context;
+    struct launch *launch = argument;
     while (monotonic_now_ns() < launch->deadline_ns &&
            signals_count() <= (launch->heartbeat_ns != 0)) {
         if (launch->heartbeat_ns && monotonic_now_ns() >= launch->heartbeat_ns) {
@@ -148,7 +147,7 @@ static int start(struct launch *launch, const char *const *words, struct error *
 {
     launch->stream =
         memory_must(fopencookie(launch, "r", (cookie_io_functions_t){.read = read_output}));
-    launch->deadline_ns = monotonic_now_ns() + REQUEST_PATIENCE_NS;
+    launch->deadline_ns = monotonic_now_ns() + REQUEST_TIMEOUT_NS;
     return spawn(launch, words, &launch->kubectl, error);
 }
 
@@ -198,7 +197,7 @@ static int check_pod(const struct launch *launch, struct error *error)
     return error_set_at(error, -ECHILD, "cluster.kubernetes.image",
                         "the pod of the run needs Sever " SEVER_VERSION
                         " in the image '%.100s', but it can't start: %s %s",
-                        launch->account->experiment.cluster.kubernetes.image,
+                        launch->context->experiment.cluster.kubernetes.image,
                         *reason ? reason : phase, kube_text(why, "message"));
 }
 
@@ -210,7 +209,7 @@ static int await_pod(struct launch *launch, struct error *error)
         start(launch, (const char *[]){"get", "pods", selector, "--watch", "--output=json", NULL},
               error)
             ?: -EAGAIN;
-    uint64_t deadline_ns = monotonic_now_ns() + START_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + START_TIMEOUT_NS;
     while (code == -EAGAIN) {
         json_decref(launch->pod);
         launch->pod = json_loadf(launch->stream, JSON_DISABLE_EOF_CHECK, NULL);
@@ -227,26 +226,26 @@ static int await_pod(struct launch *launch, struct error *error)
 
 static json_t *describe_run(const struct launch *launch)
 {
-    const struct account *account = launch->account;
-    const struct run_options *options = &account->options;
+    const struct run_context *context = launch->context;
+    const struct run_options *options = &context->options;
     char *here = memory_must(get_current_dir_name());
     char *file = plain_copy(options->file, PLAIN_LINE),
-         *out = plain_copy(account->directory, PLAIN_LINE);
+         *out = plain_copy(context->directory, PLAIN_LINE);
     json_t *assignments = json_array();
     for (size_t i = 0; i < options->overrides.assignment_count; i++)
         json_array_append_new(assignments, json_string(options->overrides.assignments[i]));
     json_t *request = json_pack(
         "{s:s, s:s%, s:s, s:s, s:s, s:{s:s, s:s, s:s}, s:{s:s*, s:s*}, s:o, s:I, s:I, s:I, s:i, "
         "s:i, s:i, s:i}",
-        "version", SEVER_VERSION, "text", account->text, account->length, "file", file, "ruleset",
+        "version", SEVER_VERSION, "text", context->text, context->length, "file", file, "ruleset",
         launch->name, "namespace", kube_text(launch->job, "metadata.namespace"), "directories",
         "out", out, "files", launch->file_directory, "programs",
-        account->experiment.program_directory ?: here, "login", "SEVER_USER", driver_user(),
+        context->experiment.program_directory ?: here, "login", "SEVER_USER", driver_user(),
         "SEVER_PASSWORD", driver_password(), "assignments", assignments, "seed",
-        (json_int_t)account->experiment.seed, "duration_ns",
+        (json_int_t)context->experiment.seed, "duration_ns",
         (json_int_t)options->overrides.duration_ns, "combination",
         (json_int_t)options->overrides.combination, "json", options->json, "quiet", options->quiet,
-        "search", options->is_seed_of_search, "colour", account->event_log.colour);
+        "search", options->is_seed_of_search, "colour", context->event_log.colour);
     free(here);
     free(file);
     free(out);
@@ -255,7 +254,7 @@ static json_t *describe_run(const struct launch *launch)
 
 static int send_files(const struct launch *launch, FILE *out, struct error *error)
 {
-    const struct experiment_words *files = &launch->account->experiment.cluster.kubernetes.files;
+    const struct experiment_words *files = &launch->context->experiment.cluster.kubernetes.files;
     int code = 0;
     for (size_t i = 0; code == 0 && i < files->count; i++)
         code = transfer_send_files(out, launch->files, files->items[i], error);
@@ -265,7 +264,7 @@ static int send_files(const struct launch *launch, FILE *out, struct error *erro
 /* Prints the event log, which ends with an empty line, and keeps the verdict that follows it. */
 static void relay_output(struct launch *launch)
 {
-    bool holds = !launch->account->event_log.out;
+    bool holds = !launch->context->event_log.out;
     for (int byte, last = 0; (byte = fgetc(launch->stream)) != EOF; last = byte) {
         if (byte == TRANSFER_MARK && ungetc(byte, launch->stream) != EOF)
             return;
@@ -295,7 +294,7 @@ static int attach_to_pod(struct launch *launch, uint64_t limit_ns, struct error 
     if (code == 0 &&
         (code = transfer_send_message(launch->kubectl.input, json_incref(request))) == 0) {
         relay_output(launch);
-        code = transfer_receive(launch->stream, launch->account->folder, &result, error);
+        code = transfer_receive(launch->stream, launch->context->directory_fd, &result, error);
     }
     int status = (int)kube_number(result, "status");
     if (code == -EPIPE || (code == 0 && !kube_at(result, "status")))
@@ -314,19 +313,19 @@ static int attach_to_pod(struct launch *launch, uint64_t limit_ns, struct error 
 
 static int run_in_pod(struct launch *launch, struct error *error)
 {
-    struct account *account = launch->account;
+    struct run_context *context = launch->context;
     /* This limit is the last resort, so it allows for the kubelet's backoff after each step. */
-    uint64_t limit_ns = children_timeout_ns(&account->experiment, &(struct run_options){0}) +
-                        12 * START_PATIENCE_NS;
+    uint64_t limit_ns =
+        run_timeout_ns(&context->experiment, &(struct run_options){0}) + 12 * START_TIMEOUT_NS;
     json_t *created = NULL;
     int code =
         create(launch,
-               kubernetes_job(launch->name, account->experiment.cluster.kubernetes.image, limit_ns),
+               kubernetes_job(launch->name, context->experiment.cluster.kubernetes.image, limit_ns),
                &launch->job, error);
     launch->is_refused = code == -EIO;
     if (code < 0)
         return code;
-    event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,
+    event_log_say(&context->event_log, 0, EVENT_LOG_PLAIN,
                   "starting the job %s in the namespace %s", launch->name,
                   kube_text(launch->job, "metadata.namespace"));
     code = create(launch, kubernetes_dependents(launch->job), &created, error);
@@ -351,9 +350,9 @@ static int prepare(struct launch *launch, struct error *error)
     return code < 0 || (launch->program = process_find_program("kubectl", error)) ? code : -ENOENT;
 }
 
-enum report_outcome kubernetes_run(struct account *account, const char *file_directory)
+enum report_outcome kubernetes_run(struct run_context *context, const char *file_directory)
 {
-    struct launch launch = {.account = account,
+    struct launch launch = {.context = context,
                             .file_directory = file_directory,
                             .files = open(file_directory, O_PATH | O_CLOEXEC)};
     struct kubectl cleanup = {.output = -1, .errors = -1};
@@ -379,6 +378,6 @@ enum report_outcome kubernetes_run(struct account *account, const char *file_dir
     free(launch.program);
     if (code >= 0)
         return (enum report_outcome)code;
-    report_set_run_error(&account->report, &error);
-    return account_close(account);
+    report_set_run_error(&context->report, &error);
+    return run_context_close(context);
 }

@@ -7,14 +7,14 @@
 #ifndef SEVER_CHAOS_RUN_KUBERNETES_H
 #define SEVER_CHAOS_RUN_KUBERNETES_H
 
-#include "chaos/run/account.h"
+#include "chaos/run/context.h"
 
 #define KUBERNETES_POD_COMMAND "--in-pod"
 enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
 
-/* Does the run in a pod, and prints its verdict. The caller has called account_begin, and catches
- * signals. No object is left in the cluster, however this process ends. */
-enum report_outcome kubernetes_run(struct account *account, const char *file_directory);
+/* Does the run in a pod, and prints its verdict. The caller has called run_context_begin, and
+ * catches signals. No object is left in the cluster, however this process ends. */
+enum report_outcome kubernetes_run(struct run_context *context, const char *file_directory);
 
 /* This is the main function of the pod. It keeps all files in the working directory. */
 int kubernetes_pod_main(void);

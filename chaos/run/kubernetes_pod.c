@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/kubernetes.h"
 #include "chaos/run/transfer.h"
 #include "proxy/base/json_text.h"
@@ -21,7 +21,7 @@
 #include "proxy/kubernetes/resource.h"
 
 #define SILENCE_NS (10 * NS_PER_S)
-enum { ATTACH_PATIENCE_MS = 60000, POLL_MS = 50 };
+enum { ATTACH_TIMEOUT_MS = 60000, POLL_MS = 50 };
 
 static _Noreturn void become_run(json_t *request)
 {
@@ -88,7 +88,7 @@ int kubernetes_pod_main(void)
     struct error error = {0};
     json_t *request = NULL;
     int status = 0;
-    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, ATTACH_PATIENCE_MS) != 1 ||
+    if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1, ATTACH_TIMEOUT_MS) != 1 ||
         mkdir("files", 0755) < 0 || mkdir("out", 0755) < 0)
         return REPORT_CANNOT_RUN;
     int code = transfer_receive(stdin, open("files", O_DIRECTORY | O_CLOEXEC), &request, &error);

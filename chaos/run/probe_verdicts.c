@@ -101,9 +101,10 @@ static bool applies(const struct experiment *experiment, size_t probe,
            !node_set_has(experiment->probes[probe].workload.skipped_nodes, node);
 }
 
-void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
-                     const struct check_timeline *timeline, const struct check_settings *settings,
-                     struct check_result *finding)
+void probe_verdicts_evaluate(const struct report *report,
+                             const struct experiment_expectation *expectation,
+                             const struct check_timeline *timeline,
+                             const struct check_settings *settings, struct check_result *finding)
 {
     struct text summary = {0};
     *finding = (struct check_result){0};

@@ -7,8 +7,9 @@
 
 /* Works like check_evaluate. Each probe must meet the expectation by itself, and the finding is
  * that of the worst one. It has evidence only if the probes are the report's history. */
-void probes_evaluate(const struct report *report, const struct experiment_expectation *expectation,
-                     const struct check_timeline *timeline, const struct check_settings *settings,
-                     struct check_result *finding);
+void probe_verdicts_evaluate(const struct report *report,
+                             const struct experiment_expectation *expectation,
+                             const struct check_timeline *timeline,
+                             const struct check_settings *settings, struct check_result *finding);
 
 #endif

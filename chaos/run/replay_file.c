@@ -7,22 +7,22 @@
 #include "chaos/nemesis/replay.h"
 #include "chaos/run/directory.h"
 
-int replay_file_write(const struct account *account, struct error *error)
+int replay_file_write(const struct run_context *context, struct error *error)
 {
-    const struct report *report = &account->report;
-    struct experiment replay = account->experiment;
+    const struct report *report = &context->report;
+    struct experiment replay = context->experiment;
     struct experiment_edit network = {"cluster", "network",
                                       experiment_network_name(replay.cluster.network)};
     char *files = NULL, *programs = realpath(".", NULL);
     struct text text = {0};
     replay.seed = report->options.seed;
-    if (account->options.pod) {
+    if (context->options.pod) {
         free(programs);
-        replay.file_directory = files = memory_copy_text(account->options.pod->file_directory);
+        replay.file_directory = files = memory_copy_text(context->options.pod->file_directory);
         replay.program_directory = programs =
-            memory_copy_text(account->options.pod->program_directory);
+            memory_copy_text(context->options.pod->program_directory);
     } else if (!replay.file_directory && programs) {
-        directory_of_file(account->options.file, &files, NULL);
+        directory_of_file(context->options.file, &files, NULL);
         replay.file_directory = files ? files : programs;
         replay.program_directory = programs;
     }
@@ -34,7 +34,7 @@ int replay_file_write(const struct account *account, struct error *error)
     bool edits =
         report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;
     int code =
-        experiment_write(account->text, account->length, &replay, &network, edits, &text, error);
+        experiment_write(context->text, context->length, &replay, &network, edits, &text, error);
     if (code == 0)
         code = report_write_file(report, "replay.yaml", &text, error);
     text_free(&text);

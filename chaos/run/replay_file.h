@@ -2,9 +2,9 @@
 #ifndef SEVER_CHAOS_RUN_REPLAY_FILE_H
 #define SEVER_CHAOS_RUN_REPLAY_FILE_H
 
-#include "chaos/run/account.h"
+#include "chaos/run/context.h"
 
 /* Call this after the workload has run, and only if the run has a directory. */
-int replay_file_write(const struct account *account, struct error *error);
+int replay_file_write(const struct run_context *context, struct error *error);
 
 #endif

@@ -23,14 +23,13 @@
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
-#include "chaos/run/account.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
+#include "chaos/run/context.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
 #include "chaos/run/hold.h"
 #include "chaos/run/kubernetes.h"
 #include "chaos/run/load.h"
-#include "chaos/run/search.h"
 #include "chaos/run/signals.h"
 #include "chaos/workload/read_back.h"
 #include "proxy/base/array.h"
@@ -40,7 +39,7 @@
 #define REMINDER_INTERVAL_NS (30 * NS_PER_S)
 
 struct run {
-    struct account account;
+    struct run_context context;
     struct event_printer printer;
     struct load load;
     char *file_directory; /* the absolute path of the experiment's directory */
@@ -60,10 +59,10 @@ struct run {
 /* ---- the event log --------------------------------------------------------------------------- */
 
 /* This runs on one of the observer's threads. */
-static void on_role(void *context, const struct observer_change *change)
+static void on_role(void *argument, const struct observer_change *change)
 {
-    struct run *run = context;
-    struct report *report = &run->account.report;
+    struct run *run = argument;
+    struct report *report = &run->context.report;
     struct report_role_change entry = {.at_ns = change->at_ns, .node = change->node};
     snprintf(entry.role, sizeof(entry.role), "%s", change->now.role);
     snprintf(entry.term, sizeof(entry.term), "%s", change->now.term);
@@ -71,58 +70,58 @@ static void on_role(void *context, const struct observer_change *change)
     pthread_mutex_lock(&run->roles_lock);
     ARRAY_APPEND(report->observed.roles, report->observed.role_count, entry);
     pthread_mutex_unlock(&run->roles_lock);
-    print_role(&run->printer, change->before.role, &entry);
+    events_print_role(&run->printer, change->before.role, &entry);
 }
 
-static void on_step(void *context, const struct nemesis_record *record)
+static void on_step(void *argument, const struct nemesis_record *record)
 {
-    const struct run *run = context;
+    const struct run *run = argument;
     if (run->load.clients && read_back_follows(run->load.experiment, record->step))
         workload_read_back(run->load.clients, record->nodes);
-    print_step(&run->printer, record, record->evidence);
+    events_print_step(&run->printer, record, record->evidence);
 }
 
-static void on_proof(void *context, const struct nemesis_record *record)
+static void on_proof(void *argument, const struct nemesis_record *record)
 {
-    const struct run *run = context;
-    print_proof(&run->printer, monotonic_now_ns(), record);
+    const struct run *run = argument;
+    events_print_proof(&run->printer, monotonic_now_ns(), record);
 }
 
-static void on_exit_by_itself(void *context, const struct nemesis_exit *exit)
+static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 {
-    const struct run *run = context;
-    print_exit(&run->printer, exit);
+    const struct run *run = argument;
+    events_print_exit(&run->printer, exit);
 }
 
-static void on_stall(void *context, uint64_t now_ns, uint64_t stalled_ns)
+static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 {
-    struct run *run = context;
-    event_log_say(&run->account.event_log, now_ns, EVENT_LOG_BAD,
+    struct run *run = argument;
+    event_log_say(&run->context.event_log, now_ns, EVENT_LOG_BAD,
                   "the machine is overloaded: it did not let Sever or a node run for %.2f s",
                   (double)stalled_ns / (double)NS_PER_S);
 }
 
-static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
+static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
-    struct run *run = context;
+    struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     load_tick(&run->load, now);
-    print_sides(&run->printer, now_ns, side, now);
+    events_print_sides(&run->printer, now_ns, side, now);
 }
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
 /* Prints the reason for a wait, without the log tail, whenever it changes and every 30 seconds. */
-static void print_waiting(void *context, const struct error *error)
+static void print_waiting(void *argument, const struct error *error)
 {
-    struct run *run = context;
+    struct run *run = argument;
     struct error brief = error_without_details(error);
     const char *reason = brief.message;
     uint64_t now_ns = monotonic_now_ns();
     bool same = strcmp(reason, run->waiting) == 0;
     if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
-    event_log_say(&run->account.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
+    event_log_say(&run->context.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
                   same ? "still " : "", reason);
     memcpy(run->waiting, reason, strlen(reason) + 1);
     run->waiting_ns = now_ns;
@@ -143,38 +142,38 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
     }
 }
 
-static void print_progress(void *context, const char *what, double seconds)
+static void print_progress(void *argument, const char *what, double seconds)
 {
-    struct run *run = context;
-    event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
+    struct run *run = argument;
+    event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
                   what, seconds);
 }
 
-static int go_to_client(const void *context, unsigned client, struct error *error)
+static int go_to_client(const void *argument, unsigned client, struct error *error)
 {
-    return cluster_go_to_client(context, client, error);
+    return cluster_go_to_client(argument, client, error);
 }
 
-static int go_to_node(const void *context, size_t node, struct error *error)
+static int go_to_node(const void *argument, size_t node, struct error *error)
 {
-    return cluster_go_to_node(context, node, error);
+    return cluster_go_to_node(argument, node, error);
 }
 
-static const struct address *locate(const void *context, size_t node)
+static const struct address *locate(const void *argument, size_t node)
 {
-    return cluster_private_address(context, node);
+    return cluster_private_address(argument, node);
 }
 
-static int on_adoption(void *context, const struct experiment_adoption *adoption,
+static int on_adoption(void *argument, const struct experiment_adoption *adoption,
                        struct error *error)
 {
-    struct run *run = context;
-    return account_adopt(&run->account, adoption, error);
+    struct run *run = argument;
+    return run_context_adopt(&run->context, adoption, error);
 }
 
 static void fill_workload_setup(struct run *run)
 {
-    const struct experiment *experiment = &run->account.experiment;
+    const struct experiment *experiment = &run->context.experiment;
     run->workload_setup = (struct workload_setup){
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
@@ -205,12 +204,12 @@ static void fill_workload_setup(struct run *run)
  * a leader must follow it. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
-    const struct experiment_cluster *cluster = &run->account.experiment.cluster;
+    const struct experiment_cluster *cluster = &run->context.experiment.cluster;
     bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
     int code = wait_until_ready(run, !has_setup, deadline_ns, error);
     if (code == -ETIMEDOUT && has_setup)
         event_log_say(
-            &run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+            &run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     if (code == 0 && (has_setup || workload_has_clients(run->workload_setup.workload)))
@@ -220,10 +219,10 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
 }
 
 /* Only a running process shows whether its clock can be shifted. */
-static int check_clocks(const void *context, const struct experiment_step *step,
+static int check_clocks(const void *argument, const struct experiment_step *step,
                         struct error *error)
 {
-    const struct run *run = context;
+    const struct run *run = argument;
     struct text evidence = {0};
     int code = 0;
     for (size_t i = 0;
@@ -232,7 +231,7 @@ static int check_clocks(const void *context, const struct experiment_step *step,
         const char *name = step->groups->members[i].name;
         text_clear(&evidence);
         if (!cluster_reads_clock(run->cluster,
-                                 cluster_find_node(&run->account.experiment.cluster, name),
+                                 cluster_find_node(&run->context.experiment.cluster, name),
                                  &step->except, &evidence))
             code = error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
                                 "'clock' can't be injected into %s: %s", name, text_get(&evidence));
@@ -244,14 +243,14 @@ static int check_clocks(const void *context, const struct experiment_step *step,
 /* Chooses the kinds of fault for the random nemesis, and prints them. */
 static int choose_kinds(struct run *run, struct error *error)
 {
-    struct experiment *experiment = &run->account.experiment;
+    struct experiment *experiment = &run->context.experiment;
     struct text kinds = {0};
     int code = nemesis_check_kinds(experiment, check_clocks, run, error);
     for (enum nemesis_kind kind = 0; code == 0 && kind < NEMESIS_KINDS; kind++)
         if (experiment->nemesis.kinds >> kind & 1)
             text_append(&kinds, "%s%s", kinds.length ? ", " : "", nemesis_kind_name(kind));
     if (kinds.length)
-        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                       "the random nemesis draws from these faults: %s", text_get(&kinds));
     text_free(&kinds);
     return code;
@@ -259,17 +258,17 @@ static int choose_kinds(struct run *run, struct error *error)
 
 static int bring_up(struct run *run, struct error *error)
 {
-    const struct experiment *experiment = &run->account.experiment;
-    const struct run_pod *pod = run->account.options.pod;
+    const struct experiment *experiment = &run->context.experiment;
+    const struct run_pod *pod = run->context.options.pod;
     uint64_t began_ns = monotonic_now_ns();
     struct cluster_setup setup = {
         .experiment = experiment,
-        .directory = run->account.absolute,
-        .directory_fd = run->account.folder,
+        .directory = run->context.absolute,
+        .directory_fd = run->context.directory_fd,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
-        .extra_arguments = run->account.options.extra,
-        .extra_count = run->account.options.extra_count,
+        .extra_arguments = run->context.options.extra,
+        .extra_count = run->context.options.extra_count,
         .abort_fd = run->abort_fd,
         .progress = print_progress,
         .on_adoption = on_adoption,
@@ -278,7 +277,7 @@ static int bring_up(struct run *run, struct error *error)
         .context = run,
     };
     if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
-        event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
+        event_log_say(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
                       "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
                       experiment->workload.clients);
     int code = cluster_create(&setup, &run->cluster, error);
@@ -287,15 +286,15 @@ static int bring_up(struct run *run, struct error *error)
     uint64_t deadline_ns = monotonic_now_ns() + experiment->cluster.ready_within_ns;
     struct text network = {0};
     cluster_describe_network(run->cluster, &network);
-    run->account.report.severd_status = json_incref(cluster_severd_status(run->cluster));
-    event_log_say(&run->account.event_log, began_ns, EVENT_LOG_PLAIN,
+    run->context.report.severd_status = json_incref(cluster_severd_status(run->cluster));
+    event_log_say(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
                   "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
                   (unsigned long long)experiment->seed, experiment->cluster.node_count,
                   experiment->cluster.node_count == 1 ? "" : "s", text_get(&network),
-                  run->account.directory);
+                  run->context.directory);
     text_free(&network);
 
-    code = account_check(&run->account, run->cluster, error);
+    code = run_context_check(&run->context, run->cluster, error);
     if (code == 0)
         code = cluster_start_nodes(run->cluster, deadline_ns, error);
     if (code == 0)
@@ -306,9 +305,9 @@ static int bring_up(struct run *run, struct error *error)
         code = prepare_load(run, deadline_ns, error);
     if (code == 0)
         code = choose_kinds(run, error);
-    cluster_warn_of_shared_files(run->cluster, &run->account.report.verdicts.warnings);
+    cluster_warn_of_shared_files(run->cluster, &run->context.report.verdicts.warnings);
     if (code == 0)
-        event_log_say(&run->account.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                       "ready after %.2f s: every node responds%s%s",
                       (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
                       experiment->cluster.prefix[0] ? ", and this run's keys begin with "
@@ -316,7 +315,7 @@ static int bring_up(struct run *run, struct error *error)
                                                                     : "",
                       experiment->cluster.prefix);
     else if (code != -ECANCELED)
-        directory_print_if_closed(run->account.absolute, experiment->cluster.user);
+        directory_print_if_closed(run->context.absolute, experiment->cluster.user);
     return code;
 }
 
@@ -340,7 +339,7 @@ static int end_nodes(struct run *run, struct error *error)
 
 static void doubt_power_losses(struct run *run)
 {
-    struct report *report = &run->account.report;
+    struct report *report = &run->context.report;
     uint64_t written_ns = UINT64_MAX;
     for (size_t i = 0; i < run->load.history.count; i++) {
         const struct history_operation *operation = &run->load.history.operations[i];
@@ -354,13 +353,13 @@ static void doubt_power_losses(struct run *run)
 
 static int play(struct run *run, struct error *error)
 {
-    const struct experiment *experiment = &run->account.experiment;
-    struct report *report = &run->account.report;
+    const struct experiment *experiment = &run->context.experiment;
+    struct report *report = &run->context.report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
     int code = load_start(&run->load, &run->workload_setup, &report->observed.start_ns, error);
     if (code < 0)
         return code;
-    print_load(&run->printer, report->observed.start_ns);
+    events_print_load(&run->printer, report->observed.start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
         .cluster = cluster_control_open(&run->control, run->cluster),
@@ -383,7 +382,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = load_audit(&run->load, &run->workload_setup, run->nemesis, error);
     if (code == 0) {
-        print_audit(&run->printer, &run->load.audit, &run->load.history.final);
+        events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
@@ -396,7 +395,7 @@ static int play(struct run *run, struct error *error)
     report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
     report->observed.logs = run->control.logs;
     stop_observing(run); /* It would record new roles while the nodes end one after the other. */
-    if (run->account.options.hold && !signals_count()) {
+    if (run->context.options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);
         report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
@@ -410,7 +409,7 @@ static int play(struct run *run, struct error *error)
 
 static void collect_log_tails(struct run *run)
 {
-    struct report *report = &run->account.report;
+    struct report *report = &run->context.report;
     cluster_warn_of_long_logs(run->cluster, &report->verdicts.warnings,
                               report->observed.intact_log_bytes);
     cluster_append_client_log_tails(run->cluster, &report->observed.clients);
@@ -424,7 +423,7 @@ static void bring_down(struct run *run)
         return;
     if (cluster_leave(run->cluster, &error) < 0) {
         command_print_error(&error);
-        report_set_run_error(&run->account.report, &error);
+        report_set_run_error(&run->context.report, &error);
     }
     if (!run->holds)
         collect_log_tails(run);
@@ -435,10 +434,10 @@ static void bring_down(struct run *run)
 static enum report_outcome close_and_hold(struct run *run)
 {
     collect_log_tails(run);
-    run->account.defers_signals = true;
-    enum report_outcome outcome = account_close(&run->account);
+    run->context.defers_signals = true;
+    enum report_outcome outcome = run_context_close(&run->context);
     if (!signals_count())
-        hold_cluster(&run->account, run->cluster, run->nemesis, run->abort_fd);
+        hold_cluster(&run->context, run->cluster, run->nemesis, run->abort_fd);
     bring_down(run);
     return outcome;
 }
@@ -446,25 +445,25 @@ static enum report_outcome close_and_hold(struct run *run)
 static enum report_outcome perform(struct run *run)
 {
     struct error error = {0};
-    if (cluster_type_of(run->account.experiment.cluster.network)->runs_in_pod &&
-        !run->account.options.pod)
-        return kubernetes_run(&run->account, run->file_directory);
+    if (cluster_type_of(run->context.experiment.cluster.network)->runs_in_pod &&
+        !run->context.options.pod)
+        return kubernetes_run(&run->context, run->file_directory);
     int code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
     if (code < 0)
-        report_set_run_error(&run->account.report, &error);
+        report_set_run_error(&run->context.report, &error);
     if (run->holds)
         return close_and_hold(run);
     bring_down(run);
-    return account_close(&run->account);
+    return run_context_close(&run->context);
 }
 
 static void release(struct run *run)
 {
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
-    account_free(&run->account);
+    run_context_free(&run->context);
     load_free(&run->load);
     pthread_mutex_destroy(&run->roles_lock);
     free(run->file_directory);
@@ -472,43 +471,45 @@ static void release(struct run *run)
 }
 
 /* The files of a run in a pod have been copied to its working directory. */
-static int find_file_directory(const struct account *account, char **directory, struct error *error)
+static int find_file_directory(const struct run_context *context, char **directory,
+                               struct error *error)
 {
-    if (account->options.pod)
+    if (context->options.pod)
         *directory = memory_must(get_current_dir_name());
-    else if (account->experiment.file_directory)
-        *directory = memory_copy_text(account->experiment.file_directory);
-    return *directory ? 0 : directory_of_file(account->options.file, directory, error);
+    else if (context->experiment.file_directory)
+        *directory = memory_copy_text(context->experiment.file_directory);
+    return *directory ? 0 : directory_of_file(context->options.file, directory, error);
 }
 
 enum report_outcome run_experiment(const struct run_options *options)
 {
     struct run run = {0};
-    struct account *account = &run.account;
+    struct run_context *context = &run.context;
     struct error error = {0};
-    account_open(account, options);
-    run.printer = (struct event_printer){.event_log = &account->event_log,
-                                         .experiment = &account->experiment};
+    run_context_open(context, options);
+    run.printer = (struct event_printer){.event_log = &context->event_log,
+                                         .experiment = &context->experiment};
     pthread_mutex_init(&run.roles_lock, NULL);
     int code = run.abort_fd = signals_open(&error);
     if (code >= 0)
-        code = account_read(account, &error);
+        code = run_context_read(context, &error);
     if (code == 0)
-        code = account_check(account, NULL, &error);
+        code = run_context_check(context, NULL, &error);
     if (code == 0)
-        code = search_check(account, &error);
+        code = run_context_check_search(context, &error);
     if (code == 0)
-        code = account_make_directory(account, &error);
+        code = run_context_make_directory(context, &error);
     if (code == 0)
-        code = find_file_directory(account, &run.file_directory, &error);
+        code = find_file_directory(context, &run.file_directory, &error);
     enum report_outcome outcome = REPORT_CANNOT_RUN;
     if (code < 0) {
-        account_refuse(account, &error);
+        run_context_refuse(context, &error);
     } else {
         signals_catch(true);
-        account_begin(account);
-        outcome = run_is_search(options) ? (enum report_outcome)search_run(account, NULL, NULL)
-                                         : perform(&run);
+        run_context_begin(context);
+        outcome = run_is_search(options)
+                      ? (enum report_outcome)options->search_with(context, NULL, NULL)
+                      : perform(&run);
         signals_catch(false);
     }
     outcome = command_end_output(outcome);

@@ -5,6 +5,14 @@
 #include "chaos/experiment/overrides.h"
 #include "chaos/report/report.h"
 
+struct run_context;
+struct experiment;
+
+/* Simulates a seed in a child process, and returns the result of details_describe_run. */
+typedef json_t *run_simulate_fn(void *argument, uint64_t seed);
+
+enum { RUN_REPLAY_SEED = -1 };
+
 /* A run in a pod gets this from the process that has started the pod (kubernetes.h). */
 struct run_pod {
     const char *namespace, *ruleset; /* These name the Ruleset resource. */
@@ -28,6 +36,8 @@ struct run_options { /* The strings are borrowed. */
     bool shrinks;           /* A simulated search shrinks the run that it finds. */
     bool is_seed_of_search; /* The JSON verdict has the details that a search needs. */
     bool hold;              /* The cluster of a failed run stays up until the user ends it. */
+    /* A search needs this to be search_run, because chaos/search is a layer above this module. */
+    int (*search_with)(struct run_context *context, run_simulate_fn *simulate, void *argument);
     struct experiment_overrides overrides;
     bool has_network;
     enum experiment_network network;
@@ -41,6 +51,9 @@ static inline bool run_is_search(const struct run_options *options)
 {
     return options->search || options->time_ns;
 }
+
+/* Returns the time after which a run counts as hung: that of --timeout, or a generous default. */
+uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_options *options);
 
 /* Both print the event log and the verdict, or the reason why the experiment cannot run. */
 enum report_outcome run_experiment(const struct run_options *options);

@@ -48,7 +48,7 @@ static int compare(const void *left, const void *right)
 
 static void begin_load(struct replay *replay, const struct moment *moment)
 {
-    print_load(replay->printer, moment->at_ns);
+    events_print_load(replay->printer, moment->at_ns);
 }
 
 static void count_response(struct replay *replay, const struct moment *moment)
@@ -64,7 +64,7 @@ static void print_change(struct replay *replay, const struct moment *moment)
 {
     const struct report_role_change *now = &replay->result->roles[moment->index];
     const char *before = replay->roles[now->node];
-    print_role(replay->printer, before ? before : "", now);
+    events_print_role(replay->printer, before ? before : "", now);
     replay->roles[now->node] = now->role;
 }
 
@@ -78,17 +78,17 @@ static bool is_proved_later(const struct nemesis_record *record)
 static void print_done(struct replay *replay, const struct moment *moment)
 {
     const struct nemesis_record *record = &replay->result->records[moment->index];
-    print_step(replay->printer, record, is_proved_later(record) ? NULL : record->evidence);
+    events_print_step(replay->printer, record, is_proved_later(record) ? NULL : record->evidence);
 }
 
 static void print_proved(struct replay *replay, const struct moment *moment)
 {
-    print_proof(replay->printer, moment->at_ns, &replay->result->records[moment->index]);
+    events_print_proof(replay->printer, moment->at_ns, &replay->result->records[moment->index]);
 }
 
 static void print_end(struct replay *replay, const struct moment *moment)
 {
-    print_exit(replay->printer, &replay->result->exits[moment->index]);
+    events_print_exit(replay->printer, &replay->result->exits[moment->index]);
 }
 
 static void tick(struct replay *replay, const struct moment *moment)
@@ -98,14 +98,14 @@ static void tick(struct replay *replay, const struct moment *moment)
            periods->items[replay->period + 1].begin_ns <= moment->at_ns)
         replay->period++;
     if (replay->period < periods->count)
-        print_sides(replay->printer, moment->at_ns, periods->items[replay->period].side,
-                    replay->counts);
+        events_print_sides(replay->printer, moment->at_ns, periods->items[replay->period].side,
+                           replay->counts);
 }
 
 static void print_findings(struct replay *replay, const struct moment *moment)
 {
     (void)moment;
-    print_audit(replay->printer, &replay->result->audit, &replay->result->history.final);
+    events_print_audit(replay->printer, &replay->result->audit, &replay->result->history.final);
 }
 
 /* ---- collecting and sorting ------------------------------------------------------------------ */

@@ -37,8 +37,8 @@ enum report_outcome sim_report_check(const struct sim_setup *setup, struct sim_r
     sim_report_play(&logging, result, report);
     report->observed.log_texts = logs.lines;
     if (report->observed.history) {
-        check_clients(report);
-        check_report(report, NULL, NULL);
+        verdicts_check_clients(report);
+        verdicts_check_report(report, NULL, NULL);
     }
     report->observed.log_texts = NULL;
     sim_logs_free(&logs);

@@ -15,7 +15,7 @@
 #include "chaos/run/node_logs.h"
 #include "chaos/run/probe_verdicts.h"
 
-void check_clients(struct report *report)
+void verdicts_check_clients(struct report *report)
 {
     struct error error = {0};
     if (report->observed.history == report->observed.probes)
@@ -131,7 +131,7 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
         timeline.log_search = &search;
     }
     if (expectation->of_probes)
-        probes_evaluate(report, expectation, &timeline, settings, result);
+        probe_verdicts_evaluate(report, expectation, &timeline, settings, result);
     else
         check_evaluate(expectation, &run,
                        report->observed.periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
@@ -180,7 +180,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
     verdict_input_free(&input);
 }
 
-void check_report(struct report *report, command_progress_fn progress, void *context)
+void verdicts_check_report(struct report *report, command_progress_fn progress, void *context)
 {
     struct check_settings settings = {.width = progress ? command_width() : 0,
                                       .origin_ns = report->observed.start_ns};

@@ -11,7 +11,7 @@
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/clock/clock_page.h"

@@ -2,5 +2,5 @@ $(eval $(call module,chaos/with,proxy/base proxy/clock proxy/fault/ruleset.h pro
     proxy/nft proxy/wire ctl/arguments.h ctl/input/fault_words.h ctl/input/table_file.h \
     ctl/clock/environment.h \
     ctl/lab/relay.h chaos/cluster chaos/cluster/process chaos/experiment chaos/nemesis \
-    chaos/run/command_support.h,))
+    chaos/run/command.h,))
 $(eval $(call tests,unit,chaos/with,chaos/with,))

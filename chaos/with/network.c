@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/with/nat.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/with/command.h"
 #include "chaos/with/faults.h"
 #include "chaos/with/network.h"

@@ -17,19 +17,19 @@ enum { OTHER = 65534 }; /* the user "nobody" */
 static char work[] = "/tmp/sever-directory-XXXXXX";
 static struct error error;
 static char *shown, *absolute;
-static int folder = -1;
+static int directory_fd = -1;
 
 /* Returns 0 or a negative errno. */
 static int make(const char *wanted)
 {
-    if (folder >= 0)
-        close(folder);
+    if (directory_fd >= 0)
+        close(directory_fd);
     free(shown);
     free(absolute);
     shown = absolute = NULL;
     error = (struct error){0};
-    folder = directory_make(wanted, "short-1", &shown, &absolute, &error);
-    return folder < 0 ? folder : 0;
+    directory_fd = directory_make(wanted, "short-1", &shown, &absolute, &error);
+    return directory_fd < 0 ? directory_fd : 0;
 }
 
 static void touch(const char *path)
@@ -94,11 +94,11 @@ static void discarding_the_last_run_removes_the_results_directory(void **state)
     (void)state;
     char first[PATH_MAX] = "";
     assert_int_equal(make(NULL), 0);
-    int first_fd = dup(folder);
+    int first_fd = dup(directory_fd);
     strncpy(first, absolute, sizeof(first) - 1);
     assert_int_equal(make(NULL), 0);
     touch("sever-results/short-1.2/log");
-    directory_discard(folder, absolute, false);
+    directory_discard(directory_fd, absolute, false);
     assert_int_equal(access("sever-results/short-1.2", F_OK), -1);
     directory_discard(first_fd, first, true);
     assert_int_equal(access("sever-results/short-1", F_OK), 0);
@@ -171,7 +171,7 @@ static void only_one_command_owns_a_directory(void **state)
     for (int fresh = 0; fresh < 2; fresh++) {
         const char *path = fresh ? "sever-results/short-1" : "given";
         assert_int_equal(make(fresh ? NULL : path), 0);
-        int owner = dup(folder);
+        int owner = dup(directory_fd);
         assert_int_equal(make(path), -EEXIST);
         assert_non_null(strstr(error.message, "another sever command"));
         close(owner);

@@ -39,7 +39,7 @@ static void expect(struct trial trial, enum report_outcome outcome, const char *
     if (trial.change) {
         sim_report_play(&setup, &result, &report);
         trial.change(&report);
-        check_report(&report, NULL, NULL);
+        verdicts_check_report(&report, NULL, NULL);
     } else {
         sim_report_check(&setup, &result, &report);
     }
@@ -324,7 +324,7 @@ static void random_faults_leave_time_to_recover(void **state)
         sim_report_play(&(struct sim_setup){&experiment, .seed = run / 2}, &result, &report);
         if (run % 2)
             recover_only_at_the_end(&report);
-        check_report(&report, NULL, NULL);
+        verdicts_check_report(&report, NULL, NULL);
         failures[run % 2] += report.verdicts.results[0].verdict == CHECK_FAIL;
         report_free(&report);
         sim_result_free(&result);

@@ -2,7 +2,7 @@
  * Each child has its own process group, so a signal from the terminal reaches it only through the
  * parent, which therefore knows which runs were cut short. A child that is asked to end gets
  * SIGTERM, and SIGKILL if it has not cleaned up within the grace period. */
-#include "chaos/run/children.h"
+#include "chaos/search/children.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,16 +51,6 @@ unsigned children_choose_jobs(const struct experiment *experiment, unsigned want
     if (experiment && cluster_type_of(experiment->cluster.network)->adopts_nodes)
         return 1;
     return wanted ? wanted : simulated ? workers_count() : (workers_count() + 1) / 2;
-}
-
-uint64_t children_timeout_ns(const struct experiment *experiment, const struct run_options *options)
-{
-    if (options->timeout_ns)
-        return options->timeout_ns;
-    return 60 * NS_PER_S + 10 * experiment->duration_ns +
-           (options->simulated ? 0
-                               : 4 * experiment->cluster.ready_within_ns +
-                                     experiment->audit.within_ns + experiment->audit.catch_up_ns);
 }
 
 _Noreturn void children_become_run(struct run_options *options)

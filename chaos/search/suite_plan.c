@@ -10,11 +10,11 @@
 
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/variables.h"
-#include "chaos/run/account.h"
-#include "chaos/run/children.h"
+#include "chaos/run/context.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
-#include "chaos/run/suite.h"
+#include "chaos/search/children.h"
+#include "chaos/search/suite.h"
 #include "chaos/sim/sim.h"
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
@@ -63,12 +63,12 @@ static bool has_expectation(const struct experiment *experiment, const char *tex
 }
 
 /* Returns SUITE_PASS if the experiment can be run here, and otherwise the result that it gets. */
-static enum suite_result check(const struct plan *plan, struct account *account,
+static enum suite_result check(const struct plan *plan, struct run_context *context,
                                struct error *error)
 {
-    const struct run_options *options = &account->options;
-    const struct experiment *experiment = &account->experiment;
-    if (account_check(account, NULL, error) < 0)
+    const struct run_options *options = &context->options;
+    const struct experiment *experiment = &context->experiment;
+    if (run_context_check(context, NULL, error) < 0)
         return SUITE_CANNOT_RUN;
     if (experiment->seed > INT64_MAX - (plan->options->seeds - 1)) {
         error_set(error, -EINVAL, "the seeds exceed the largest seed: use a lower --seed");
@@ -93,13 +93,13 @@ static enum suite_result check(const struct plan *plan, struct account *account,
     return code == (options->simulated ? -EOPNOTSUPP : -ENOENT) ? SUITE_SKIPPED : SUITE_CANNOT_RUN;
 }
 
-static void add_test(struct plan *plan, struct account *account, size_t first_of_file)
+static void add_test(struct plan *plan, struct run_context *context, size_t first_of_file)
 {
-    const struct experiment *experiment = &account->experiment;
+    const struct experiment *experiment = &context->experiment;
     struct suite *suite = plan->suite;
     struct text label = {0};
     struct error error = {0};
-    text_append(&label, "%s", account->options.file);
+    text_append(&label, "%s", context->options.file);
     for (size_t i = 0; i < experiment->assignments.count; i++) {
         text_append(&label, " ");
         report_append_shell_word(&label, experiment->assignments.items[i]);
@@ -110,16 +110,16 @@ static void add_test(struct plan *plan, struct account *account, size_t first_of
             return;
         }
     }
-    struct suite_test test = {.file = memory_copy_text(account->options.file),
+    struct suite_test test = {.file = memory_copy_text(context->options.file),
                               .label = label.data,
-                              .overrides = account->options.overrides,
+                              .overrides = context->options.overrides,
                               .first_seed = experiment->seed,
-                              .timeout_ns = children_timeout_ns(experiment, &account->options),
+                              .timeout_ns = run_timeout_ns(experiment, &context->options),
                               .expected_to_fail = experiment->expected_to_fail,
                               .random_faults = experiment->random_faults,
                               .exclusive =
                                   cluster_type_of(experiment->cluster.network)->adopts_nodes};
-    enum suite_result result = check(plan, account, &error);
+    enum suite_result result = check(plan, context, &error);
     if (result != SUITE_PASS) {
         add_unrun(plan, test, result, &error);
         return;
@@ -136,9 +136,9 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
                            const struct document *document)
 {
     const struct experiment_overrides *given = &plan->options->run.overrides;
-    struct account account = {.options = plan->options->run};
-    struct experiment_overrides *own = &account.options.overrides;
-    account.options.file = path;
+    struct run_context context = {.options = plan->options->run};
+    struct experiment_overrides *own = &context.options.overrides;
+    context.options.file = path;
     own->assignment_count = 0;
     for (size_t i = 0; i < given->assignment_count; i++) {
         if (!variables_declare(document, given->assignments[i]))
@@ -150,14 +150,14 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
     for (; own->combination < count; own->combination++) {
         struct error error = {0};
         if (experiment_parse_with(text_get(text), text->length, path, own, NULL,
-                                  &account.experiment, &error) < 0) {
+                                  &context.experiment, &error) < 0) {
             add_path_result(plan, path, SUITE_CANNOT_RUN, &error);
             continue;
         }
-        if (account.options.has_seed)
-            account.experiment.seed = account.options.seed;
-        add_test(plan, &account, first);
-        experiment_free(&account.experiment);
+        if (context.options.has_seed)
+            context.experiment.seed = context.options.seed;
+        add_test(plan, &context, first);
+        experiment_free(&context.experiment);
     }
 }
 

@@ -7,13 +7,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/run/search.h"
-#include "chaos/run/totals.h"
+#include "chaos/search/search.h"
+#include "chaos/search/totals.h"
 #include "proxy/base/monotonic.h"
 
 enum { FIRST = 5 };
 
-static struct account account;
+static struct run_context context;
 
 /* Each letter is a seed: it passes (.), fails expectation a or b, fails a slowly (A), is not tested
  * (n), stops serving (d), is unknown (u), can't run (c), is killed (k) or hangs (h). All further
@@ -43,9 +43,9 @@ static json_t *describe(char letter, uint64_t seed)
     return result;
 }
 
-static json_t *simulate(void *context, uint64_t seed)
+static json_t *simulate(void *argument, uint64_t seed)
 {
-    const char *script = context;
+    const char *script = argument;
     char letter = seed - FIRST < strlen(script) ? script[seed - FIRST] : (char)'.';
     if (letter == 'k')
         raise(SIGKILL);
@@ -61,12 +61,12 @@ static int search(const char *script, struct run_options options)
     static struct experiment experiment = {.seed = FIRST};
     static char name[] = "scripted";
     char *copy = memory_copy_text(script);
-    report_free(&account.report);
+    report_free(&context.report);
     experiment.name = name;
     options.simulated = options.quiet = true;
-    account = (struct account){.options = options, .experiment = experiment};
-    account.report = (struct report){.experiment = &account.experiment, .options.file = "f.yaml"};
-    int result = search_run(&account, simulate, copy);
+    context = (struct run_context){.options = options, .experiment = experiment};
+    context.report = (struct report){.experiment = &context.experiment, .options.file = "f.yaml"};
+    int result = search_run(&context, simulate, copy);
     free(copy);
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* No child is left. */
     return result;
@@ -74,8 +74,8 @@ static int search(const char *script, struct run_options options)
 
 static void assert_summary_has(const char *words)
 {
-    if (!strstr(text_get(&account.report.search.summary), words))
-        fail_msg("no '%s' in:\n%s", words, text_get(&account.report.search.summary));
+    if (!strstr(text_get(&context.report.search.summary), words))
+        fail_msg("no '%s' in:\n%s", words, text_get(&context.report.search.summary));
 }
 
 static void the_lowest_failure_is_reported_for_any_number_of_jobs(void **state)
@@ -83,11 +83,11 @@ static void the_lowest_failure_is_reported_for_any_number_of_jobs(void **state)
     (void)state;
     for (unsigned jobs = 1; jobs <= 7; jobs += 3) {
         struct run_options options = {.search = 1000000, .jobs = jobs};
-        assert_int_equal(search(".u.Abh", options), SEARCH_REPLAY);
-        assert_int_equal(account.report.options.seed, FIRST + 3);
-        assert_int_equal(account.report.search.seeds, 4);
+        assert_int_equal(search(".u.Abh", options), RUN_REPLAY_SEED);
+        assert_int_equal(context.report.options.seed, FIRST + 3);
+        assert_int_equal(context.report.search.seeds, 4);
         assert_string_equal(
-            text_get(&account.report.search.summary),
+            text_get(&context.report.search.summary),
             "covered: 4 seeds (2 pass, 1 fail, 1 unknown), 40 operations, 4 leader changes\n"
             "faults:  8 kill\n"
             "cause:   fail in 1 seed (8): a\n           seed 8: seen\n"
@@ -99,13 +99,13 @@ static void a_search_that_keeps_going_groups_the_causes(void **state)
 {
     (void)state;
     search("cabacaa.c", (struct run_options){.search = 10, .jobs = 3, .keep_going = true});
-    assert_int_equal(account.report.options.seed, FIRST + 1);
-    assert_int_equal(account.report.search.seeds, 10);
+    assert_int_equal(context.report.options.seed, FIRST + 1);
+    assert_int_equal(context.report.search.seeds, 10);
     assert_summary_has("fail in 4 seeds (6, 8, 10, ...): a\n");
     assert_summary_has("fail in 1 seed (7): b\n");
     assert_summary_has("cannot run in 3 seeds (5, 9, 13): n5 is not ready\n");
     struct text junit = {0};
-    report_append_junit(&account.report, &junit);
+    report_append_junit(&context.report, &junit);
     assert_non_null(strstr(text_get(&junit), "tests=\"2\" failures=\"1\" errors=\"1\""));
     assert_non_null(strstr(text_get(&junit), "name=\"seed 7: b\""));
     text_free(&junit);
@@ -115,12 +115,12 @@ static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
 {
     (void)state;
     assert_int_equal(search(".k", (struct run_options){.search = 4}), REPORT_CANNOT_RUN);
-    assert_int_equal(account.report.options.seed, FIRST + 1);
-    assert_string_equal(account.report.verdicts.run_error,
+    assert_int_equal(context.report.options.seed, FIRST + 1);
+    assert_string_equal(context.report.verdicts.run_error,
                         "the run crashed (Killed), probably because the system ran out of memory");
     assert_summary_has("4 seeds (3 pass, 1 cannot run)");
-    assert_int_equal(search("ka", (struct run_options){.search = 4}), SEARCH_REPLAY);
-    assert_int_equal(account.report.options.seed, FIRST + 1);
+    assert_int_equal(search("ka", (struct run_options){.search = 4}), RUN_REPLAY_SEED);
+    assert_int_equal(context.report.options.seed, FIRST + 1);
     struct run_options limited = {.search = 2, .jobs = 1, .timeout_ns = 10 * NS_PER_MS};
     assert_int_equal(search("hh", limited), REPORT_CANNOT_RUN);
     assert_summary_has("2 seeds (5, 6): the run did not end within 10ms, and was stopped\n");
@@ -131,14 +131,14 @@ static void the_time_or_a_failure_or_a_broken_setup_ends_a_search(void **state)
     (void)state;
     struct run_options hour = {.time_ns = 3600 * NS_PER_S};
     search("", (struct run_options){.time_ns = 1, .jobs = 1});
-    assert_int_equal(account.report.search.seeds, 1);
+    assert_int_equal(context.report.search.seeds, 1);
     search("..a", hour);
-    assert_int_equal(account.report.search.seeds, 3);
+    assert_int_equal(context.report.search.seeds, 3);
     search("cccccccccc", hour);
-    assert_int_equal(account.report.search.seeds, 5);
-    assert_string_equal(account.report.search.result, "none could be run, so the search stopped");
+    assert_int_equal(context.report.search.seeds, 5);
+    assert_string_equal(context.report.search.result, "none could be run, so the search stopped");
     search("cccccccccca", (struct run_options){.search = 20});
-    assert_int_equal(account.report.options.seed, FIRST + 10);
+    assert_int_equal(context.report.options.seed, FIRST + 10);
 }
 
 static void the_worst_seed_decides_the_outcome(void **state)

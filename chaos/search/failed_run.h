@@ -1,6 +1,6 @@
 /* Reads from the directory of a failed run what is needed to run it again. */
-#ifndef SEVER_CHAOS_RUN_FAILED_RUN_H
-#define SEVER_CHAOS_RUN_FAILED_RUN_H
+#ifndef SEVER_CHAOS_SEARCH_FAILED_RUN_H
+#define SEVER_CHAOS_SEARCH_FAILED_RUN_H
 
 #include <limits.h>
 

@@ -5,7 +5,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/run/children.h"
+#include "chaos/search/children.h"
 #include "proxy/base/monotonic.h"
 
 static uint64_t next_forever(void *context, uint64_t number, size_t running)

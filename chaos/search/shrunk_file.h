@@ -1,7 +1,7 @@
 /* Writes the result of shrinking without overwriting the user's work. The file's last line holds a
  * checksum of the rest, which shows whether anyone has edited it. */
-#ifndef SEVER_CHAOS_RUN_SHRUNK_FILE_H
-#define SEVER_CHAOS_RUN_SHRUNK_FILE_H
+#ifndef SEVER_CHAOS_SEARCH_SHRUNK_FILE_H
+#define SEVER_CHAOS_SEARCH_SHRUNK_FILE_H
 
 #include "proxy/base/text.h"
 

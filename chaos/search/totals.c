@@ -1,66 +1,20 @@
 /* A cause is an expectation that failed or is unknown, or the reason why a seed could not run. A
  * seed that fails two expectations counts for both. Reasons that differ only in their numbers, such
  * as those of nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
-#include "chaos/run/totals.h"
+#include "chaos/search/totals.h"
 
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/experiment/experiment.h"
-#include "chaos/experiment/step/step.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/report/run_result.h"
-#include "proxy/base/plain.h"
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {
     uint64_t sum = number_of(object, key) + amount;
     json_object_set_new(object, key, json_integer((json_int_t)sum));
-}
-
-/* ---- one run --------------------------------------------------------------------------------- */
-
-static json_int_t count_leader_changes(const struct report *report)
-{
-    json_int_t changes = 0;
-    size_t leader = SIZE_MAX;
-    for (size_t i = 0; i < report->observed.role_count; i++) {
-        const struct report_role_change *change = &report->observed.roles[i];
-        if (!verdict_is_leader(&report->experiment->cluster, change->role))
-            continue;
-        changes += leader != SIZE_MAX && change->node != leader &&
-                   change->at_ns > report->observed.start_ns;
-        leader = change->node;
-    }
-    return changes;
-}
-
-/* Returns the fault's name in a random nemesis, or else its name in a timeline. */
-static const char *kind_name(const struct experiment_step *step)
-{
-    if (nemesis_kind_of(step) != NEMESIS_KINDS)
-        return nemesis_kind_name(nemesis_kind_of(step));
-    return step_has_link_fault(step->action) ? ruleset_fault_type_name(step->fault.type)
-                                             : step_action_name(step->action);
-}
-
-json_t *totals_describe_run(const struct report *report)
-{
-    json_t *verdict = report_verdict_json(report), *faults = json_object();
-    for (size_t i = 0; i < report->observed.record_count; i++) {
-        const struct experiment_step *step = report->observed.records[i].step;
-        if (report->observed.records[i].done_ns && !step_ends_fault(step))
-            increase(faults, kind_name(step), 1);
-    }
-    char *explanation = plain_copy(text_get(&report->verdicts.explanation), PLAIN_LINES);
-    json_object_set_new(verdict, "details",
-                        json_pack("{s:o, s:I, s:s}", "faults", faults, "leader_changes",
-                                  count_leader_changes(report), "explanation", explanation));
-    free(explanation);
-    return verdict;
 }
 
 /* ---- adding ---------------------------------------------------------------------------------- */

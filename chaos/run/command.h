@@ -1,7 +1,7 @@
 /* Provides what a run and the subcommands of `sever` both need: output to the terminal, and long
  * computations that report their progress. */
-#ifndef SEVER_CHAOS_RUN_COMMAND_SUPPORT_H
-#define SEVER_CHAOS_RUN_COMMAND_SUPPORT_H
+#ifndef SEVER_CHAOS_RUN_COMMAND_H
+#define SEVER_CHAOS_RUN_COMMAND_H
 
 #include <stddef.h>
 #include <stdio.h>

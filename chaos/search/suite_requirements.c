@@ -13,9 +13,9 @@
 #include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/report/json_fields.h"
-#include "chaos/run/children.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/suite.h"
+#include "chaos/search/children.h"
+#include "chaos/search/suite.h"
 #include "proxy/base/monotonic.h"
 
 #define TIMEOUT_NS (60 * NS_PER_S)

@@ -3,7 +3,7 @@
  *
  * The lowest failing attempt wins, whichever child ends first, and the simulator's budget counts
  * virtual time. A simulated result therefore does not depend on the machine. */
-#include "chaos/run/shrink.h"
+#include "chaos/search/shrink.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -15,13 +15,13 @@
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/minimizer.h"
 #include "chaos/report/json_fields.h"
-#include "chaos/run/children.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/failed_run.h"
-#include "chaos/run/shrunk_file.h"
 #include "chaos/run/signals.h"
 #include "chaos/run/sim_report.h"
+#include "chaos/search/children.h"
+#include "chaos/search/failed_run.h"
+#include "chaos/search/shrunk_file.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
@@ -43,9 +43,9 @@ struct shrink {
     const struct experiment_step *saved; /* the steps of the version that is in shrunk.yaml */
     uint64_t began_ns, cancel_ns, kill_ns, printed_ns;
     bool has_progress;
-    char obstacle[ERROR_MESSAGE_MAX]; /* the error of the last candidate that could not run */
-    struct error error;               /* An error here stops the shrinking. */
-    char *scratch, *scratch_absolute; /* the directory for real runs */
+    char run_error[ERROR_MESSAGE_MAX]; /* the error of the last candidate that could not run */
+    struct error error;                /* An error here stops the shrinking. */
+    char *scratch, *scratch_absolute;  /* the directory for real runs */
     int scratch_fd, lock_fd;
     uint64_t started; /* Each run gets a new directory, because a mount may keep an old one. */
     char file[SHRUNK_FILE_NAME_MAX];
@@ -156,7 +156,7 @@ static uint64_t next_attempt(void *context, uint64_t number, size_t running)
     if (number == shrink->minimizer.count || !fits)
         return 0;
     shrink->started++;
-    return children_timeout_ns(shrink->best, &shrink->run.options);
+    return run_timeout_ns(shrink->best, &shrink->run.options);
 }
 
 /* This takes a fifth less time than an ordinary run, which keeps logs and explains its verdict. */
@@ -203,12 +203,12 @@ static json_t *run_attempt(void *context, uint64_t number)
 static bool take_attempt(void *context, struct run_result *result)
 {
     struct shrink *shrink = context;
-    const char *obstacle = string_of(result->verdict, "obstacle");
+    const char *run_error = string_of(result->verdict, "obstacle");
     if (result->cancelled)
         return false;
     bool failed = run_result_find_failure(result->verdict, shrink->best->expectations->text);
-    if (!failed && *obstacle)
-        snprintf(shrink->obstacle, sizeof(shrink->obstacle), "%s", obstacle);
+    if (!failed && *run_error)
+        snprintf(shrink->run_error, sizeof(shrink->run_error), "%s", run_error);
     return minimizer_take(&shrink->minimizer, result->number, failed);
 }
 
@@ -239,7 +239,7 @@ static uint64_t next_control(void *context, uint64_t number, size_t running)
 {
     const struct shrink *shrink = context;
     (void)running;
-    return number ? 0 : children_timeout_ns(shrink->best, &shrink->run.options);
+    return number ? 0 : run_timeout_ns(shrink->best, &shrink->run.options);
 }
 
 /* The `run` steps stay, because they may prepare something that the command needs. */
@@ -350,8 +350,9 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
                   (json_int_t)shrink->minimizer.runs, "repetitions", (json_int_t)tally->runs,
                   "failures", (json_int_t)tally->failures, "file", json_string(file.data), "again",
                   json_string(again.data), "obstacle",
-                  !shrink->minimizer.reproduced && *shrink->obstacle ? json_string(shrink->obstacle)
-                                                                     : NULL));
+                  !shrink->minimizer.reproduced && *shrink->run_error
+                      ? json_string(shrink->run_error)
+                      : NULL));
     text_free(&file);
     text_free(&again);
     text_free(&step);

@@ -1,6 +1,6 @@
 /* The experiment comes from replay.yaml. The verdicts, the arguments after "--" and the roles of
  * the nodes come from journal.json. */
-#include "chaos/run/failed_run.h"
+#include "chaos/search/failed_run.h"
 
 #include <errno.h>
 #include <stdlib.h>

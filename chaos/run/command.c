@@ -6,7 +6,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"

@@ -1,18 +1,18 @@
 /* Each seed of each test is run in a child process, with its own directory below the suite's. After
  * a signal, no more runs are started. The running ones clean up, and the reports are still written,
  * with every incomplete test as "cannot run". */
-#include "chaos/run/suite.h"
+#include "chaos/search/suite.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/run/account.h"
-#include "chaos/run/children.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
+#include "chaos/run/context.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
+#include "chaos/search/children.h"
 #include "proxy/base/array.h"
 
 enum { STEM_MAX = 40 };
@@ -162,7 +162,7 @@ enum report_outcome suite_run(const struct suite_options *options)
         code = suite.directory_fd =
             directory_make(options->run.out, "test", &directory, &absolute, &error);
     if (code < 0) {
-        account_refuse(&(struct account){.options = options->run}, &error);
+        run_context_refuse(&(struct run_context){.options = options->run}, &error);
     } else {
         suite.directory = directory;
         run_tests(options, &suite);

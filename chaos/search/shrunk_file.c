@@ -1,4 +1,4 @@
-#include "chaos/run/shrunk_file.h"
+#include "chaos/search/shrunk_file.h"
 
 #include <fcntl.h>
 #include <inttypes.h>

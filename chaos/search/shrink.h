@@ -1,6 +1,6 @@
 /* Shrinks a failed run to a small experiment in which the same expectation fails. */
-#ifndef SEVER_CHAOS_RUN_SHRINK_H
-#define SEVER_CHAOS_RUN_SHRINK_H
+#ifndef SEVER_CHAOS_SEARCH_SHRINK_H
+#define SEVER_CHAOS_SEARCH_SHRINK_H
 
 #include <stdbool.h>
 #include <stdint.h>

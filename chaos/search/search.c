@@ -1,7 +1,7 @@
 /* Seeds are started in ascending order, and are counted in that order too: a result waits until all
  * lower seeds have ended. So a simulated search reports the same seed and the same summary for any
  * number of jobs. */
-#include "chaos/run/search.h"
+#include "chaos/search/search.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -11,10 +11,11 @@
 #include <unistd.h>
 
 #include "chaos/report/json_fields.h"
-#include "chaos/run/children.h"
-#include "chaos/run/command_support.h"
+#include "chaos/run/command.h"
 #include "chaos/run/signals.h"
-#include "chaos/run/totals.h"
+#include "chaos/search/children.h"
+#include "chaos/search/shrink.h"
+#include "chaos/search/totals.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -23,10 +24,10 @@
 enum { HOPELESS_SEEDS = 5 };
 
 struct search {
-    struct account *account;
+    struct run_context *context;
     const struct run_options *options;
-    search_simulate_fn *simulate; /* It is NULL for real runs. */
-    void *context;
+    run_simulate_fn *simulate; /* It is NULL for real runs. */
+    void *argument;
     uint64_t first_seed, limit; /* At most `limit` seeds are tried. */
     uint64_t awaited_seed;      /* the lowest seed whose result has not been taken */
     uint64_t began_ns, progress_ns;
@@ -34,60 +35,45 @@ struct search {
     bool has_ended, gave_up;
 };
 
-int search_check(const struct account *account, struct error *error)
-{
-    const struct run_options *options = &account->options;
-    uint64_t first = account->experiment.seed;
-    if (first > INT64_MAX - options->search)
-        return error_set(error, -EINVAL,
-                         "a search of %" PRIu64 " seeds from %" PRIu64
-                         " exceeds the largest seed: use a lower --seed",
-                         options->search, first);
-    if (options->jobs > 1 && cluster_type_of(account->experiment.cluster.network)->adopts_nodes)
-        return error_set_at(error, -EINVAL, "--jobs",
-                            "the file adopts its nodes, which only one run can use at a time");
-    return 0;
-}
-
 /* ---- running the seeds ----------------------------------------------------------------------- */
 
 /* Seeds that are running when the time is up may finish, and the first seed always runs. */
-static uint64_t next_seed(void *context, uint64_t number, size_t running)
+static uint64_t next_seed(void *argument, uint64_t number, size_t running)
 {
-    const struct search *search = context;
+    const struct search *search = argument;
     uint64_t time_ns = search->options->time_ns;
     bool is_late = number > 0 && time_ns && monotonic_now_ns() - search->began_ns >= time_ns;
     (void)running;
     if (is_late || number == search->limit)
         return 0;
-    return children_timeout_ns(&search->account->experiment, search->options);
+    return run_timeout_ns(&search->context->experiment, search->options);
 }
 
-static json_t *run_seed(void *context, uint64_t number)
+static json_t *run_seed(void *argument, uint64_t number)
 {
-    const struct search *search = context;
+    const struct search *search = argument;
     struct run_options options = *search->options;
     struct text out = {0};
     options.seed = search->first_seed + number;
     if (search->simulate)
-        return search->simulate(search->context, options.seed);
-    text_append(&out, "%s/seed-%" PRIu64, search->account->directory, options.seed);
+        return search->simulate(search->argument, options.seed);
+    text_append(&out, "%s/seed-%" PRIu64, search->context->directory, options.seed);
     options.out = text_get(&out);
-    options.text = search->account->text; /* The file may be edited during a long search. */
+    options.text = search->context->text; /* The file may be edited during a long search. */
     options.has_seed = options.is_seed_of_search = true;
     options.search = options.time_ns = 0;
     children_become_run(&options);
 }
 
-static void discard_files(const struct account *account, uint64_t seed)
+static void discard_files(const struct run_context *context, uint64_t seed)
 {
     char name[32];
     snprintf(name, sizeof(name), "seed-%" PRIu64, seed);
-    int code = file_tree_empty(account->folder, name);
+    int code = file_tree_empty(context->directory_fd, name);
     if (code < 0 && code != -ENOENT)
-        command_print_line(stderr, "sever: warning: %s/%s was not removed: %s", account->directory,
+        command_print_line(stderr, "sever: warning: %s/%s was not removed: %s", context->directory,
                            name, file_tree_describe_error(code));
-    unlinkat(account->folder, name, AT_REMOVEDIR);
+    unlinkat(context->directory_fd, name, AT_REMOVEDIR);
 }
 
 /* A broken setup must not use up the time limit. A fixed number of simulated seeds is cheap, so
@@ -101,9 +87,9 @@ static bool is_hopeless(const struct search *search)
 }
 
 /* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless. */
-static bool take_seed(void *context, struct run_result *result)
+static bool take_seed(void *argument, struct run_result *result)
 {
-    struct search *search = context;
+    struct search *search = argument;
     uint64_t seed = search->awaited_seed++;
     bool real = !search->simulate, failed = result->outcome == REPORT_FAIL;
     bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
@@ -111,7 +97,7 @@ static bool take_seed(void *context, struct run_result *result)
     if (keep)
         fputs(text_get(&result->errors), stderr);
     if (real && !keep) {
-        discard_files(search->account, seed);
+        discard_files(search->context, seed);
         json_object_set_new(result->verdict, "directory", json_null());
     }
     search->gave_up |= is_hopeless(search);
@@ -119,9 +105,9 @@ static bool take_seed(void *context, struct run_result *result)
     return !search->has_ended;
 }
 
-static void show_progress(void *context)
+static void show_progress(void *argument)
 {
-    struct search *search = context;
+    struct search *search = argument;
     const struct run_options *options = search->options;
     uint64_t now_ns = monotonic_now_ns();
     if (now_ns < search->progress_ns)
@@ -137,8 +123,8 @@ static void show_progress(void *context)
     text_append(&line, ": ");
     totals_append_counts(&search->totals, &line);
     text_append(&line, "; seed %" PRIu64 " is running", search->awaited_seed);
-    search->progress_ns =
-        now_ns + account_show_progress(search->account, text_get(&line), now_ns - search->began_ns);
+    search->progress_ns = now_ns + run_context_show_progress(search->context, text_get(&line),
+                                                             now_ns - search->began_ns);
     text_free(&line);
 }
 
@@ -147,7 +133,7 @@ static void show_progress(void *context)
 static void summarize(const struct search *search, enum report_outcome outcome)
 {
     const struct totals *totals = &search->totals;
-    struct report *report = &search->account->report;
+    struct report *report = &search->context->report;
     report->search.seeds = totals->seeds;
     report->search.details = totals_json(totals);
     if (signals_count())
@@ -163,7 +149,7 @@ static void summarize(const struct search *search, enum report_outcome outcome)
                                              "nemesis's 'interval' to the length of a failover\n");
     if (search->options->simulated)
         return;
-    char *directory = plain_copy(search->account->directory, PLAIN_LINE);
+    char *directory = plain_copy(search->context->directory, PLAIN_LINE);
     json_object_set_new(report->search.details, "directory", json_string(directory));
     if (totals->counts[REPORT_PASS] < totals->seeds)
         text_append(&report->search.summary,
@@ -214,8 +200,8 @@ static void write_junit(struct report *report)
 static enum report_outcome conclude(const struct search *search, json_t *verdict,
                                     enum report_outcome outcome)
 {
-    struct account *account = search->account;
-    struct report *report = &account->report;
+    struct run_context *context = search->context;
+    struct report *report = &context->report;
     if (signals_count() && outcome != REPORT_FAIL) {
         struct text total = {0};
         if (search->options->search)
@@ -231,10 +217,10 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
     }
     report->observed.start_ns = search->began_ns;
     report->observed.end_ns = monotonic_now_ns();
-    if (account->directory)
+    if (context->directory)
         write_junit(report);
     const char *files = json_string_value(json_object_get(verdict, "directory"));
-    report->directory = files ? files : account->directory;
+    report->directory = files ? files : context->directory;
     report->has_html = files != NULL;
     json_t *printed = report_verdict_json(report);
     static const char *const restored[] = {"expectations", "operations", "operations_never_begun",
@@ -242,38 +228,52 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
     for (size_t i = 0; report->verdicts.results && i < sizeof(restored) / sizeof(restored[0]); i++)
         if (json_object_get(verdict, restored[i]))
             json_object_set(printed, restored[i], json_object_get(verdict, restored[i]));
-    account_print_verdict(account, printed);
-    report->directory = account->directory;
+    run_context_print_verdict(context, printed);
+    report->directory = context->directory;
     return report_decide(report);
 }
 
+static void shrink_failure(const struct run_context *context, json_t *verdict)
+{
+    const struct run_options *options = &context->options;
+    struct shrink_setup setup = {.directory = context->directory,
+                                 .jobs = options->jobs,
+                                 .quiet = options->json || options->quiet};
+    json_t *shrunk = shrink_run(&setup);
+    if (shrunk && verdict)
+        json_object_set(verdict, "shrunk", shrunk);
+    else if (shrunk)
+        shrink_print(shrunk);
+    json_decref(shrunk);
+}
+
 /* Shrinking needs a run directory, so it makes one if there is none. */
-static void prepare_shrinking(struct account *account)
+static void prepare_shrinking(struct run_context *context)
 {
     struct error error = {0};
-    account->shrinks = account->directory || account_make_directory(account, &error) == 0;
-    if (!account->shrinks) {
+    if (!context->directory && run_context_make_directory(context, &error) < 0) {
         command_print_error(&error);
         return;
     }
-    account->report.directory = account->directory;
-    account->report.directory_fd = account->folder;
+    context->shrink = shrink_failure;
+    context->report.directory = context->directory;
+    context->report.directory_fd = context->directory_fd;
 }
 
-int search_run(struct account *account, search_simulate_fn *simulate, void *context)
+int search_run(struct run_context *context, run_simulate_fn *simulate, void *argument)
 {
-    const struct experiment *experiment = &account->experiment;
-    const struct run_options *options = &account->options;
+    const struct experiment *experiment = &context->experiment;
+    const struct run_options *options = &context->options;
     struct search search = {
-        .account = account,
+        .context = context,
         .options = options,
         .simulate = simulate,
-        .context = context,
+        .argument = argument,
         .first_seed = experiment->seed,
         .awaited_seed = experiment->seed,
         .limit = options->search ? options->search : (uint64_t)INT64_MAX + 1 - experiment->seed,
         .began_ns = monotonic_now_ns(),
-        .progress_ns = monotonic_now_ns() + ACCOUNT_PROGRESS_NS,
+        .progress_ns = monotonic_now_ns() + RUN_PROGRESS_NS,
         .totals = {.random_faults = experiment->random_faults},
     };
     struct planner planner = {
@@ -284,24 +284,24 @@ int search_run(struct account *account, search_simulate_fn *simulate, void *cont
         .show_progress = show_progress,
         .jobs = children_choose_jobs(experiment, options->jobs, options->simulated)};
     if (!simulate)
-        event_log_say(&account->event_log, 0, EVENT_LOG_PLAIN,
+        event_log_say(&context->event_log, 0, EVENT_LOG_PLAIN,
                       "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",
-                      experiment->name, experiment->seed, planner.jobs, account->directory);
+                      experiment->name, experiment->seed, planner.jobs, context->directory);
     children_run(&planner);
-    account_show_progress(account, NULL, 0);
+    run_context_show_progress(context, NULL, 0);
     enum report_outcome outcome;
     json_t *verdict = totals_choose(&search.totals, &outcome);
-    account->report.search.first_seed = experiment->seed;
+    context->report.search.first_seed = experiment->seed;
     if (verdict)
-        account->report.options.seed = number_of(verdict, "seed");
+        context->report.options.seed = number_of(verdict, "seed");
     summarize(&search, outcome);
     /* A verdict without details is that of a crash or a hang, which would happen again. */
     bool replays = simulate && !signals_count() && json_object_get(verdict, "details");
     if (replays && outcome == REPORT_PASS)
-        account->event_log.out = NULL;
+        context->event_log.out = NULL;
     if (replays && outcome == REPORT_FAIL && options->shrinks)
-        prepare_shrinking(account);
-    int result = replays ? SEARCH_REPLAY : (int)conclude(&search, verdict, outcome);
+        prepare_shrinking(context);
+    int result = replays ? RUN_REPLAY_SEED : (int)conclude(&search, verdict, outcome);
     totals_free(&search.totals);
     return result;
 }

@@ -1,8 +1,8 @@
 /* Adds up the results of a search: how many seeds had each outcome, what caused the outcomes other
  * than a pass, and what the runs covered. It also chooses the seed whose verdict is that of the
  * whole search. */
-#ifndef SEVER_CHAOS_RUN_TOTALS_H
-#define SEVER_CHAOS_RUN_TOTALS_H
+#ifndef SEVER_CHAOS_SEARCH_TOTALS_H
+#define SEVER_CHAOS_SEARCH_TOTALS_H
 
 #include "chaos/report/report.h"
 
@@ -26,8 +26,6 @@ struct totals { /* It starts zeroed. */
 };
 void totals_free(struct totals *totals);
 
-/* Returns report_verdict_json with one more field, "details", which has what a search needs. */
-json_t *totals_describe_run(const struct report *report);
 /* Adds the verdict of a seed, and may keep a reference to it. Seeds must come in ascending order.
  * Returns true if the seed has become an example of a cause. */
 bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcome, json_t *verdict);

@@ -1,6 +1,6 @@
 /* `sever test` runs all experiments in some files and directories, and gives them one verdict. */
-#ifndef SEVER_CHAOS_RUN_SUITE_H
-#define SEVER_CHAOS_RUN_SUITE_H
+#ifndef SEVER_CHAOS_SEARCH_SUITE_H
+#define SEVER_CHAOS_SEARCH_SUITE_H
 
 #include "chaos/report/suite.h"
 #include "chaos/run/run.h"

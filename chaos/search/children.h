@@ -5,8 +5,8 @@
  * A child is a fork without an exec, so the caller must have no other threads. The caller should
  * catch signals (signals.h). Ctrl-C then cancels the runs, which clean up as a single run does. If
  * the caller dies, its children are killed. */
-#ifndef SEVER_CHAOS_RUN_CHILDREN_H
-#define SEVER_CHAOS_RUN_CHILDREN_H
+#ifndef SEVER_CHAOS_SEARCH_CHILDREN_H
+#define SEVER_CHAOS_SEARCH_CHILDREN_H
 
 #include "chaos/report/run_result.h"
 #include "chaos/run/run.h"
@@ -44,8 +44,5 @@ _Noreturn void children_become_run(struct run_options *options);
 /* Returns how many runs to do at once. `wanted` is 0 for the default. The runs of an experiment
  * that adopts its nodes would share them, so there is only one. The experiment may be NULL. */
 unsigned children_choose_jobs(const struct experiment *experiment, unsigned wanted, bool simulated);
-/* Returns the time after which a run counts as hung: that of --timeout, or a generous default. */
-uint64_t children_timeout_ns(const struct experiment *experiment,
-                             const struct run_options *options);
 
 #endif
