@@ -1,6 +1,7 @@
 /* What operations are to a program, and what its answers mean. */
 #include "tests/lib/test.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -222,8 +223,8 @@ static void a_poll_is_of_the_log_that_was_asked_for(void **state)
         {"{'type':'poll_ok','msgs':{}}", HISTORY_OK, 0},
         {"{'type':'error','code':20}", HISTORY_OK, 0},
         {"{'type':'poll_ok','value':[17,5]}", HISTORY_OK, 2}, /* of the shell */
-        {"{'type':'poll_ok'}", HISTORY_FAIL, 0},
-        {"{'type':'poll_ok','msgs':{'3':[[17,-9223372036854775808]]}}", HISTORY_FAIL, 0},
+        {"{'type':'poll_ok'}", HISTORY_OK, 2},
+        {"{'type':'poll_ok','msgs':{'3':[[17,-9223372036854775808]]}}", HISTORY_OK, 2},
         {"{'type':'error','code':11}", HISTORY_FAIL, 0},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
@@ -234,6 +235,7 @@ static void a_poll_is_of_the_log_that_was_asked_for(void **state)
         driver_interpret_list(&poll, answer, "", &elements, &count);
         assert_int_equal(poll.outcome, cases[i].outcome);
         assert_int_equal(poll.value, 17);
+        assert_int_equal(poll.is_garbage, count > 0 && elements[1] == HISTORY_GARBAGE);
         if (poll.outcome == HISTORY_OK)
             assert_int_equal(count, cases[i].count);
         free(elements);
@@ -274,11 +276,15 @@ static void elements_are_a_list_of_numbers(void **state)
     size_t count;
     json_t *good = json_loads("{\"value\":[3,\"1\"]}", 0, NULL);
     json_t *bad = json_loads("{\"value\":[3,\"x\"]}", 0, NULL);
-    assert_int_equal(driver_read_elements(good, &values, &count), 0);
+    struct error error = {0};
+    assert_int_equal(driver_read_elements(good, &values, &count, &error), 0);
     assert_int_equal(count, 2);
     assert_int_equal(values[1], 1);
     free(values);
-    assert_compare(driver_read_elements(bad, &values, &count), <, 0);
+    assert_int_equal(driver_read_elements(bad, &values, &count, &error), -EBADMSG);
+    assert_string_equal(error.message, "unexpected answer \"x\"");
+    assert_int_equal(values[1], HISTORY_GARBAGE);
+    free(values);
     json_decref(good);
     json_decref(bad);
 }

@@ -49,7 +49,9 @@ static void expect_judged(enum history_function function, int code, const struct
     assert_int_equal(operation.string != NULL, string != NULL);
     if (string)
         assert_string_equal(operation.string, string);
-    assert_int_equal(operation.reason[0] == '\0', outcome == HISTORY_OK);
+    if (string)
+        assert_int_equal(operation.is_garbage, string[strspn(string, "0123456789,")] != '\0');
+    assert_int_equal(operation.reason[0] == '\0', history_is_answered(&operation));
     free(operation.string);
 }
 

@@ -12,7 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "chaos/driver/threads.h"
+#include "chaos/driver/direct.h"
 #include "proxy/base/monotonic.h"
 
 enum { CONNECTIONS_MAX = 64, KEYS = 4 };
