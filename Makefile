@@ -13,7 +13,8 @@ say = $(if $(filter 1,$(V)),,@printf '  %-7s %s\n' '$(1)' '$(2)';)
 .DEFAULT_GOAL := all
 .SUFFIXES:
 .DELETE_ON_ERROR:
-.SECONDEXPANSION: # archives of a module are known when every module.mk has been read
+# A module's archives are known only after every module.mk has been read.
+.SECONDEXPANSION:
 
 CONFIGS := release debug clang asan tsan coverage fuzz
 ifeq ($(filter $(CONFIG),$(CONFIGS)),)
@@ -21,10 +22,10 @@ $(error CONFIG is '$(CONFIG)': write one of $(CONFIGS))
 endif
 BUILD ?= $(if $(filter release,$(CONFIG)),build,build/$(CONFIG))
 
-# Clang's warnings and optimizer are part of what is tested with asan.
+# The asan build uses clang, so that it also tests clang's warnings and optimizer.
 ifneq ($(filter clang asan fuzz,$(CONFIG)),)
 CC := clang
-# It links a sanitizer's library in a quarter of the time, and there are hundreds of tests.
+# lld links the sanitizer runtime four times as fast, which matters for hundreds of test programs.
 LINKER := $(if $(wildcard $(shell $(CC) -print-prog-name=ld.lld)),-fuse-ld=lld)
 endif
 ifeq ($(origin CC),default)
@@ -38,14 +39,14 @@ WERROR ?= $(if $(filter-out release,$(CONFIG))$(filter ci,$(MAKECMDGOALS)),1,0)
 WERROR_FLAG := $(if $(filter 1,$(WERROR)),-Werror)
 WARNINGS := -Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes -Wvla \
     -Wformat=2 -Wundef -Wcast-qual -Wpointer-arith -Wwrite-strings $(WERROR_FLAG)
-# Fixed fields are cut on purpose, by snprintf (gcc); constants are enums, in sums of doubles as
-# well (clang).
+# Two warnings are off: snprintf truncates fixed-size fields on purpose (gcc), and enum constants
+# are used in floating-point expressions (clang).
 WARNINGS += $(if $(findstring clang,$(CC)),-Wno-enum-float-conversion,-Wno-format-truncation)
 OPT_release := -O2 -g
 OPT_clang := -O2 -g
 OPT_debug := -Og -g3
-# What gcc says of itself, clang does not: tests ask for it. The counters guide the fuzzers' short
-# runs, for which nothing is compiled again.
+# Tests check __SANITIZE_ADDRESS__, which only gcc defines by itself. The coverage counters let
+# short fuzzer runs reuse this build.
 OPT_asan := -O1 -g -fno-omit-frame-pointer -fsanitize=address,undefined -fno-sanitize-recover=undefined \
     -D__SANITIZE_ADDRESS__ -fsanitize-coverage=inline-8bit-counters,pc-table
 OPT_tsan := -O1 -g -fno-omit-frame-pointer -fsanitize=thread
@@ -59,8 +60,8 @@ ALL_CPPFLAGS = $(OWN_CPPFLAGS) $(CPPFLAGS)
 ALL_CFLAGS = -std=c11 $(WARNINGS) $(OPT_$(CONFIG)) -pthread -fstack-protector-strong $(CFLAGS)
 ALL_LDFLAGS = $(OPT_$(CONFIG)) -pthread $(LINKER) $(CFLAGS) $(LDFLAGS)
 
-# Objects are rebuilt when compiler or flags change. Only `make install` and `uninstall`, which root may
-# call without the environment of whoever built, take them as they are.
+# Objects are rebuilt when the compiler or the flags change. `make install` and `make uninstall`
+# skip this check, because root may run them with a different environment.
 STAMP := $(BUILD)/.flags
 FLAGS_NOW := $(strip $(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) $(ALL_LDFLAGS) $(LDLIBS))
 FLAGS_BUILT := $(strip $(shell cat $(STAMP) 2>/dev/null))
@@ -130,8 +131,9 @@ $(FIXTURES): PKG_CFLAGS = $(call pkg_cflags,cmocka $(call all_pkgs,$(MODULE)) $(
 # A name such as `error` must not replace the C library's symbol for shared libraries.
 $(FIXTURES): ALL_CFLAGS += -fvisibility=hidden
 
-# $(call tests,KIND,DIRECTORY UNDER tests/KIND OR NOTHING,MODULES,EXTRA PACKAGES): every test_*.c there is one
-# program, one cmocka group, linked with only these modules (and what they may use).
+# $(call tests,KIND,SUBDIRECTORY,MODULES,EXTRA PACKAGES) builds one cmocka program from each
+# test_*.c in tests/KIND/SUBDIRECTORY. It links only these modules and their dependencies.
+# SUBDIRECTORY may be empty.
 define tests
 $(1)_SRC_$(2) := $(wildcard tests/$(1)$(addprefix /,$(2))/test_*.c)
 $(1)_BIN_$(2) := $$(patsubst tests/%.c,$(BUILD)/tests/%,$$($(1)_SRC_$(2)))
@@ -145,8 +147,8 @@ $$($(1)_BIN_$(2)): $(BUILD)/tests/%: $(BUILD)/obj/tests/%.o $$$$(call fixtures,t
     $$$$(call all_archives,$(3) proxy/base)
 endef
 
-# $(call fuzzer,NAME,MODULES,EXTRA PACKAGES): tests/fuzz/fuzz_NAME.c with libFuzzer, corpus in
-# tests/fuzz/corpus/NAME.
+# $(call fuzzer,NAME,MODULES,EXTRA PACKAGES) links tests/fuzz/fuzz_NAME.c with libFuzzer. Its corpus
+# is in tests/fuzz/corpus/NAME.
 define fuzzer
 FUZZERS += $(BUILD)/fuzz/$(1)
 OBJECTS += $(BUILD)/obj/tests/fuzz/fuzz_$(1).o
@@ -163,7 +165,7 @@ include tests/targets.mk
 .PHONY: all
 all: $(PROGRAMS) $(EXTRA_OUTPUTS)
 
-# What a test does itself is done once: to optimize it takes longer than it saves.
+# Test code runs only once, so optimizing it would take more time than it saves.
 $(foreach kind,unit conformance integration,$(BUILD)/obj/tests/$(kind)/%.o): ONCE = -O0
 
 $(BUILD)/obj/%.o: %.c $(STAMP)

@@ -1,4 +1,4 @@
-# The verbs. `make help` lists every target that has a "##" comment.
+# Defines the targets that users run. `make help` lists every target that has a "##" comment.
 
 UNIT_JOBS ?= $(shell nproc)
 RUN_ENV := SEVER_BIN_DIR=$(abspath $(BUILD))/bin SEVER_SOURCE_DIR=$(CURDIR)
@@ -6,13 +6,13 @@ ifeq ($(CONFIG),asan)
 RUN_ENV += ASAN_OPTIONS=detect_leaks=1:verify_asan_link_order=0 UBSAN_OPTIONS=print_stacktrace=1
 endif
 ifeq ($(CONFIG),tsan)
-# Thread sanitizer's shadow memory wants the address space where it expects it.
+# ThreadSanitizer's shadow memory needs a fixed address layout, so randomization is turned off.
 RUN_ENV += TEST_WRAPPER="setarch -R" TSAN_OPTIONS=halt_on_error=1:second_deadlock_stack=1
 endif
 
 ifneq ($(filter asan tsan,$(CONFIG)),)
-# What a seed leads to is the same in every build, and the other builds play all of them: here it is
-# a matter of the paths taken, up to 15 times as slowly.
+# A seed gives the same result in every build, and the other builds run all seeds. Sanitizer builds
+# are up to 15 times slower, so they run only enough to cover the code paths.
 RUN_ENV += SEVER_SIM_SEEDS=$${SEVER_SIM_SEEDS:-15}
 endif
 
@@ -65,7 +65,7 @@ asan: ## build with address and undefined-behaviour sanitizers in build/asan
 tsan: ## build with the thread sanitizer in build/tsan
 	@$(MAKE) --no-print-directory CONFIG=tsan all
 
-# A race needs two threads: the thread sanitizer gets the tests of what has them.
+# ThreadSanitizer runs only the tests of multithreaded code.
 ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/driver/% \
@@ -84,7 +84,7 @@ ifeq ($(CONFIG)$(ONLY),asan)
 integration_ALL := $(filter-out %/test_clusters_postgres %/test_documents,$(integration_ALL))
 endif
 
-# ONLY: of all tests, those that have one of these parts in the path of their source.
+# ONLY selects the tests whose source path contains one of its words.
 ifdef ONLY
 TEST_KINDS := sim platform unit conformance integration browser
 TESTS_THERE := $(foreach kind,$(TEST_KINDS),$($(kind)_ALL))
@@ -145,8 +145,9 @@ build-all: all $(platform_ALL) $(unit_ALL) $(sim_ALL) $(conformance_ALL) $(integ
 lint: deps-lint ## check formatting, includes, banned calls and sizes, and run clang-tidy and cppcheck
 	@tests/lint/run.sh
 
-# Not under valgrind: it hides the vDSO, takes descriptors that a test of their limit counts, and can't
-# run what makes namespaces: it knows no pidfd_open, and no program of its own in /proc/self/exe.
+# Some tests cannot run under valgrind. It hides the vDSO, and uses descriptors that a test of the
+# open file limit counts. Creating namespaces needs pidfd_open and /proc/self/exe, which it does not
+# support.
 VALGRIND_LABS := %/test_lab_entry %/test_backend_lab $(addprefix %/proxy/lab/test_,advice ends nodes ports)
 VALGRIND_TESTS = $(filter-out %/test_vdso %/test_listener $(VALGRIND_LABS),$(unit_ALL) $(sim_ALL))
 valgrind: $(unit_ALL) $(sim_ALL) ## run the unit and simulation tests under valgrind's memcheck
@@ -163,7 +164,7 @@ fuzz: oracles ## run make oracles, then every fuzzer for FUZZ_SECONDS (60) from 
 	@tests/fuzz/run.sh build/fuzz/fuzz -max_total_time=$(FUZZ_SECONDS)
 fuzz-build: $(FUZZERS)
 
-# What the data paths take for granted of a kernel differs from one to the next.
+# The kernel behaviour that the data paths rely on can differ between versions.
 KERNEL_TESTS ?= $(platform_ALL) $(foreach folder,packet datagram lab,$(unit_BIN_proxy/$(folder)))
 kernel: all $(KERNEL_TESTS) ## run KERNEL_TESTS on Debian's stock kernel in an emulator (as root)
 	@.ci/deps kernel

@@ -1,4 +1,4 @@
-# Calls that the house does not use, and what to use instead.
+# Reports calls to banned functions, and suggests replacements.
 BEGIN {
     ban["strcpy"] = ban["strcat"] = ban["sprintf"] = ban["vsprintf"] = "snprintf or struct text"
     ban["gets"] = "fgets"; ban["strtok"] = ban["strtok_r"] = "strchr, strcspn"
