@@ -11,7 +11,7 @@ void skip_because(const char *reason)
 
 /* --- severd --- */
 
-/* The owner of the places, outside of them and without a capability. */
+/* Becomes the owner of the namespaces, but stays outside them and has no capabilities. */
 static void become_ordinary(struct severd *started)
 {
     if (network.root ? chown(started->directory, NOBODY, NOBODY) || setgroups(0, NULL) ||
@@ -129,7 +129,7 @@ json_int_t count_lapses(void)
 
 void excuse(const char *what)
 {
-    if (monotonic_now_ns() < lapses.over_ns) { /* it is counted before it has ended */
+    if (monotonic_now_ns() < lapses.over_ns) { /* A fail-open interval is counted before it ends. */
         poll(NULL, 0, 20);
         return;
     }
@@ -197,7 +197,8 @@ int count_copies(struct pair pair)
     int copies = -1;
     char byte = 0;
     send_byte(pair.sender, '1');
-    is_ready(pair.receiver, POLLIN, PATIENCE_MS); /* while it waits for ARP it can be overtaken */
+    /* A datagram that waits for ARP can be overtaken. */
+    is_ready(pair.receiver, POLLIN, PATIENCE_MS);
     send_byte(pair.sender, '2');
     while (byte != '2' && is_ready(pair.receiver, POLLIN, PATIENCE_MS) &&
            read(pair.receiver, &byte, 1) == 1)
@@ -217,7 +218,7 @@ void expect_copies_at(enum place from, enum place to, const char *address, int c
 
 bool is_dropped(enum place from, enum place to, struct pair pair)
 {
-    enum { SENT = 5 }; /* more than kernels say by themselves meanwhile */
+    enum { SENT = 5 }; /* This exceeds the kernel's own traffic in that time. */
     json_int_t before = count_cut(from, to);
     for (int i = 0; i < SENT; i++)
         send_byte(pair.sender, 'x');

@@ -1,4 +1,4 @@
-/* A severd beside the network of adopt_network.h, and what becomes of datagrams there. */
+/* Runs severd beside the network of adopt_network.h, and checks which datagrams arrive. */
 #ifndef SEVER_TESTS_INTEGRATION_ADOPT_FIXTURE_H
 #define SEVER_TESTS_INTEGRATION_ADOPT_FIXTURE_H
 
@@ -40,14 +40,14 @@ void stop_severd(void);
 void kill_severd(void);
 int end_all(void **state);
 
-/* A member of the answer, until the next one. */
+/* Returns a member of the response, which is valid until the next request. */
 json_t *get(const char *path, const char *key);
 
 bool has_text(json_t *object, const char *key, const char *text);
 json_t *find(json_t *list, const char *key, const char *text);
 json_t *node_of(enum place place);
 
-/* With that many addresses on all its devices. */
+/* `addresses` is the expected total over all devices. */
 bool is_adopted(enum place place, size_t addresses);
 
 const char *link_of(enum place from, enum place to);
@@ -56,8 +56,8 @@ void heal(void);
 json_int_t count_cut(enum place from, enum place to);
 json_int_t count_lapses(void);
 
-/* A loaded machine may keep severd waiting until packets pass unjudged. What has gone wrong may be
- * tried again if severd admits to a new lapse; else the test fails. */
+/* On a loaded machine, severd may stall until packets bypass it. Returns if severd reports a new
+ * fail-open interval, so that the caller can retry. Otherwise it fails the test. */
 void excuse(const char *what);
 
 /* --- sockets --- */
@@ -66,30 +66,30 @@ int socket_at(enum place place, int family, int type);
 bool is_ready(int fd, short events, int wait_ms);
 
 struct pair {
-    int sender, receiver; /* of a stream: its listener */
+    int sender, receiver; /* For a stream, `receiver` is the listener. */
 };
 
 struct pair open_pair_on(enum place from, enum place to, const char *host, int type, uint16_t port);
 
-/* Each on a port of its own, where nothing of an earlier one arrives. */
+/* Each pair gets a new port, so that it receives no packets of an earlier pair. */
 struct pair open_pair(enum place from, enum place to, const char *host, int type);
 
-/* By a reset: a connection that is still ending would keep its namespace. */
+/* Closes with a reset, because a closing connection would keep its namespace alive. */
 void close_pair(struct pair pair);
 
 void send_byte(int fd, char byte);
 
-/* How often one datagram arrives, before the next one does; -1: that never comes. */
+/* Counts the copies of a datagram that arrive before the next one. Returns -1 if that is lost. */
 int count_copies(struct pair pair);
 
 void expect_copies_at(enum place from, enum place to, const char *address, int copies);
 
-/* Silence is not waited for: severd counts what it has dropped. */
+/* Uses severd's drop counter instead of waiting for a timeout. */
 bool is_dropped(enum place from, enum place to, struct pair pair);
 
 void expect_cut_at(enum place from, enum place to, const char *address);
 
-/* By IPv4 and IPv6, to its addresses on that network. */
+/* Checks the receiver's IPv4 and IPv6 addresses on network `net`. */
 void expect_cut(enum place from, enum place to, int net);
 
 void expect_copies(enum place from, enum place to, int net, int copies);

@@ -1,7 +1,7 @@
-/* A network as an engine would make it, within network and mount namespaces of the test's own. Each
- * place is a namespace in /run/netns. On network N it has ethN, with 10.N.0.P and fd0N::P
- * for P its number. The host has a bridge for each, and routes. The test visits them to make
- * sockets and to start programs. */
+/* Builds a network like a container runtime's, inside private network and mount namespaces. Each
+ * place is a namespace in /run/netns. On network N, place P has the device ethN with 10.N.0.P and
+ * fd0N::P. The host has a bridge for each network and routes between them. The test enters the
+ * namespaces to create sockets and start programs. */
 #ifndef SEVER_TESTS_INTEGRATION_ADOPT_NETWORK_H
 #define SEVER_TESTS_INTEGRATION_ADOPT_NETWORK_H
 
@@ -25,18 +25,18 @@ enum place { HOME, HOST, A, B, C, D, PEERS, WORLD, PLACES };
 static const char *const names[PLACES] = {"home", "host", "a", "b", "c", "d", "peers", "world"};
 
 struct network_state {
-    bool root;     /* the test is the machine's root, not only of a user namespace */
-    bool rootless; /* places belong to an ordinary user */
+    bool root;     /* The test is real root, not just root of a user namespace. */
+    bool rootless; /* An ordinary user owns the namespaces. */
 };
 extern struct network_state network;
 
-/* Valid until 16 more have been made. */
+/* Formats a string, which stays valid until 16 more have been formatted. */
 __attribute__((format(printf, 1, 2))) const char *words(const char *format, ...);
 
 void write_file(const char *path, const char *text);
 void begin_script(struct child *child, const char *script);
 
-extern struct text said; /* by the last script */
+extern struct text said; /* the output of the last script */
 
 int try_script(const char *script);
 void expect_script(const char *script, int code, const char *part);
@@ -48,10 +48,10 @@ void visit(enum place place);
 void name_place(enum place place, pid_t pid);
 void delete_place(enum place place);
 
-/* lines: commands of ip. */
+/* Runs each line as a command of ip(8). */
 void ip(enum place place, const char *lines);
 
-/* A process that waits, behind this command. */
+/* Starts an idle process, with `command` as the prefix of its command line. */
 void begin_idler(struct child *child, const char *command);
 
 void make_place(enum place place);
@@ -68,7 +68,7 @@ const char *veth(const char *name, enum place to, int net);
 void plug(enum place place, int net);
 void add_place(enum place place, int net);
 
-/* First in main. From here on no engine and no network of the machine is within reach. */
+/* Call this first in main. It hides the machine's network and container runtimes. */
 void network_begin(const char *program);
 
 #endif

@@ -28,7 +28,7 @@ struct fixture {
     struct clock_page_file *page;
 };
 
-extern char self_path[1024]; /* of this program, from find_self on */
+extern char self_path[1024]; /* this program's path, set by find_self */
 
 bool find_self(void);
 int set_up(void **state);

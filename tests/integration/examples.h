@@ -4,16 +4,16 @@
 
 #include "tests/integration/sever.h"
 
-/* They judge databases by the clock for half a minute each, and what they say of sever and severd
- * test_run_lab says in every build. A sanitizer's memory and slowness would only be in their way:
- * the short one is left, for the way through the programs' real answers. */
+/* These tests run a database in real time for half a minute each, and sanitizers would disturb
+ * their timing. test_run_lab covers the same code in every build, and one short test still parses
+ * real responses under the sanitizers. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 enum { SHORT = 1 };
 #else
 enum { SHORT = 0 };
 #endif
 
-/* Skips where an ordinary user can have no lab. */
+/* Skips the test if an ordinary user cannot create a lab. */
 void become_ordinary(void);
 
 const char *example(const char *name, char *path, size_t size);
@@ -25,7 +25,7 @@ void start_example(struct child *child, const char *name, const char *out,
 void finish_example(struct child *child, const char *out, int expected);
 void run_example(const char *name, const char *out, const char *const more[], int expected);
 
-/* The verdict on an expectation whose sentence begins like this. */
+/* Checks the verdict of the expectation that begins with `sentence`. */
 void expect_verdict(const char *out, const char *sentence, const char *verdict);
 
 #endif

@@ -5,7 +5,7 @@ void become_nobody(struct severd *severd)
     if (chown(severd->directory, NOBODY, NOBODY) || setgroups(0, NULL) ||
         setresgid(NOBODY, NOBODY, NOBODY) || setresuid(NOBODY, NOBODY, NOBODY))
         _exit(126);
-    prctl(PR_SET_PDEATHSIG, SIGTERM); /* forgotten with the ids */
+    prctl(PR_SET_PDEATHSIG, SIGTERM); /* Changing the user ID clears this setting. */
 }
 
 void launch(struct fixture *fixture, void (*become)(struct severd *severd))
@@ -16,7 +16,7 @@ void launch(struct fixture *fixture, void (*become)(struct severd *severd))
              fixture->severd.url);
     fixture->environment[0] = fixture->url_setting;
     fixture->environment[1] =
-        "ASAN_OPTIONS=verify_asan_link_order=0"; /* the clock's library first */
+        "ASAN_OPTIONS=verify_asan_link_order=0"; /* The clock library loads first. */
 }
 
 void start_severd(struct fixture *fixture)

@@ -1,6 +1,6 @@
-/* Labs as a person has them: severd as root or as an ordinary user, severctl's command lines, this
- * program in a node in one of lab_roles.h's roles. For tests whose main begins with
- * `if (argc > 1) return role_main(argc, argv);` and lists them by LAB_TEST. */
+/* Runs severd as root or as an ordinary user, controls its lab with severctl, and starts the roles
+ * of lab_roles.h in nodes. The test's main must begin with `if (argc > 1) return role_main(argc,
+ * argv);` and list its tests with LAB_TEST. */
 #ifndef SEVER_TESTS_INTEGRATION_LAB_FIXTURE_H
 #define SEVER_TESTS_INTEGRATION_LAB_FIXTURE_H
 
@@ -20,7 +20,7 @@ struct fixture {
     const char *environment[3];
 };
 
-/* Between fork and exec of severd. */
+/* This runs between the fork and the exec of severd. */
 void become_nobody(struct severd *severd);
 
 void launch(struct fixture *fixture, void (*become)(struct severd *severd));
@@ -40,7 +40,7 @@ struct line {
 void add(struct line *line, const char *word);
 void begin_line(struct line *line, const struct fixture *fixture);
 
-/* Words of a command, by blanks; cut up in place. */
+/* Splits `words` at spaces, in place, and appends them. */
 void add_words(struct line *line, char *words);
 
 /* Runs severctl. Returns its exit code; output is replaced. */
@@ -51,20 +51,19 @@ void must(struct fixture *fixture, const char *command);
 /* Starts this program in a role in the node. */
 void start(struct fixture *fixture, struct child *child, const char *node, const char *role);
 
-/* The next line of a role: its first word must be `wanted`; the number behind it. */
+/* Reads a line that must begin with `wanted`, and returns the number that follows. */
 uint64_t hear(struct child *child, const char *wanted);
 
 void start_server(struct fixture *fixture, struct child *child, const char *node);
 
-/* Five times. How many are answered: all are to be, whenever. */
+/* Sends five pings, waits long enough for all replies, and returns their number. */
 unsigned long ping(struct fixture *fixture, const char *node, const char *host);
 
-/* The same where none is to be answered: that is not waited for as long. */
+/* Works like ping, with a shorter timeout because no reply is expected. */
 unsigned long ping_in_vain(struct fixture *fixture, const char *node, const char *host);
 
-/* Each test as root, and as an ordinary user, where the test itself is root; as who it is
- * otherwise. The thread sanitizer gives each child a thread of its own, and a process with two
- * can't go into a user namespace. */
+/* Runs a test as the current user and, if that is root, also as an ordinary user. The thread
+ * sanitizer adds a thread to each child, which then cannot enter a user namespace. */
 #ifdef __SANITIZE_THREAD__
 #define LAB_TEST(name)                                                                             \
     {                                                                                              \

@@ -8,7 +8,7 @@ static int role_serve(const char *port)
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
     if (bind(listener, (struct sockaddr *)&any, sizeof(any)) || listen(listener, 64))
         return 1;
-    struct sigaction ignore = {.sa_handler = SIG_IGN}; /* nobody waits for them */
+    struct sigaction ignore = {.sa_handler = SIG_IGN}; /* The kernel then reaps the children. */
     sigaction(SIGCHLD, &ignore, NULL);
     puts("ready");
     for (;;) {
@@ -127,7 +127,7 @@ static bool role_is_answer(const unsigned char *bytes, ssize_t got, bool ipv6, u
     return echo.type == (ipv6 ? ICMP6_ECHO_REPLY : ICMP_ECHOREPLY) && echo.un.echo.id == id;
 }
 
-/* How many come before the end, at most `wanted`. */
+/* Counts the replies that arrive before the deadline, up to `wanted`. */
 static unsigned long role_answers(int fd, bool ipv6, uint16_t id, unsigned long wanted,
                                   uint64_t end_ns)
 {

@@ -37,8 +37,8 @@ bool role_find(const char *host, const char *port, struct address *address);
 int role_fail(int code, uint64_t begin_ns);
 bool role_wait(int fd, short events, uint64_t end_ns);
 
-/* Ends without the leak sanitizer's look at the program's threads: the kernel gives the node of an
- * ordinary user no /proc of its own where parts of the machine's are hidden, as in containers. */
+/* Exits without the leak sanitizer's check, which needs /proc. An ordinary user's node cannot mount
+ * its own /proc if parts of the host's are masked, as in containers. */
 int role_main(int argc, char **argv);
 
 #endif

@@ -30,10 +30,10 @@
 
 struct sockaddr_in net_address(int port);
 
-/* Listens on a free port; its accepting does not block. */
+/* Returns a non-blocking listener on a free port. */
 int net_listen(int backlog, int *port);
 
-/* A connect that may still be under way; nothing blocks. */
+/* Starts a non-blocking connect, which may still be in progress on return. */
 int net_start_connect(int port);
 
 bool net_is_ready(int fd, short events, int timeout_ms);
@@ -41,7 +41,7 @@ void net_wait(int fd, short events);
 int net_accept(int listener);
 void net_close_reset(int fd);
 
-/* A byte there and a byte back, over a connection that is open on both sides. */
+/* Sends one byte in each direction of an established connection. */
 void net_round_trip(int near, int far);
 
 #endif

@@ -11,15 +11,16 @@
 
 #include "proxy/base/address.h"
 
-/* The election timeout of nodes that are to keep their leader, whatever the machine does besides:
- * the thread sanitizer's stand still for longer. */
+/* This election timeout keeps the leader stable on a busy machine. Nodes stall for longer under the
+ * thread sanitizer. */
 #ifdef __SANITIZE_THREAD__
 #define RAFTKV_PATIENT "3s"
 #else
 #define RAFTKV_PATIENT "1s"
 #endif
 
-/* host: numeric; its port 6379. An answer is waited for that long. -1: nobody is there. */
+/* Connects to port 6379 of a numeric address and sets the receive timeout. Returns -1 on
+ * failure. */
 int raftkv_dial(const char *host, int patience_s);
 
 #endif

@@ -33,7 +33,7 @@ struct cluster {
     pid_t pid[SLOTS];
     bool joins[SLOTS];    /* The node is started with --join. */
     const char *extra[4]; /* more options, NULL-terminated */
-    rlim_t descriptors;   /* hard limit; 0: as it is */
+    rlim_t descriptors;   /* the hard limit, or 0 to inherit it */
 };
 
 extern char program[512];
@@ -60,29 +60,29 @@ struct connection {
 struct connection dial(unsigned i);
 bool read_line(struct connection *connection, char *line);
 
-/* A reply without its type ("OK", "-ERR ..." keeps the dash), a bulk's bytes, "(nil)"; "*2" of an
- * array, whose items come next. False: no answer. */
+/* Reads a reply such as "OK", "-ERR ...", "(nil)" or the bytes of a bulk string. For an array it
+ * reads only the header, such as "*2". Returns false if no reply arrives. */
 bool read_reply(struct connection *connection, char *reply);
 
-/* One inline command. */
+/* Sends one inline command and reads its reply. */
 bool ask(struct connection *connection, const char *command, char *reply);
 
 void hang_up(struct connection *connection);
 
-/* A connection for one command. */
+/* Sends one command on a new connection. */
 bool ask_node(unsigned i, const char *command, char *reply);
 
 bool info_has(unsigned i, const char *line);
 void show_logs(void);
 bool log_has(unsigned i, const char *text);
 
-/* The leader, once one of the allowed nodes is it and all allowed ones have a quorum. */
+/* Waits until all allowed nodes have a quorum and one of them leads. Returns that node. */
 unsigned await_leader(unsigned allowed);
 
-/* Until node i answers this to that. */
+/* Repeats the command until node i replies with `wanted`. */
 void await_reply(unsigned i, const char *command, const char *wanted);
 
-/* For tests without a failure: a busy machine's hiccup must not look like one. */
+/* Raises the election timeout, so that a stall of a busy machine does not look like a failure. */
 void be_patient(void);
 
 unsigned start_all(void);

@@ -220,7 +220,7 @@ int sever_tear_down(void **state)
     return files_end(folder);
 }
 
-/* ---- as whom --------------------------------------------------------------------------------- */
+/* ---- users ---- */
 
 void become_as_asked(void **state)
 {
@@ -229,10 +229,10 @@ void become_as_asked(void **state)
     struct child child;
     as_nobody = *state != NULL;
     if (as_nobody && geteuid() != 0)
-        skip(); /* the other way is this one */
+        skip(); /* The other variant already runs as an ordinary user. */
 #ifdef __SANITIZE_THREAD__
     if (as_nobody || geteuid() != 0)
-        skip(); /* each child has a thread more, and two can't go into a user namespace */
+        skip(); /* The sanitizer's thread keeps a process out of a user namespace. */
 #endif
     start_program(&child, as_nobody || geteuid() != 0 ? namespaces : network);
     bool possible = child_finish(&child, NULL) == 0;

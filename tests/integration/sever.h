@@ -1,5 +1,5 @@
-/* Programs `sever` of the build, as tests start them: files in a folder of the test's, processes
- * that are found again by that folder on their command lines, output that is waited for. */
+/* Helpers that run the built `sever` and wait for its output. Files go into a temporary directory,
+ * whose path on a command line also identifies the test's processes. */
 #ifndef SEVER_TESTS_INTEGRATION_SEVER_H
 #define SEVER_TESTS_INTEGRATION_SEVER_H
 
@@ -48,7 +48,7 @@ extern char folder[];
 #define SPLIT_STOPS "1500ms"
 #define SPLIT_RECOVERS "2500ms"
 #define SPLIT_DURATION "6500ms"
-#define SPLIT_ELECTION "300ms" /* raftkv's own */
+#define SPLIT_ELECTION "300ms" /* raftkv's default */
 #endif
 
 /* Three raftkv servers. The readers keep reading a node whose other clients wait in writes. */
@@ -75,19 +75,19 @@ size_t count_of(const char *text, const char *what);
 
 /* ---- processes ------------------------------------------------------------------------------- */
 
-/* How many processes have this text on their command line; the runs' folders are unique. */
+/* Counts the processes that have this text on their command line. */
 size_t count_processes(const char *text);
 
 size_t await_processes(const char *run, bool (*enough)(size_t count));
 void expect_no_process(const char *run);
 
-/* Starts a program with the build's in PATH, as `as_nobody` says. */
+/* Starts a program with the built programs in PATH, as the user that `as_nobody` selects. */
 void start_program(struct child *child, const char *const words[]);
 
-/* sever run; more: further arguments, or NULL. */
+/* Starts `sever run`. `more` holds further arguments, or is NULL. */
 void start(struct child *child, const char *experiment, const char *run, const char *const more[]);
 
-/* Runs it to the end; the output is added to *output. Nothing may be left. */
+/* Runs an experiment, appends its output to *output, and checks that no process is left. */
 int run(const char *experiment, const char *name, const char *const more[], struct text *output);
 
 void expect_code(int code, int expected, const struct text *output);
@@ -96,7 +96,7 @@ void expect_code(int code, int expected, const struct text *output);
  * most of their time waiting, so a test starts its independent runs together. */
 void expect_finish(struct child *child, int expected, const char *part);
 
-/* Reads the story until a line has this text. */
+/* Reads the output until a line contains this text. */
 void await_line(struct child *child, const char *text);
 
 /* The process of the run that has this on its command line. */
@@ -116,7 +116,7 @@ int sever_set_up_in_memory(void **state);
 
 int sever_tear_down(void **state);
 
-/* ---- as whom --------------------------------------------------------------------------------- */
+/* ---- users ---- */
 
 /* A test that is to run both ways: as whoever runs the tests, and as an ordinary user. */
 #define AS_BOTH(function)                                                                          \
@@ -125,7 +125,8 @@ int sever_tear_down(void **state);
 #function "_as_nobody", function, NULL, NULL, &as_nobody                                   \
     }
 
-/* What such a test calls first: decides, and skips where that user can have no lab. */
+/* Call this first in such a test. It selects the user, and skips if that user cannot create a
+ * lab. */
 void become_as_asked(void **state);
 
 #endif

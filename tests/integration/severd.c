@@ -46,7 +46,7 @@ void severd_launch(struct severd *severd, const char *workers, const char *const
     severd->pid = fork();
     assert_compare(severd->pid, >=, 0);
     if (severd->pid == 0) {
-        prctl(PR_SET_PDEATHSIG, SIGTERM); /* already here: the parent may end before main does it */
+        prctl(PR_SET_PDEATHSIG, SIGTERM); /* The parent may exit before severd sets this itself. */
         if (getppid() != parent)
             _exit(127);
         dup2(log_pipe[1], STDERR_FILENO);

@@ -32,20 +32,21 @@ struct severd {
 /* Reads its log until a line has `wanted`. */
 void severd_await_log(struct severd *severd, const char *wanted);
 
-/* Starts it and does not wait. extra: further arguments, NULL-terminated, or NULL. prepare: what
- * the process does before it becomes severd; NULL: nothing. */
+/* Starts severd without waiting. `extra` is a NULL-terminated list of arguments, and `prepare` runs
+ * in the child before exec. Both may be NULL. */
 void severd_launch(struct severd *severd, const char *workers, const char *const *extra,
                    void (*prepare)(struct severd *severd));
 
 /* Starts it and waits until it is ready. */
 void severd_start(struct severd *severd, const char *workers, const char *const *extra);
 
-/* Ends it with this signal; it must leave with 0 and leave nothing behind. */
+/* Sends the signal, and checks that severd exits with 0 and removes its files. */
 void severd_stop_with(struct severd *severd, int signal);
 
 void severd_stop(struct severd *severd);
 
-/* A request that must succeed; takes over body; the answer is the caller's, NULL for 204. */
+/* Sends a request that must succeed, and frees `body`. The caller owns the response, which is NULL
+ * for status 204. */
 json_t *severd_ask(struct severd *severd, const char *method, const char *path, json_t *body);
 
 void severd_tell(struct severd *severd, const char *method, const char *path, json_t *body);

@@ -18,7 +18,7 @@
 
 static const char *way;
 
-/* Every kind of way that a packet takes; net: of the receiver's address. */
+/* These are all kinds of path that a packet can take. `net` is the receiver's network. */
 static const struct path {
     enum place from, to;
     int net;
@@ -26,7 +26,7 @@ static const struct path {
     {A, B, 1},    {B, A, 1}, /* over a bridge */
     {B, C, 2},    {C, B, 2}, /* by a second device */
     {A, C, 2},    {C, A, 1}, /* over a router */
-    {C, D, 4},    {D, C, 4}, /* over nothing */
+    {C, D, 4},    {D, C, 4}, /* over a direct veth pair */
     {A, HOST, 1}, {HOST, A, 1}, {A, PEERS, 1}, {PEERS, A, 1}, {A, WORLD, 3}, {WORLD, A, 1},
 };
 
@@ -109,7 +109,7 @@ static bool has_device(enum place place, const char *name)
 
 /* --- cuts and faults --- */
 
-static void a_cut_holds_its_link_and_no_other(void **state)
+static void a_cut_affects_only_its_link(void **state)
 {
     (void)state;
     for (EACH_PATH(path)) {
@@ -122,7 +122,7 @@ static void a_cut_holds_its_link_and_no_other(void **state)
     }
 }
 
-static void an_isolated_node_keeps_what_is_not_adopted(void **state)
+static void an_isolated_node_still_reaches_unadopted_hosts(void **state)
 {
     (void)state;
     must("severctl isolate a");
@@ -130,10 +130,10 @@ static void an_isolated_node_keeps_what_is_not_adopted(void **state)
         enum place other = path->from == A ? path->to : path->to == A ? path->from : HOME;
         (other == B || other == C ? expect_cut : expect_whole)(path->from, path->to, path->net);
     }
-    expect_cut(A, B, 2); /* nor is there a way round by its other network */
+    expect_cut(A, B, 2); /* The cut also covers the second network. */
 }
 
-static void a_packet_is_judged_once(void **state)
+static void a_fault_applies_once_to_each_packet(void **state)
 {
     (void)state;
     must("severctl duplicate '*->*' 100%");
@@ -193,7 +193,7 @@ static void a_reject_answers_the_sender(void **state)
                 excuse(words("%s: not refused by IPv%d", link_of(path->from, path->to), version));
 }
 
-static void a_multicast_is_judged_at_each_receiver(void **state)
+static void faults_apply_to_a_multicast_at_each_receiver(void **state)
 {
     (void)state;
     static const char all_hosts[] = "224.0.0.1";
@@ -206,8 +206,8 @@ static void a_multicast_is_judged_at_each_receiver(void **state)
     expect_copies_at(A, PEERS, all_hosts, 1);
 }
 
-/* Else it would prove a cut that no program's packets meet. */
-static void what_kernels_say_by_themselves_is_not_counted(void **state)
+/* Otherwise a cut would count as tested although it met no application traffic. */
+static void the_kernels_own_traffic_is_not_counted(void **state)
 {
     (void)state;
     struct ip_mreq group = {.imr_multiaddr.s_addr = inet_addr("239.1.1.1"),
@@ -231,7 +231,7 @@ static void what_kernels_say_by_themselves_is_not_counted(void **state)
     close(hearer);
 }
 
-static void a_bystander_does_not_judge_what_a_bridge_floods(void **state)
+static void flooded_frames_for_other_nodes_are_ignored(void **state)
 {
     (void)state;
     ip(HOST, "link set peers1 type bridge_slave learning off fdb_flush");
@@ -240,7 +240,7 @@ static void a_bystander_does_not_judge_what_a_bridge_floods(void **state)
     send_byte(pair.sender, 'x');
     assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
     expect_whole(A, PEERS, 1);
-    expect_whole(PEERS, B, 1); /* b's cable has been read */
+    expect_whole(PEERS, B, 1); /* This ensures that severd has read b's packets. */
     expect_whole(B, A, 1);
     assert_false(is_ready(pair.sender, 0, 0));
     close_pair(pair);
@@ -277,7 +277,7 @@ static void a_reset_ends_both_sides(void **state)
                 excuse(words("%s: not reset by IPv%d", link_of(path->from, path->to), version));
 }
 
-static void captures_and_connections_tell_of_a_cut(void **state)
+static void captures_and_connections_show_a_cut(void **state)
 {
     (void)state;
     struct child capture;
@@ -345,7 +345,7 @@ static void a_stream_is_intact_across_release_and_adoption(void **state)
     close_pair(stream);
 }
 
-static void a_tunnel_loses_none_of_its_super_packets(void **state)
+static void a_tunnel_loses_no_gso_packets(void **state)
 {
     (void)state;
     if (try_script("unshare -n ip link add type vxlan id 5 dstport 4789"))
@@ -471,9 +471,9 @@ static void cuts_and_rejects_apply_to_translated_flows(void **state)
             excuse(words("%s: not refused", services[i].address));
 }
 
-/* --- what comes and goes --- */
+/* --- changing devices and namespaces --- */
 
-static void a_new_device_is_under_the_old_cut(void **state)
+static void an_existing_cut_covers_a_new_device(void **state)
 {
     (void)state;
     must("severctl cut a b");
@@ -514,24 +514,24 @@ static void an_announcement_passes_before_severd_reads_packets(void **state)
     kill(severd.pid, SIGCONT);
 }
 
-static void a_deleted_namespace_is_let_go(void **state)
+static void a_deleted_namespace_is_released(void **state)
 {
     delete_place(A);
     delete_place(D);
     await(!has_device(HOST, "a1"));
-    ip(C, "link set lo mtu 65000"); /* any change: severd looks now, and not in 5 s */
+    ip(C, "link set lo mtu 65000"); /* Any change makes severd rescan now instead of in 5 s. */
     await(!has_device(C, "eth4"));
     await(is_adopted(C, 2));
     add_place(A, 1);
     add_d();
-    set_up(state); /* if that has taken 3 s, their nodes are gone */
+    set_up(state); /* If that took 3 s, the nodes have been removed. */
     await(is_adopted(A, 2) && is_adopted(C, 4) && is_adopted(D, 2));
     cut(C, D);
     expect_cut(C, D, 4);
     expect_whole(D, C, 4);
 }
 
-/* Sends until one arrives. The kernel keeps the lease, so load is no reason for being late. */
+/* Sends until a datagram arrives. The kernel expires the lease, so load cannot delay that. */
 static void expect_whole_within_a_second(void)
 {
     uint64_t end_ns = monotonic_now_ns() + NS_PER_S;
@@ -556,7 +556,7 @@ static void cut_all(void)
     }
 }
 
-static void all_is_whole_while_severd_stands_still(void **state)
+static void traffic_passes_while_severd_is_stopped(void **state)
 {
     (void)state;
     cut_all();
@@ -572,11 +572,11 @@ static void all_is_whole_while_severd_stands_still(void **state)
             open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM)));
 }
 
-static void all_is_whole_when_severd_is_killed(void **state)
+static void traffic_passes_after_severd_is_killed(void **state)
 {
     (void)state;
     cut_all();
-    if (sanitized) /* it tells of leaks only at an orderly end */
+    if (sanitized) /* The sanitizer reports leaks only at a normal exit. */
         stop_severd();
     else
         kill(severd.pid, SIGKILL);
@@ -591,25 +591,25 @@ static int run(const char *chosen, bool rootless)
 {
 #define TEST(name) cmocka_unit_test_setup(name, set_up)
     const struct CMUnitTest tests[] = {
-        TEST(a_cut_holds_its_link_and_no_other),
-        TEST(an_isolated_node_keeps_what_is_not_adopted),
-        TEST(a_packet_is_judged_once),
+        TEST(a_cut_affects_only_its_link),
+        TEST(an_isolated_node_still_reaches_unadopted_hosts),
+        TEST(a_fault_applies_once_to_each_packet),
         TEST(a_delay_is_added_once),
         TEST(a_reject_answers_the_sender),
         TEST(a_reset_ends_both_sides),
-        TEST(a_multicast_is_judged_at_each_receiver),
-        TEST(what_kernels_say_by_themselves_is_not_counted),
-        TEST(a_bystander_does_not_judge_what_a_bridge_floods),
-        TEST(captures_and_connections_tell_of_a_cut),
+        TEST(faults_apply_to_a_multicast_at_each_receiver),
+        TEST(the_kernels_own_traffic_is_not_counted),
+        TEST(flooded_frames_for_other_nodes_are_ignored),
+        TEST(captures_and_connections_show_a_cut),
         TEST(a_stream_is_intact_across_release_and_adoption),
-        TEST(a_tunnel_loses_none_of_its_super_packets),
+        TEST(a_tunnel_loses_no_gso_packets),
         TEST(a_translated_packet_is_judged_once_on_its_real_link),
         TEST(cuts_and_rejects_apply_to_translated_flows),
-        TEST(a_new_device_is_under_the_old_cut),
+        TEST(an_existing_cut_covers_a_new_device),
         TEST(an_announcement_passes_before_severd_reads_packets),
-        TEST(all_is_whole_while_severd_stands_still),
-        TEST(a_deleted_namespace_is_let_go),
-        TEST(all_is_whole_when_severd_is_killed),
+        TEST(traffic_passes_while_severd_is_stopped),
+        TEST(a_deleted_namespace_is_released),
+        TEST(traffic_passes_after_severd_is_killed),
     };
     way = chosen;
     network.rootless = rootless;
@@ -629,7 +629,8 @@ int main(int argc, char **argv)
     if (!sanitized) /* the next run takes the same paths */
         failed += run("nftables", false);
     failed += run("nftables", true);
-    /* Told of an old kernel, severd flags frames, which new ones allow only to root. */
+    /* On what seems to be an old kernel, severd flags frames. New kernels allow that only to
+     * root. */
     if (!sanitized && network.root && personality(UNAME26) >= 0) {
         print_message("as before Linux 5.19: ");
         failed += run("nftables", false);

@@ -504,7 +504,7 @@ static void a_forwarded_port_is_reported(void **state)
     close_pair(forwarded);
 }
 
-static void a_deleted_pod_is_not_a_lapse(void **state)
+static void a_deleted_pod_is_not_a_fail_open_interval(void **state)
 {
     (void)state;
     put_ruleset(D, "a<->d");
@@ -549,7 +549,7 @@ static int run(const char *chosen, bool is_routed)
         TEST(a_node_keeps_its_cuts_when_its_address_changes),
         TEST(one_datagram_around_a_cut_is_reported),
         TEST(a_forwarded_port_is_reported),
-        TEST(a_deleted_pod_is_not_a_lapse),
+        TEST(a_deleted_pod_is_not_a_fail_open_interval),
         TEST(a_single_severd_handles_both_directions),
     };
     way = chosen;

@@ -1,5 +1,5 @@
-/* What is adopted, for whom, and for how long: namespaces, processes, the containers of an engine
- * that the test plays, and those of podman. */
+/* Tests the targets, permissions and lifetime of adoption. The targets are namespaces, processes,
+ * and containers of a mock runtime and of podman. */
 #include "tests/integration/adopt_fixture.h"
 
 #include <sys/syscall.h>
@@ -42,7 +42,7 @@ static void idle_at(enum place place, const char *command)
     visit(HOME);
 }
 
-/* --- an engine, which answers with the files in /run/containers --- */
+/* --- a mock container runtime that serves the files in /run/containers --- */
 
 #define NO_ANSWER "wait"
 
@@ -75,7 +75,7 @@ static void start_engine(void)
     close(listener);
 }
 
-/* Unlike those of another run of this test: severd looks for them in the whole machine. */
+/* IDs must differ between concurrent runs, because severd searches the whole machine for them. */
 static int id_of(int generation)
 {
     return getpid() * 10 + generation;
@@ -100,7 +100,7 @@ static void start_container(int id)
     report_state(id, idlers[A].pid);
 }
 
-/* Of the project app, into the list. At HOME it has ended since it was listed. */
+/* Adds a container of the project "app" to the list. HOME means that it has since exited. */
 static void add_service(json_t *list, const char *service, int number, enum place place)
 {
     int id = id_of((int)place);
@@ -118,7 +118,7 @@ static void add_service(json_t *list, const char *service, int number, enum plac
     assert_int_equal(json_dump_file(list, "/run/containers/json", 0), 0);
 }
 
-/* As a runtime leaves it until the start: with its files and its network, but without a program. */
+/* Creates a container that has its files and network, but has not started its program. */
 static void prepare_container(int id)
 {
     must(words("mkdir -p /run/%064d; : >/run/%064d/hostname", id, id));
@@ -141,7 +141,7 @@ static void expect_refusal(const char *command, const char *reason)
     assert_int_equal(json_array_size(get("/v1/nodes", "nodes")), 4);
 }
 
-static void all_is_adopted_or_nothing(void **state)
+static void adoption_of_several_targets_is_atomic(void **state)
 {
     (void)state;
     start_severd((const char *[]){"--adopt-by", "nftables", NULL});
@@ -272,7 +272,7 @@ static void a_node_lasts_as_long_as_its_name(void **state)
     await((ip(HOST, "link show type veth"), said.length == 0));
 }
 
-static void a_container_that_is_made_anew_is_cut_before_it_runs(void **state)
+static void a_recreated_container_is_cut_before_it_runs(void **state)
 {
     (void)state;
     start_engine();
@@ -280,7 +280,8 @@ static void a_container_that_is_made_anew_is_cut_before_it_runs(void **state)
     start_severd(NULL);
     must("severctl adopt a=shop b");
     cut(A, B);
-    write_file("/run/containers/shop/json", NO_ANSWER); /* as Docker, while it starts one */
+    /* Docker does not respond while it starts a container. */
+    write_file("/run/containers/shop/json", NO_ANSWER);
     child_kill(&idlers[A]);
     await(has_text(node_of(A), "state", "stopped"));
     ip(A, "link delete eth1");
@@ -352,7 +353,7 @@ static void a_possible_bypass_is_reported(void **state)
     expect_script("severctl split a / b", 0, warning);
 }
 
-/* --- rights --- */
+/* --- permissions --- */
 
 enum { MEMBER = 65531, STRANGER = 65532, ENGINE_GROUP = 65530 };
 
@@ -369,7 +370,7 @@ static void ask_as(int user, const char *command, int code, const char *part)
     visit(HOME);
 }
 
-static void who_may_open_roots_engine_may_adopt(void **state)
+static void access_to_roots_container_runtime_permits_adoption(void **state)
 {
     (void)state;
     static const char *const guarded[] = {"adopt a",          "cut a world",
@@ -385,7 +386,7 @@ static void who_may_open_roots_engine_may_adopt(void **state)
     start_severd(on_loopback);
     assert_int_equal(chmod(MOCK_ENGINE, 0660), 0);
     assert_int_equal(chown(MOCK_ENGINE, MEMBER, ENGINE_GROUP), 0);
-    ask_as(MEMBER, "adopt a", 1, "SEVER_TOKEN"); /* an engine of his own gives him nothing */
+    ask_as(MEMBER, "adopt a", 1, "SEVER_TOKEN"); /* The user's own runtime grants no permission. */
     assert_int_equal(chown(MOCK_ENGINE, 0, ENGINE_GROUP), 0);
     ask_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
     for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
@@ -396,7 +397,7 @@ static void who_may_open_roots_engine_may_adopt(void **state)
     }
 }
 
-static void the_socket_of_roots_podman_counts_beside_its_command(void **state)
+static void access_to_roots_podman_socket_permits_adoption(void **state)
 {
     (void)state;
     if (!network.root)
@@ -413,7 +414,7 @@ static void the_socket_of_roots_podman_counts_beside_its_command(void **state)
     must("rm -r /run/podman /run/bin");
 }
 
-static void and_who_has_the_token(void **state)
+static void the_token_permits_adoption(void **state)
 {
     (void)state;
     if (!network.root)
@@ -481,7 +482,7 @@ static int end_podman(void **state)
     return end_all(state) || code;
 }
 
-static void containers_of_podman_are_adopted_cut_and_whole_again(void **state)
+static void podman_containers_are_adopted_cut_and_healed(void **state)
 {
     (void)state;
     static const char a[] = "10.1.0.2", b[] = "10.1.0.3", look_up[] = "exec a getent ahostsv4 b";
@@ -530,17 +531,17 @@ int main(int argc, char **argv)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(all_is_adopted_or_nothing),
+        TEST(adoption_of_several_targets_is_atomic),
         TEST(a_project_is_adopted_as_it_grows_and_released_by_any_name),
         TEST(a_sidecar_needs_no_files_of_its_own),
         TEST(a_node_lasts_as_long_as_its_name),
-        TEST(a_container_that_is_made_anew_is_cut_before_it_runs),
+        TEST(a_recreated_container_is_cut_before_it_runs),
         TEST(a_partition_covers_a_relayed_port),
         TEST(a_possible_bypass_is_reported),
-        TEST(who_may_open_roots_engine_may_adopt),
-        TEST(the_socket_of_roots_podman_counts_beside_its_command),
-        TEST(and_who_has_the_token),
-        cmocka_unit_test_teardown(containers_of_podman_are_adopted_cut_and_whole_again, end_podman),
+        TEST(access_to_roots_container_runtime_permits_adoption),
+        TEST(access_to_roots_podman_socket_permits_adoption),
+        TEST(the_token_permits_adoption),
+        cmocka_unit_test_teardown(podman_containers_are_adopted_cut_and_healed, end_podman),
     };
     (void)argc;
     network_begin(argv[0]);

@@ -1,4 +1,4 @@
-/* Captures of a lab, as a person has them: severctl, files, pipes. */
+/* Tests packet captures of a lab through severctl, into files and pipes. */
 #include "tests/lib/test.h"
 
 #include <fcntl.h>
@@ -13,7 +13,7 @@ enum { NOBODY = 65534, PINGS = 40, PATIENCE_MS = 25000 };
 struct fixture {
     struct severd severd;
     bool as_nobody;
-    char path[128]; /* of the capture's file */
+    char path[128]; /* the capture file */
     char self[PATH_MAX], path_setting[PATH_MAX + 64], url_setting[128], file_setting[160];
     char self_setting[PATH_MAX + 8];
     const char *environment[6];
@@ -24,7 +24,7 @@ static void become_nobody(struct severd *severd)
     if (chown(severd->directory, NOBODY, NOBODY) || setgroups(0, NULL) ||
         setresgid(NOBODY, NOBODY, NOBODY) || setresuid(NOBODY, NOBODY, NOBODY))
         _exit(126);
-    prctl(PR_SET_PDEATHSIG, SIGTERM); /* forgotten with the ids */
+    prctl(PR_SET_PDEATHSIG, SIGTERM); /* Changing the user ID clears this setting. */
 }
 
 static int open_fixture(void **state, bool as_nobody)
@@ -76,7 +76,7 @@ static int tear_down(void **state)
 
 /* --- commands --- */
 
-/* A shell command as the fixture's user; "exec" is put in front. */
+/* Starts a shell command, prefixed with "exec", as the fixture's user. */
 static void begin(struct fixture *fixture, struct child *child, const char *command)
 {
     char line[1024];
@@ -97,7 +97,7 @@ static void must(struct fixture *fixture, const char *command)
     text_free(&output);
 }
 
-/* answered: all are to be, and are waited for. */
+/* If `answered` is set, waits for a reply to every ping. */
 static void ping(struct fixture *fixture, const char *from, const char *to, int count,
                  bool answered)
 {
@@ -107,7 +107,7 @@ static void ping(struct fixture *fixture, const char *from, const char *to, int 
     must(fixture, command);
 }
 
-/* Begins a capture into the file; returns when it is in force: then its file begins. */
+/* Starts a capture, and waits for the file's first bytes, which show that it is active. */
 static void capture(struct fixture *fixture, struct child *child, const char *what)
 {
     char command[512];
@@ -122,7 +122,7 @@ static void capture(struct fixture *fixture, struct child *child, const char *wh
     }
 }
 
-/* Waits until it is over; its last words must have `words`. */
+/* Waits for the child to exit. Its remaining output must contain `words`. */
 static void finish(struct child *child, const char *words)
 {
     struct text output = {0};
@@ -141,7 +141,7 @@ static uint32_t u32(const char *at)
     return value;
 }
 
-/* The first option of a packet that is a comment. */
+/* Appends the first comment option of a packet block. */
 static void append_comment(struct text *fates, const char *block)
 {
     const char *end = block + u32(block + 4) - 4;
@@ -152,7 +152,7 @@ static void append_comment(struct text *fates, const char *block)
     text_append(fates, "%.*s\n", (int)(u32(at) >> 16), at + 4);
 }
 
-/* The comments of all packets, one a line. Whether the file ends with a whole block. */
+/* Reads each packet's comment as a line. Returns whether the file ends with a complete block. */
 static bool read_fates(const struct fixture *fixture, struct text *fates)
 {
     struct text file = {0};
@@ -188,7 +188,7 @@ static unsigned count_of(const struct text *fates, const char *part)
     return count;
 }
 
-/* Until so many with such a fate are in the file. */
+/* Waits until the file has `wanted` packets with this outcome. */
 static void await_packets(const struct fixture *fixture, const char *fate, unsigned wanted)
 {
     struct text fates = {0};
@@ -196,12 +196,12 @@ static void await_packets(const struct fixture *fixture, const char *fate, unsig
     do {
         assert_compare(monotonic_now_ns(), <, end_ns);
         monotonic_sleep_until(monotonic_now_ns() + 10 * NS_PER_MS);
-        (void)read_fates(fixture, &fates); /* of which the last may just be written */
+        (void)read_fates(fixture, &fates); /* The last block may be incomplete. */
     } while (count_of(&fates, fate) < wanted);
     text_free(&fates);
 }
 
-/* Until the fault holds a packet. */
+/* Waits until the fault holds a packet. */
 static void await_touched(struct fixture *fixture, const char *fault)
 {
     char path[64];
@@ -218,7 +218,7 @@ static void await_touched(struct fixture *fixture, const char *fault)
 
 /* --- tests --- */
 
-static void every_packet_has_its_fate(void **state)
+static void every_packet_is_annotated_with_its_outcome(void **state)
 {
     struct fixture *fixture = *state;
     struct child child;
@@ -226,7 +226,7 @@ static void every_packet_has_its_fate(void **state)
     must(fixture, "severctl lab up 2");
     must(fixture, "severctl loss 'n1->n2' 50% --name wan-loss");
     must(fixture, "severctl delay 'n1->n2' 20ms --name far");
-    /* Echo requests. */
+    /* The filter selects echo requests. */
     capture(fixture, &child, "--count 40 'n1->n2' 'icmp6 and ip6[40] == 128'");
     ping(fixture, "n2", "n1", 2, false);
     ping(fixture, "n1", "n2", PINGS, false);
@@ -240,11 +240,11 @@ static void every_packet_has_its_fate(void **state)
         assert_compare(ms, >=, 20);
         late += ms >= 500;
     }
-    assert_compare(late, <, PINGS / 4); /* where the machine was busy */
+    assert_compare(late, <, PINGS / 4); /* A busy machine delays some packets. */
     text_free(&fates);
 }
 
-static void a_cut_is_named(void **state)
+static void a_dropped_packet_names_its_partition(void **state)
 {
     struct fixture *fixture = *state;
     struct child child;
@@ -258,7 +258,7 @@ static void a_cut_is_named(void **state)
     ping(fixture, "n1", "n3", 1, false);
     await_touched(fixture, "slow");
     must(fixture, "severctl isolate n3 --name far");
-    must(fixture, "severctl faults clear"); /* what it held comes to the cut */
+    must(fixture, "severctl faults clear"); /* The packets that the fault held now reach the cut. */
     ping(fixture, "n3", "n1", 2, false);
     await_packets(fixture, ": cut by partition far\n", 3);
     must(fixture, "severctl heal");
@@ -267,7 +267,8 @@ static void a_cut_is_named(void **state)
     assert_true(read_fates(fixture, &fates));
     assert_int_equal(count_of(&fates, ": cut by partition brain\n"), 3);
     assert_int_equal(count_of(&fates, "n3->n1 dropped"), 2);
-    assert_int_equal(count_of(&fates, ": cut by partition far\n"), 3); /* and what was on its way */
+    /* This includes the packet that was in flight. */
+    assert_int_equal(count_of(&fates, ": cut by partition far\n"), 3);
     assert_int_equal(count_of(&fates, "n1->n2 delivered "), 1);
     const char *held = strstr(text_get(&fates), "n1->n3 dropped after ");
     assert_non_null(held);
@@ -275,7 +276,7 @@ static void a_cut_is_named(void **state)
     text_free(&fates);
 }
 
-static void the_whole_lab(void **state)
+static void a_capture_of_the_whole_lab_includes_new_nodes(void **state)
 {
     struct fixture *fixture = *state;
     struct child child;
@@ -283,7 +284,7 @@ static void the_whole_lab(void **state)
     must(fixture, "severctl lab up 2");
     capture(fixture, &child, "icmp6 and ip6[40] == 128");
     ping(fixture, "n1", "n2", 5, true);
-    must(fixture, "severctl lab add n3"); /* while it runs */
+    must(fixture, "severctl lab add n3");
     ping(fixture, "n2", "n3", 4, true);
     ping(fixture, "n3", "n1", 3, true);
     must(fixture, "severctl lab down");
@@ -295,7 +296,7 @@ static void the_whole_lab(void **state)
     text_free(&fates);
 }
 
-static void lines_for_people(void **state)
+static void packets_are_printed_as_readable_lines(void **state)
 {
     struct fixture *fixture = *state;
     struct child child, pinger;
@@ -316,7 +317,7 @@ static void lines_for_people(void **state)
     child_kill(&pinger);
 }
 
-static void a_pipe_to_tcpdump(void **state)
+static void a_capture_can_be_piped_to_tcpdump(void **state)
 {
     struct fixture *fixture = *state;
     struct child child, pinger;
@@ -325,15 +326,16 @@ static void a_pipe_to_tcpdump(void **state)
     must(fixture, "severctl lab up 2");
     begin(fixture, &pinger, "severctl lab exec n2 -- $SELF ping n1 2000 0");
     begin(fixture, &child, "sh -c 'severctl capture n1 -w - icmp6 | tcpdump -nr - -c 12'");
-    if (child_finish(&child, &output)) /* tcpdump leaves, and severctl with it */
+    if (child_finish(&child, &output)) /* severctl exits when tcpdump does. */
         fail_msg("%s", text_get(&output));
-    assert_compare(count_of(&output, "ICMP6, echo re"), >=, 5); /* besides who has which address */
+    /* The other packets are neighbour discovery. */
+    assert_compare(count_of(&output, "ICMP6, echo re"), >=, 5);
     assert_non_null(strstr(text_get(&output), "packets captured, 0 lost"));
     text_free(&output);
     child_kill(&pinger);
 }
 
-static void who_reads_lines_may_leave(void **state)
+static void a_capture_ends_when_its_reader_exits(void **state)
 {
     struct fixture *fixture = *state;
     struct child child, pinger;
@@ -367,8 +369,8 @@ static void remove_effects_of_load(struct text *lines)
     *lines = kept;
 }
 
-/* What severd says in the place of n2: that it has its address, and that it refuses. */
-static void severd_is_seen_to_speak(void **state)
+/* severd answers address resolution and refuses the connection on behalf of n2. */
+static void packets_that_severd_generates_are_captured(void **state)
 {
     struct fixture *fixture = *state;
     struct child child, talk;
@@ -409,7 +411,7 @@ static void exchange(struct child *client, const char *bytes)
     assert_non_null(strstr(line, "echoed"));
 }
 
-/* Super-packets, whose checksums nobody has computed, are shown with right ones. */
+/* GSO packets have no checksums yet, so the capture must compute them. */
 static void no_checksum_is_broken(void **state)
 {
     struct fixture *fixture = *state;
@@ -442,7 +444,7 @@ static void drain(struct child *child)
         assert_compare(read(child->output, buffer, sizeof(buffer)), >, 0);
 }
 
-/* It is told what it has missed; nothing waits for it. */
+/* The reader gets a count of the lost packets, and does not slow the traffic. */
 static void a_slow_reader_loses_packets(void **state)
 {
     struct fixture *fixture = *state;
@@ -453,7 +455,8 @@ static void a_slow_reader_loses_packets(void **state)
     must(fixture, "severctl lab up 2");
     start_talk(fixture, &server, &client);
     begin(fixture, &child, "severctl capture n1 -w -");
-    assert_int_equal(read(child.output, &byte, 1), 1); /* it is in force; and now nobody reads */
+    /* The capture is active. The test now stops reading. */
+    assert_int_equal(read(child.output, &byte, 1), 1);
     exchange(&client, "30000000\n");
     exchange(&client, "30000000\n");
     drain(&child);
@@ -470,7 +473,7 @@ static void a_slow_reader_loses_packets(void **state)
     text_free(&output);
 }
 
-static void it_ends_with_severd(void **state)
+static void a_capture_ends_when_severd_exits(void **state)
 {
     struct fixture *fixture = *state;
     struct child child;
@@ -485,7 +488,7 @@ static void it_ends_with_severd(void **state)
     text_free(&fates);
 }
 
-/* After a severd that could not do it. */
+/* Removes the files that a killed severd left behind. */
 static void clean_up(struct fixture *fixture)
 {
     const char *argv[] = {"rm", "-r", fixture->severd.directory, NULL};
@@ -522,20 +525,20 @@ int main(int argc, char **argv)
         return role_main(argc, argv);
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(every_packet_has_its_fate),
-#ifndef __SANITIZE_THREAD__ /* each child has a thread more: two can't go into a user namespace */
-        {"every_packet_has_its_fate as an ordinary user", every_packet_has_its_fate,
-         set_up_as_nobody, tear_down, NULL},
+        TEST(every_packet_is_annotated_with_its_outcome),
+#ifndef __SANITIZE_THREAD__ /* Its extra thread keeps a child out of a user namespace. */
+        {"every_packet_has_its_fate as an ordinary user",
+         every_packet_is_annotated_with_its_outcome, set_up_as_nobody, tear_down, NULL},
 #endif
-        TEST(a_cut_is_named),
-        TEST(the_whole_lab),
-        TEST(lines_for_people),
-        TEST(a_pipe_to_tcpdump),
-        TEST(who_reads_lines_may_leave),
-        TEST(severd_is_seen_to_speak),
+        TEST(a_dropped_packet_names_its_partition),
+        TEST(a_capture_of_the_whole_lab_includes_new_nodes),
+        TEST(packets_are_printed_as_readable_lines),
+        TEST(a_capture_can_be_piped_to_tcpdump),
+        TEST(a_capture_ends_when_its_reader_exits),
+        TEST(packets_that_severd_generates_are_captured),
         TEST(no_checksum_is_broken),
         TEST(a_slow_reader_loses_packets),
-        TEST(it_ends_with_severd),
+        TEST(a_capture_ends_when_severd_exits),
         TEST(a_killed_severd_leaves_a_whole_file),
     };
     return cmocka_run_group_tests_name("integration/capture", tests, NULL, NULL);

@@ -13,7 +13,7 @@ static void write_history(const char *name, const char *content)
     assert_int_equal(fclose(file), 0);
 }
 
-/* sever check [option] NAME; what it says must have `told` in it. */
+/* Runs `sever check [option] NAME`, and checks the exit code and a part of the output. */
 static void expect(const char *option, const char *name, int code, const char *told)
 {
     char path[256];
@@ -48,7 +48,8 @@ static void the_content_decides_the_format(void **state)
     expect(NULL, "history.edn", FAIL, "history.edn: fail: 2 operations");
     expect(NULL, "history.edn", FAIL, " event 1 ");
     expect(NULL, "history.edn", FAIL, " event 4\n");
-    for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++) { /* whatever it is called */
+    /* The file name does not matter. */
+    for (size_t i = 0; i < sizeof(ours) / sizeof(ours[0]); i++) {
         write_history(ours[i],
                       OURS(1, 0, "invoke", "write", "1") OURS(2, 0, "ok", "write", "1")
                           OURS(3, 1, "invoke", "read", "null") OURS(4, 1, "ok", "read", "1"));
@@ -58,7 +59,7 @@ static void the_content_decides_the_format(void **state)
     expect(NULL, "jepsen.jsonl", PASS, "jepsen.jsonl: pass: 2 operations\n");
 }
 
-static void transactions_are_judged_by_a_model(void **state)
+static void transactions_are_checked_against_a_model(void **state)
 {
     (void)state;
     static const char *const told[] = {
@@ -109,7 +110,7 @@ static void bincode_is_read(void **state)
     expect(NULL, "history.bincode", CANNOT_RUN, "is truncated");
 }
 
-static void dbcops_json_is_judged(void **state)
+static void dbcop_json_is_checked(void **state)
 {
     (void)state;
     write_history(
@@ -121,7 +122,7 @@ static void dbcops_json_is_judged(void **state)
     expect("--model=snapshot-isolation", "dbcop.json", PASS, "pass: 3 transactions");
 }
 
-/* Capitals stay; each number, decimal or 0x and small letters, becomes 8 bytes. */
+/* Writes capital letters unchanged, and each decimal or lowercase hexadecimal number as 8 bytes. */
 static void write_cobra(const char *name, const char *records)
 {
     char path[256], *end;
@@ -140,7 +141,7 @@ static void write_cobra(const char *name, const char *records)
     assert_int_equal(fclose(file), 0);
 }
 
-static void cobras_folder_is_one_history(void **state)
+static void a_cobra_directory_is_one_history(void **state)
 {
     (void)state;
     static const struct {
@@ -173,7 +174,7 @@ static void cobras_folder_is_one_history(void **state)
     }
 }
 
-static void strings_are_appended(void **state)
+static void string_append_histories_are_checked(void **state)
 {
     (void)state;
     write_history("kv.txt", "{:process 0, :type :invoke, :f :append, :key \"a\", :value \"x\"}\n"
@@ -184,8 +185,7 @@ static void strings_are_appended(void **state)
     expect(NULL, "kv.txt", FAIL, "line 4 read the string without \"x\", whose append had returned");
 }
 
-/* One object a line and nothing else, whatever the histories are. */
-static void json_for_machines(void **state)
+static void json_output_has_one_object_per_line(void **state)
 {
     (void)state;
     static const struct {
@@ -238,7 +238,7 @@ static void a_counter_without_additions_is_not_a_register(void **state)
     expect("--initial=5", "five.txt", UNKNOWN, "not tested");
 }
 
-/* As (cas-register 0) has it. */
+/* This corresponds to Jepsen's (cas-register 0). */
 static void registers_may_begin_with_a_value(void **state)
 {
     (void)state;
@@ -255,13 +255,13 @@ static void registers_may_begin_with_a_value(void **state)
     expect("--initial=0", "stale.txt", FAIL, "c1 read 0 after c0's write of 3 had returned, as if");
 }
 
-/* 100 writes of 8 values, each of them open for long, and 60 reads one after the other: more orders
- * than anybody has time for. */
+/* Writes a history with too many orders to search: 100 long writes of 8 values, and 60 sequential
+ * reads. */
 static void write_hard(void)
 {
     enum { WRITES = 100, VALUES = 8, READS = 60, OPEN = 300 };
     int begin[WRITES], end[WRITES], value[WRITES];
-    uint32_t state = 7; /* of a linear congruence, so that the history is always this one */
+    uint32_t state = 7; /* A fixed seed makes the history reproducible. */
     struct text text = {0};
     for (int i = 0; i < WRITES; i++) {
         begin[i] = (int)((state = state * 1664525 + 1013904223) >> 16) % (OPEN + 10 * READS) - OPEN;
@@ -284,7 +284,7 @@ static void write_hard(void)
     text_free(&text);
 }
 
-static void bounds_hold(void **state)
+static void resource_limits_stop_the_check(void **state)
 {
     (void)state;
     write_hard();
@@ -329,7 +329,7 @@ static void expect_unknown_then_pass(const char *script, const char *name, const
     text_free(&output);
 }
 
-static void bounds_include_the_reading(void **state)
+static void resource_limits_also_cover_reading_the_file(void **state)
 {
     (void)state;
     char path[256];
@@ -352,16 +352,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_content_decides_the_format),
-        cmocka_unit_test(transactions_are_judged_by_a_model),
+        cmocka_unit_test(transactions_are_checked_against_a_model),
         cmocka_unit_test(bincode_is_read),
-        cmocka_unit_test(dbcops_json_is_judged),
-        cmocka_unit_test(cobras_folder_is_one_history),
-        cmocka_unit_test(strings_are_appended),
-        cmocka_unit_test(json_for_machines),
+        cmocka_unit_test(dbcop_json_is_checked),
+        cmocka_unit_test(a_cobra_directory_is_one_history),
+        cmocka_unit_test(string_append_histories_are_checked),
+        cmocka_unit_test(json_output_has_one_object_per_line),
         cmocka_unit_test(registers_may_begin_with_a_value),
         cmocka_unit_test(a_counter_without_additions_is_not_a_register),
-        cmocka_unit_test(bounds_hold),
-        cmocka_unit_test(bounds_include_the_reading),
+        cmocka_unit_test(resource_limits_stop_the_check),
+        cmocka_unit_test(resource_limits_also_cover_reading_the_file),
         cmocka_unit_test(a_directory_stands_for_its_history),
     };
     return cmocka_run_group_tests_name("integration/check", tests, sever_set_up, sever_tear_down);

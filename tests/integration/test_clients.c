@@ -1,8 +1,8 @@
-/* Clients that are not sever's: raftkv is judged by the programs of examples/clients, by commands,
- * and by HTTP; and what such clients do wrong is told. */
+/* Tests external clients: the programs of examples/clients, shell commands and HTTP. It also checks
+ * how their mistakes are reported. */
 #include "tests/integration/sever.h"
 
-/* Three of raftkv, asked by `client`. */
+/* The cluster has three raftkv nodes, and each test supplies the client. */
 static const char cluster[] =
     "name: clients\n"
     "cluster:\n"
@@ -32,7 +32,7 @@ static void write_with(const char *name, const char *client, const char *rest)
     text_free(&text);
 }
 
-/* Writes what the file is with the first of each pair replaced. */
+/* Writes `text`, with the first string of each pair replaced by the second. */
 static void write_changed(const char *name, const char *text, const char *const (*pairs)[2],
                           size_t count)
 {
@@ -50,7 +50,7 @@ static void write_changed(const char *name, const char *text, const char *const 
     free(changed);
 }
 
-/* All at once: most of their time is waiting. */
+/* The runs mostly wait, so they run together. */
 static void a_program_in_any_language_gives_a_verdict(void **state)
 {
     (void)state;
@@ -79,7 +79,7 @@ static void a_program_in_any_language_gives_a_verdict(void **state)
     }
 }
 
-/* In a lab, where they are in their places; the leader is told by one of them. */
+/* The commands run inside the lab, and one of them reports the leader. */
 static void commands_give_a_verdict(void **state)
 {
     (void)state;
@@ -102,7 +102,7 @@ static void commands_give_a_verdict(void **state)
     text_free(&event_log);
 }
 
-static void a_client_that_remembers_reads_what_is_old(void **state)
+static void a_caching_client_causes_stale_reads(void **state)
 {
     (void)state;
     /* Each node's answer to a read is the first value that was ever read there. */
@@ -122,7 +122,7 @@ static void a_client_that_remembers_reads_what_is_old(void **state)
     text_free(&event_log);
 }
 
-static void a_client_that_never_begins_is_named_with_its_last_words(void **state)
+static void a_client_that_fails_to_start_is_reported_with_its_log(void **state)
 {
     (void)state;
     struct text event_log = {0};
@@ -140,7 +140,7 @@ static void a_client_that_never_begins_is_named_with_its_last_words(void **state
     text_free(&event_log);
 }
 
-static void who_is_ready_only_after_setup_is_told_the_order(void **state)
+static void a_ready_check_that_depends_on_setup_gets_advice(void **state)
 {
     (void)state;
     struct text event_log = {0};
@@ -159,8 +159,8 @@ static void who_is_ready_only_after_setup_is_told_the_order(void **state)
     text_free(&event_log);
 }
 
-/* The second node finds what the first has left only if that was there before it. */
-static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
+/* The second node needs a file from the first, so the start order matters. */
+static void nodes_start_in_order_before_the_once_command(void **state)
 {
     (void)state;
     static const char client[] = "  start: one by one\n"
@@ -181,7 +181,7 @@ static void nodes_start_one_by_one_and_then_something_happens_once(void **state)
 
 #define SLEEPS "  command: [sleep, '1000']\n"
 
-/* Nodes that do nothing: what their clients say is in files beside their folders. */
+/* These nodes are idle. Their clients answer from files beside the node directories. */
 static const char idle[] = "name: clients\n"
                            "duration: 500ms\n"
                            "expect: [availability at least 0%]\n"
@@ -191,9 +191,8 @@ static const char idle[] = "name: clients\n"
                            "  ready: {within: 30s}\n"
                            "  system: client\n";
 
-/* By `read`, where the client has no `final`; and by whoever answers, where nobody says who leads.
- */
-static void a_set_is_read_by_what_there_is(void **state)
+/* Without `final` the client uses `read`, and without a known leader it reads any node. */
+static void the_final_set_read_falls_back_to_read(void **state)
 {
     (void)state;
     static const char *const questions[] = {"read", "final"};
@@ -213,8 +212,8 @@ static void a_set_is_read_by_what_there_is(void **state)
     }
 }
 
-/* To ask takes them longer than what happens last. */
-static void who_leads_in_the_end_is_asked_then(void **state)
+/* The role query takes longer than the last step. */
+static void the_final_leader_is_queried_after_the_last_step(void **state)
 {
     (void)state;
     static const char rest[] =
@@ -232,8 +231,8 @@ static void who_leads_in_the_end_is_asked_then(void **state)
     text_free(&event_log);
 }
 
-/* A Redis counts right; who always answers the same, once there is anything, does not. */
-static void a_counter_adds_up_or_not(void **state)
+/* Redis counts correctly, whereas the second client keeps returning the same value. */
+static void a_correct_counter_passes_and_a_stuck_one_fails(void **state)
 {
     (void)state;
     static const struct {
@@ -271,8 +270,8 @@ static void a_counter_adds_up_or_not(void **state)
     }
 }
 
-/* Each of them has lists of its own. */
-static void transactions_of_clients_that_know_nothing_of_each_other(void **state)
+/* Each client keeps its own lists. */
+static void transactions_on_unshared_state_fail(void **state)
 {
     (void)state;
     static const char program[] =
@@ -304,7 +303,7 @@ static void transactions_of_clients_that_know_nothing_of_each_other(void **state
 }
 
 /* The first command of the line has written, and the second isn't there. */
-static void a_line_that_the_shell_could_not_end_may_have_happened(void **state)
+static void a_partly_executed_shell_command_has_an_unknown_outcome(void **state)
 {
     (void)state;
     static const char rest[] =
@@ -321,8 +320,7 @@ static void a_line_that_the_shell_could_not_end_may_have_happened(void **state)
     text_free(&event_log);
 }
 
-/* What a node has put into the background is there when `once` is over. */
-static void once_leaves_the_node_as_it_was(void **state)
+static void background_processes_survive_the_once_command(void **state)
 {
     static const char rest[] =
         "  network: lab\n"
@@ -340,8 +338,8 @@ static void once_leaves_the_node_as_it_was(void **state)
     text_free(&event_log);
 }
 
-/* As a container does, whose command has only asked for it. */
-static void a_node_that_somebody_else_serves_can_not_be_killed(void **state)
+/* This resembles a container, whose command only asks a daemon to start it. */
+static void a_node_served_by_a_foreign_process_cannot_be_killed(void **state)
 {
     (void)state;
     static const char rest[] = SLEEPS
@@ -362,8 +360,8 @@ static void a_node_that_somebody_else_serves_can_not_be_killed(void **state)
     text_free(&event_log);
 }
 
-/* The first read after the load takes as long as it takes to be told, and fails. */
-static void what_the_last_read_waits_for_is_told(void **state)
+/* The first final read lasts until sever reports the wait, and then fails. */
+static void a_slow_final_read_is_reported(void **state)
 {
     (void)state;
     static const char rest[] =
@@ -398,8 +396,8 @@ static void a_node_that_never_opens_its_ports_is_named(void **state)
     text_free(&event_log);
 }
 
-/* Every other time nobody answers. */
-static void a_role_that_is_not_told_is_no_other(void **state)
+/* Every second role query gets no response. */
+static void a_failed_role_query_is_not_a_role_change(void **state)
 {
     (void)state;
     static const char rest[] =
@@ -414,7 +412,7 @@ static void a_role_that_is_not_told_is_no_other(void **state)
     text_free(&event_log);
 }
 
-static void what_runs_once_does_not_wait_for_a_node_that_is_gone(void **state)
+static void the_once_command_does_not_wait_for_an_exited_node(void **state)
 {
     (void)state;
     static const char rest[] = "  command: [sh, -c, 'sleep 0.3; echo no licence; exit 4']\n"
@@ -433,21 +431,21 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_program_in_any_language_gives_a_verdict),
         AS_BOTH(commands_give_a_verdict),
-        cmocka_unit_test(a_client_that_remembers_reads_what_is_old),
-        cmocka_unit_test(a_client_that_never_begins_is_named_with_its_last_words),
-        cmocka_unit_test(who_is_ready_only_after_setup_is_told_the_order),
-        cmocka_unit_test(nodes_start_one_by_one_and_then_something_happens_once),
-        cmocka_unit_test(a_set_is_read_by_what_there_is),
-        cmocka_unit_test(who_leads_in_the_end_is_asked_then),
-        cmocka_unit_test(a_counter_adds_up_or_not),
-        cmocka_unit_test(transactions_of_clients_that_know_nothing_of_each_other),
-        cmocka_unit_test(a_line_that_the_shell_could_not_end_may_have_happened),
-        AS_BOTH(once_leaves_the_node_as_it_was),
-        cmocka_unit_test(a_node_that_somebody_else_serves_can_not_be_killed),
-        cmocka_unit_test(what_the_last_read_waits_for_is_told),
+        cmocka_unit_test(a_caching_client_causes_stale_reads),
+        cmocka_unit_test(a_client_that_fails_to_start_is_reported_with_its_log),
+        cmocka_unit_test(a_ready_check_that_depends_on_setup_gets_advice),
+        cmocka_unit_test(nodes_start_in_order_before_the_once_command),
+        cmocka_unit_test(the_final_set_read_falls_back_to_read),
+        cmocka_unit_test(the_final_leader_is_queried_after_the_last_step),
+        cmocka_unit_test(a_correct_counter_passes_and_a_stuck_one_fails),
+        cmocka_unit_test(transactions_on_unshared_state_fail),
+        cmocka_unit_test(a_partly_executed_shell_command_has_an_unknown_outcome),
+        AS_BOTH(background_processes_survive_the_once_command),
+        cmocka_unit_test(a_node_served_by_a_foreign_process_cannot_be_killed),
+        cmocka_unit_test(a_slow_final_read_is_reported),
         cmocka_unit_test(a_node_that_never_opens_its_ports_is_named),
-        cmocka_unit_test(a_role_that_is_not_told_is_no_other),
-        cmocka_unit_test(what_runs_once_does_not_wait_for_a_node_that_is_gone),
+        cmocka_unit_test(a_failed_role_query_is_not_a_role_change),
+        cmocka_unit_test(the_once_command_does_not_wait_for_an_exited_node),
     };
     return cmocka_run_group_tests_name("clients", tests, sever_set_up_in_memory, sever_tear_down);
 }

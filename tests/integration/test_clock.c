@@ -11,8 +11,8 @@
 #include "proxy/base/address.h"
 #include "proxy/base/monotonic.h"
 
-/* The real clocks at one moment, and the shifted one as clock_page.h defines it, written a second
- * time here on purpose. */
+/* Holds the real clocks at one moment. The formula of clock_page.h is deliberately implemented
+ * again below. */
 struct moment {
     int64_t wall_ns, mono_ns;
 };
@@ -24,7 +24,7 @@ static struct moment moment_now(void)
 
 struct expected {
     int64_t offset_ns;
-    double rate; /* 0.1: gains 10 % */
+    double rate; /* A rate of 0.1 gains 10 %. */
     int64_t since_ns;
 };
 
@@ -34,7 +34,7 @@ static int64_t expected_at(const struct expected *expected, struct moment moment
     return moment.wall_ns + expected->offset_ns + (int64_t)gained;
 }
 
-/* slack: for how coarsely the program tells the time. */
+/* The slack allows for the resolution of the program's output. */
 static void assert_between(int64_t seen_ns, const struct expected *expected, struct moment before,
                            struct moment after, int64_t slack_ns)
 {
@@ -55,7 +55,7 @@ static int64_t run_date(const char *const environment[])
     return seen;
 }
 
-static void test_date(void **state)
+static void test_date_prints_the_shifted_time(void **state)
 {
     struct fixture *fixture = *state;
     const int64_t offsets[] = {0, 2000000, HOUR, -SECOND, -86400 * SECOND};
@@ -84,7 +84,8 @@ static void test_without_a_usable_page_time_is_true(void **state)
         const char *environment[] = {fixture->preload, pages[i], CLOCK_DEBUG_ENVIRONMENT, NULL};
         struct expected real = {0};
         struct moment before = moment_now();
-        int64_t seen = run_date(environment); /* a number: so not one line on standard error */
+        /* The output parses as a number, so there was no warning. */
+        int64_t seen = run_date(environment);
         assert_between(seen, &real, before, moment_now(), 0);
 
         environment[2] = CLOCK_DEBUG_ENVIRONMENT "=1";
@@ -210,7 +211,7 @@ static void test_python_follows_live_changes(void **state)
     assert_int_equal(child_finish(&bystander, NULL), 0);
 }
 
-/* Checks the interpreter's clock for interval_ns on end, each reading against the law. */
+/* Compares the interpreter's clock with the formula continuously for interval_ns. */
 static void python_watch(struct child *python, const struct expected *expected, int64_t interval_ns)
 {
     int64_t end_ns = (int64_t)monotonic_now_ns() + interval_ns;
@@ -227,7 +228,7 @@ static void test_python_drifts(void **state)
     set_clock(fixture->page, 0, 100000000, expected.since_ns);
     python_watch(&python, &expected, 3 * SECOND / 10);
 
-    /* Back to no drift: what was gained stays, and not a step. */
+    /* Ending the drift keeps the accumulated offset, without a jump. */
     int64_t changed_ns = wall_now_ns();
     set_clock(fixture->page, HOUR, 0, changed_ns);
     struct expected kept = {.offset_ns = HOUR + (changed_ns - expected.since_ns) / 10};
@@ -239,12 +240,12 @@ static void test_python_drifts(void **state)
         struct expected slow = {.rate = sign * 1e-4, .since_ns = wall_now_ns()};
         set_clock(fixture->page, 0, sign * 100000, slow.since_ns);
         python_watch(&python, &slow, 3 * SECOND / 10);
-        /* 30 us by now, and the exchange takes less: the true clock would have been seen. */
+        /* The offset is now 30 us, which exceeds a round trip, so an unshifted clock would fail. */
     }
     assert_int_equal(child_finish(&python, NULL), 0);
 }
 
-/* One connection to redis, kept: the answer comes from a process that runs all along. */
+/* The test keeps one connection, which proves that Redis has not restarted. */
 static int redis_connect(const char *path)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -290,7 +291,7 @@ static int redis_start(struct child *redis, struct fixture *fixture, const char 
     return -1;
 }
 
-/* A server that has been running all along answers TIME by each clock it is given. */
+/* Checks that the TIME of a running server follows each clock change. */
 static void check_live_changes(struct fixture *fixture, int fd)
 {
     const int64_t offsets[] = {7 * HOUR, 2000000, HOUR, -SECOND, 0};
@@ -363,7 +364,7 @@ static void test_raftkv_follows_live_changes(void **state)
 
 /* ---- Probes: this program again, under the library ---- */
 
-/* Each clock function once, as offsets from the monotonic clock: "name value" lines. */
+/* Prints a "name value" line for each clock function, as an offset from the monotonic clock. */
 static int probe_functions(void)
 {
     struct timeval micro;
@@ -406,7 +407,7 @@ static void test_every_function_is_shifted(void **state)
         int64_t seen = to_number(line + strlen(name));
         int64_t slack = 1000;
         if (strcmp(name, "CLOCK_REALTIME_COARSE") == 0)
-            slack = 20000000; /* a tick of the slowest kernel, and some */
+            slack = 20000000; /* This exceeds the longest kernel tick. */
         if (strcmp(name, "time") == 0)
             slack = SECOND + 20000000;
         if (strcmp(name, "CLOCK_TAI") == 0)
@@ -448,7 +449,7 @@ static double measure_cost(const char *const environment[])
 }
 
 /* The bound catches a system call in the path (well above 100 ns more), not a slow machine. */
-static void test_cost_of_a_clock_read(void **state)
+static void test_a_clock_read_needs_no_system_call(void **state)
 {
     struct fixture *fixture = *state;
     double native = measure_cost(NULL);
@@ -473,7 +474,7 @@ int main(int argc, char **argv)
     if (!find_self())
         return 1;
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_date, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_date_prints_the_shifted_time, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_without_a_usable_page_time_is_true, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_the_library_fits_an_old_c_library, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_other_time_bases_go_to_the_c_library, set_up,
@@ -485,7 +486,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(test_redis_follows_live_changes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_raftkv_follows_live_changes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_every_function_is_shifted, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_cost_of_a_clock_read, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_a_clock_read_needs_no_system_call, set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

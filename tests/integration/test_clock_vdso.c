@@ -1,12 +1,12 @@
-/* The replaced vDSO, as root and as an ordinary user: whom it reaches, and that all else stays as
- * it is without it. Each test is what a user would type; clock/probe.c says how many ms it is
- * ahead. */
+/* Tests which programs the replaced vDSO reaches, and that it has no side effects. Each test is a
+ * shell script, run as root and as an ordinary user. clock/probe.c prints its clock offset in
+ * milliseconds. */
 #include "tests/integration/lab_fixture.h"
 
 #include "proxy/clock/clock_filter.h"
 #include "proxy/clock/clock_machine.h"
 
-/* For scripts. A tracer is found by MARK in the environment, which it shares with nobody else's. */
+/* The scripts use these functions. A unique MARK in the environment identifies their tracer. */
 static const char functions[] =
     "n1() { severctl lab exec n1 -- \"$@\"; }; quietly() { severctl \"$@\" >/dev/null; }\n"
     "tracers() { for tracer in $(pgrep -x sever-clock); do\n"
@@ -15,7 +15,7 @@ static const char functions[] =
     "await() { while ((SECONDS < 600)) && now=$(cat /proc/$1/status) && ! [[ $now =~ $2 ]]\n"
     "  do sleep 0.001; done; }\n";
 
-/* In a lab whose n1 is an hour ahead, as the fixture's user. `n1 COMMAND` runs one there. */
+/* Runs a script as the fixture's user. `n1 COMMAND` runs in a node that is an hour ahead. */
 static void expect_output(struct fixture *fixture, const char *script, const char *wanted)
 {
     struct text whole = {0}, output = {0};
@@ -52,7 +52,7 @@ static void any_program_is_shifted_once(void **state)
                   "      9 3600000\n3600000\n0\n0\n");
 }
 
-static void a_change_is_there_at_the_next_reading(void **state)
+static void a_clock_change_affects_the_next_reading(void **state)
 {
     expect_output(
         *state,
@@ -101,7 +101,7 @@ static void a_signal_fails_no_call_that_waits_for_the_tracer(void **state)
                   "      3 a b\n");
 }
 
-static void signals_do_to_a_traced_program_what_they_did(void **state)
+static void tracing_does_not_change_the_effect_of_signals(void **state)
 {
     expect_output(
         *state,
@@ -140,7 +140,7 @@ static void a_traced_node_can_be_paused(void **state)
         "waits by library\nwaits by tracer\n");
 }
 
-/* The node says what it has and ends, and so does the run. */
+/* The node prints its state and exits, which ends the run. */
 static void a_dynamic_command_is_spared(void **state)
 {
     expect_output(
@@ -188,7 +188,7 @@ static void process_1_has_no_child_to_wait_for(void **state)
                   "-1 3600000\n");
 }
 
-static void a_cleared_environment_is_lent_the_library(void **state)
+static void a_cleared_environment_still_gets_the_library(void **state)
 {
     expect_output(
         *state,
@@ -201,7 +201,7 @@ static void a_cleared_environment_is_lent_the_library(void **state)
         "3600000\nlibm.so\nlibsever\n");
 }
 
-static void who_cannot_have_the_library_keeps_true_time(void **state)
+static void a_program_that_cannot_load_the_library_keeps_true_time(void **state)
 {
     expect_output(*state,
                   "long=LD_PRELOAD=$(printf %4096s); n1 env \"$long\" dynamic\n"
@@ -307,7 +307,7 @@ static void either_half_of_the_tracer_may_be_killed(void **state)
                   "3600000\n3600000\n3600000\n");
 }
 
-static void without_ptrace_the_library_does_it(void **state)
+static void without_ptrace_the_library_shifts_the_clock(void **state)
 {
     expect_output(*state,
                   "export ASAN_OPTIONS=detect_leaks=0\n"
@@ -316,7 +316,7 @@ static void without_ptrace_the_library_does_it(void **state)
                   "3600000\n0\nseverctl: the vDSO can't be replaced (ptrace is not allowed)\n");
 }
 
-static void each_process_is_told_with_its_means(void **state)
+static void each_process_is_listed_with_its_clock_mechanism(void **state)
 {
     expect_output(
         *state,
@@ -351,7 +351,7 @@ static void etcd_has_the_clock_of_its_node(void **state)
         "60\n180\n1\n");
 }
 
-static void a_time_server_lies_in_a_lab_and_on_a_route(void **state)
+static void ntp_replies_are_shifted_in_a_lab_and_on_a_route(void **state)
 {
     expect_output(
         *state,
@@ -368,11 +368,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         LAB_TEST(any_program_is_shifted_once),
-        LAB_TEST(a_change_is_there_at_the_next_reading),
+        LAB_TEST(a_clock_change_affects_the_next_reading),
         LAB_TEST(waits_last_as_long_as_asked),
         LAB_TEST(no_dynamic_program_stays_traced),
         LAB_TEST(a_signal_fails_no_call_that_waits_for_the_tracer),
-        LAB_TEST(signals_do_to_a_traced_program_what_they_did),
+        LAB_TEST(tracing_does_not_change_the_effect_of_signals),
         LAB_TEST(threads_may_exec_at_once),
         cmocka_unit_test_setup_teardown(a_traced_node_can_be_paused, set_up, tear_down),
         LAB_TEST(a_dynamic_command_is_spared),
@@ -380,8 +380,8 @@ int main(void)
                                         tear_down),
         LAB_TEST(a_failed_exec_interrupts_nothing),
         LAB_TEST(process_1_has_no_child_to_wait_for),
-        LAB_TEST(a_cleared_environment_is_lent_the_library),
-        LAB_TEST(who_cannot_have_the_library_keeps_true_time),
+        LAB_TEST(a_cleared_environment_still_gets_the_library),
+        LAB_TEST(a_program_that_cannot_load_the_library_keeps_true_time),
         cmocka_unit_test_setup_teardown(the_dynamic_linker_is_no_static_program, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_wait_under_the_thread_sanitizer_is_converted, set_up,
                                         tear_down),
@@ -394,10 +394,10 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_user_who_cannot_read_the_library_keeps_true_time, set_up,
                                         tear_down),
         LAB_TEST(either_half_of_the_tracer_may_be_killed),
-        LAB_TEST(without_ptrace_the_library_does_it),
-        LAB_TEST(each_process_is_told_with_its_means),
+        LAB_TEST(without_ptrace_the_library_shifts_the_clock),
+        LAB_TEST(each_process_is_listed_with_its_clock_mechanism),
         LAB_TEST(etcd_has_the_clock_of_its_node),
-        LAB_TEST(a_time_server_lies_in_a_lab_and_on_a_route),
+        LAB_TEST(ntp_replies_are_shifted_in_a_lab_and_on_a_route),
     };
     return cmocka_run_group_tests_name("integration/clock_vdso", tests, NULL, NULL);
 }

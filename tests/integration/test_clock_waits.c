@@ -1,6 +1,6 @@
-/* Waits until a moment of the wall clock, in programs under the preload library: each ends when the
- * time that it was asked for has passed, however far the clock is off. The probe is this test again
- * (--probe-waits), and beside it two programs that wait by system calls of their own. */
+/* Tests waits with wall-clock deadlines under the preload library. Each must last as long as
+ * requested, whatever the offset. The probes are this program (--probe-waits) and programs that
+ * make their own system calls. */
 #include "tests/integration/clock_fixture.h"
 
 #include <fcntl.h>
@@ -23,11 +23,11 @@
 
 enum { WAIT_MS = 100, CALL_FUTEX_WAITV = 449, CALL_FUTEX_WAIT = 455 };
 
-/* The main thread holds them. */
+/* The main thread holds these locks. */
 static pthread_mutex_t held_mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_rwlock_t held_lock = PTHREAD_RWLOCK_INITIALIZER;
 static mtx_t held_plain;
-static uint32_t held_futex; /* the number of its owner */
+static uint32_t held_futex; /* the owner's thread ID */
 
 static bool expired(long code)
 {
@@ -70,7 +70,7 @@ static bool wait_plain_condition(const struct timespec *until)
 
 static sem_t *empty_semaphore(void)
 {
-    static sem_t semaphore; /* zero is what sem_init makes of it */
+    static sem_t semaphore; /* sem_init would also set it to zero. */
     return &semaphore;
 }
 
@@ -135,8 +135,8 @@ static void post(union sigval value)
     sem_post(value.sival_ptr);
 }
 
-/* libc's number of such a timer is not the kernel's. The thread that libc starts for it is one that
- * the thread sanitizer doesn't bear. */
+/* libc and the kernel use different IDs for such a timer. The thread sanitizer cannot handle the
+ * thread that libc starts for it. */
 static bool wait_notification(clockid_t clock, const struct timespec *until)
 {
 #ifdef __SANITIZE_THREAD__
@@ -171,7 +171,7 @@ static bool wait_futex(const struct timespec *until, int operation)
         syscall(SYS_futex, word, operation, 0, until, words + 1, FUTEX_BITSET_MATCH_ANY));
 }
 
-/* Linux 5.16 and 6.7 have them; where there is none the time passes without. */
+/* These calls need Linux 5.16 and 6.7. On older kernels, the probe just lets the time pass. */
 static bool wait_new_futex(clockid_t clock, const struct timespec *until, bool several)
 {
     static uint32_t word;
@@ -186,8 +186,8 @@ static bool wait_new_futex(clockid_t clock, const struct timespec *until, bool s
     return expired(code);
 }
 
-/* number, name (first what the preload library exports), the deadline's clock, the wait: true when
- * the time was up. `clock` and `until` are what each function is called with. */
+/* Each row has a number, a name that begins with the exported symbol, the deadline's clock, and an
+ * expression that is true on timeout. The expression can use `clock` and `until`. */
 /* clang-format off */
 #define WAITS(wait) \
     wait(1, "clock_nanosleep", REALTIME, clock_nanosleep(clock, TIMER_ABSTIME, until, NULL) == 0) \
@@ -293,10 +293,10 @@ static int probe_waits(void)
         printf("%" PRId64 " %d %s\n", outcomes[i].took_ns, outcomes[i].right, waits[i].name);
     }
     fflush(stdout);
-    _exit(0); /* the threads that are never joined */
+    _exit(0); /* Some threads are never joined. */
 }
 
-/* A wait is never shorter; far above it, the kernel waited for another deadline. */
+/* A wait must never be too short. A much longer one means that the kernel got a wrong deadline. */
 static void check_waits(struct fixture *fixture, int64_t drift_ppb)
 {
     struct text output = {0};
@@ -329,7 +329,7 @@ static void waits_last_as_long_as_asked(void **state)
     check_waits(fixture, -500000000);
 }
 
-/* As after a flat battery: near the monotonic clock, and behind it. */
+/* After a flat battery, the wall clock can be near or behind the monotonic clock. */
 static void waits_are_right_around_1970(void **state)
 {
     struct fixture *fixture = *state;
@@ -342,7 +342,7 @@ static void waits_are_right_around_1970(void **state)
 
 /* ---- Other programs ---- */
 
-/* Runs it with the clock an hour off on either side: it says how many ms it has waited. */
+/* Runs the program an hour ahead and an hour behind. It must print its wait in milliseconds. */
 static void expect_wait(struct fixture *fixture, const char *const argv[], int64_t low_ms)
 {
     for (int sign = -1; sign <= 1; sign++) {
@@ -387,13 +387,13 @@ static void expect_compiled_wait(struct fixture *fixture, const char *compiler, 
     unlink(program);
 }
 
-static void a_future_of_cpp_waits(void **state)
+static void a_cpp_future_waits_for_the_requested_time(void **state)
 {
     expect_compiled_wait(*state, "clang++", "clang", "c++", future_source, 300);
 }
 
-/* On the clocks that a condition variable can have, which the library sees by nothing but the time.
- */
+/* This waits on each clock of a condition variable. The library must infer the clock from the
+ * deadline. */
 static const char conditions_source[] =
     "#include <pthread.h>\n"
     "#include <stdio.h>\n"
@@ -421,7 +421,7 @@ static const char conditions_source[] =
     "    return 0;\n"
     "}\n";
 
-static void a_program_of_another_libc_waits(void **state)
+static void a_musl_program_waits_for_the_requested_time(void **state)
 {
     expect_compiled_wait(*state, "musl-gcc", "musl-tools", "c", conditions_source, 1000);
 }
@@ -470,7 +470,7 @@ static void an_older_glibc_is_asked_for_the_current_functions(void **state)
     expect_compiled_wait(*state, "gcc", "gcc", "c", oldest_source, 10);
 }
 
-/* A handler of 200 ms, and a deadline of 30 s that is not waited for. */
+/* The handler takes 200 ms, so the deadline of 30 s must not expire. */
 static const char grpc_program[] =
     "import os, sys, time\n"
     "from concurrent import futures\n"
@@ -492,14 +492,14 @@ static const char grpc_program[] =
     "print(int((time.monotonic() - begin) * 1000), flush=True)\n"
     "os._exit(0)\n";
 
-static void a_call_of_grpc_waits(void **state)
+static void a_grpc_deadline_does_not_expire_early(void **state)
 {
     expect_wait(*state, (const char *const[]){"/usr/bin/python3", "-c", grpc_program, NULL}, 200);
 }
 
 /* ---- The table against libc ---- */
 
-/* What libc has that may wait, and need not be converted. Each name between blanks. */
+/* These libc functions may wait but need no conversion. Spaces surround each name. */
 static const struct {
     const char *reason, *names;
 } left_alone[] = {
@@ -534,8 +534,8 @@ static bool is_left_alone(const char *name)
     return false;
 }
 
-/* By what such functions have been called so far. With 32 bits those of the longer time_t begin
- * with two underscores; others that do are libc's own. */
+/* Guesses from the name. Two leading underscores mark internal functions, except for the 64-bit
+ * time variants on 32-bit systems. */
 static bool may_wait(const char *name)
 {
     static const char *const parts[] = {"timed",   "clock",  "settime", "wait",   "sleep",
@@ -549,7 +549,7 @@ static bool may_wait(const char *name)
     return false;
 }
 
-/* This program's libc. The other one is where musl-tools put it. */
+/* Finds this program's libc. The path of musl is fixed. */
 static int find_libc(struct dl_phdr_info *info, size_t size, void *context)
 {
     (void)size;
@@ -621,9 +621,11 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(waits_last_as_long_as_asked, set_up, tear_down),
         cmocka_unit_test_setup_teardown(waits_are_right_around_1970, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_future_of_cpp_waits, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_call_of_grpc_waits, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_program_of_another_libc_waits, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_cpp_future_waits_for_the_requested_time, set_up,
+                                        tear_down),
+        cmocka_unit_test_setup_teardown(a_grpc_deadline_does_not_expire_early, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_musl_program_waits_for_the_requested_time, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(an_older_glibc_is_asked_for_the_current_functions, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(every_wait_of_libc_is_converted_or_named, set_up,

@@ -1,12 +1,6 @@
-/* Real clusters, by the experiments of examples/ as they are: Debian's etcd (and Redis and
- * PostgreSQL: test_clusters_redis.c, test_clusters_postgres.c), in a lab of which they know
- * nothing.
- *
- *     test -> sever -> severd: a lab, all packets through it
- *                  `-> n1 n2 n3, and clients, each in namespaces of its own
- *
- * Each verdict is also turned over: without what keeps the cluster from harm, the same experiment
- * must fail. As an ordinary user where this test is root. */
+/* Runs the unmodified etcd experiments of examples/ in a lab, as an ordinary user. Redis and
+ * PostgreSQL have their own test files. The tests also check that an experiment does not pass
+ * without the cluster's safeguard. */
 #include "tests/integration/examples.h"
 
 static void a_leader_of_etcd_is_isolated(void **state)
@@ -18,7 +12,7 @@ static void a_leader_of_etcd_is_isolated(void **state)
     run_example("etcd/leader-isolated.yaml", "isolated", NULL, PASS);
 }
 
-static void a_way_to_a_follower_of_etcd_is_cut(void **state)
+static void a_link_to_an_etcd_follower_is_cut(void **state)
 {
     (void)state;
     static const char *const without[] = {"--", "--pre-vote=false", NULL};
@@ -31,7 +25,7 @@ static void a_way_to_a_follower_of_etcd_is_cut(void **state)
     expect_verdict("storm", "terms rise by at most 1 after faults", "fail");
 }
 
-static void transactions_on_etcd_fit_one_order(void **state)
+static void etcd_transactions_are_serializable(void **state)
 {
     (void)state;
     if (SHORT)
@@ -40,7 +34,7 @@ static void transactions_on_etcd_fit_one_order(void **state)
     run_example("etcd/transactions.yaml", "transactions", NULL, PASS);
 }
 
-static void etcd_is_asked_by_requests(void **state)
+static void the_http_client_works_with_etcd(void **state)
 {
     (void)state;
     if (SHORT)
@@ -50,8 +44,7 @@ static void etcd_is_asked_by_requests(void **state)
     run_example("clients/requests.yaml", "requests", NULL, PASS);
 }
 
-/* The worst result would be a pass. */
-static void without_faults_nothing_is_shown(void **state)
+static void a_run_without_faults_does_not_pass(void **state)
 {
     (void)state;
     static const char calm[] =
@@ -75,11 +68,11 @@ static void without_faults_nothing_is_shown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_faults_nothing_is_shown),
+        cmocka_unit_test(a_run_without_faults_does_not_pass),
         cmocka_unit_test(a_leader_of_etcd_is_isolated),
-        cmocka_unit_test(a_way_to_a_follower_of_etcd_is_cut),
-        cmocka_unit_test(transactions_on_etcd_fit_one_order),
-        cmocka_unit_test(etcd_is_asked_by_requests),
+        cmocka_unit_test(a_link_to_an_etcd_follower_is_cut),
+        cmocka_unit_test(etcd_transactions_are_serializable),
+        cmocka_unit_test(the_http_client_works_with_etcd),
     };
     return cmocka_run_group_tests_name("clusters", tests, sever_set_up, sever_tear_down);
 }

@@ -1,10 +1,10 @@
-/* Debian's PostgreSQL in a lab, as test_clusters.c has etcd. Not with a sanitizer, but when it is
- * asked for: this is the database's time. */
+/* Runs Debian's PostgreSQL in a lab. Sanitizer builds run this only on request, because the
+ * database takes most of the time. */
 #include <glob.h>
 
 #include "tests/integration/examples.h"
 
-/* What a server that was killed would leave on this host, of whichever user. */
+/* Counts the shared memory of all users, which a killed server would leak. */
 static size_t count_shared_memory(void)
 {
     glob_t found;

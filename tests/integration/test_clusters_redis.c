@@ -1,4 +1,4 @@
-/* Real clusters of Redis, as test_clusters.c has others. */
+/* Runs the Redis experiments of examples/ on real clusters. */
 #include "tests/integration/examples.h"
 
 static void redis_loses_writes_and_min_replicas_limits_the_loss(void **state)
@@ -14,8 +14,8 @@ static void redis_loses_writes_and_min_replicas_limits_the_loss(void **state)
     finish_example(&limited, "min-replicas", PASS);
 }
 
-/* Short enough for sanitizers. The dead node's sentinel names nobody, the others name n2 or n3 as
- * they are called. */
+/* This is short enough for sanitizers. The dead node's sentinel reports no master, and the others
+ * report n2 or n3 by name. */
 static void redis_is_read_though_its_master_stays_dead(void **state)
 {
     (void)state;
@@ -48,8 +48,8 @@ static void redis_is_read_though_its_master_stays_dead(void **state)
     text_free(&event_log);
 }
 
-/* Its third of the keys is served by the replica, once the master has stopped by itself. */
-static void a_cluster_of_redis_loses_what_its_master_took_alone(void **state)
+/* The replica serves the master's third of the keys once the master has stopped serving. */
+static void redis_cluster_loses_the_writes_of_an_isolated_master(void **state)
 {
     (void)state;
     if (SHORT)
@@ -94,7 +94,7 @@ int main(void)
         cmocka_unit_test(a_power_loss_loses_writes_unless_redis_syncs_each_one),
         cmocka_unit_test(redis_loses_writes_and_min_replicas_limits_the_loss),
         cmocka_unit_test(redis_is_read_though_its_master_stays_dead),
-        cmocka_unit_test(a_cluster_of_redis_loses_what_its_master_took_alone),
+        cmocka_unit_test(redis_cluster_loses_the_writes_of_an_isolated_master),
     };
     return cmocka_run_group_tests_name("clusters of redis", tests, sever_set_up_in_memory,
                                        sever_tear_down);

@@ -1,12 +1,10 @@
-/* Thousands of connections that are opened, half-closed, reset and left at random, through a severd
- * whose rules change all the time. Whatever happens: what a peer reads is what the other one wrote,
- * as far as it goes, and all of it where nothing ends connections; each byte that severd has
- * received it has sent or dropped; in the end it holds no connection, no buffer and no descriptor.
+/* Opens, half-closes, resets and abandons thousands of connections at random while severd's rules
+ * change. A peer must read a prefix of what the other wrote, and all of it unless the connection
+ * was broken. severd must send or drop every byte, and leak no connection, buffer or descriptor.
  *
- * Three routes, for three kinds of faults: "steady" (they only delay, a cut included), "cutting"
- * (they end connections), "corrupting". `make soak-connections` has 10,000 connections, 4,000 at
- * once; by itself the test has fewer. `test_connections SEED [TOTAL AT_ONCE]` repeats a run; but
- * what the kernel does in between is not repeated. */
+ * The route "steady" has delays and cuts, "cutting" has faults that end connections, and
+ * "corrupting" changes bytes. `make soak-connections` runs 10,000 connections, 4,000 at a time.
+ * `test_connections SEED [TOTAL AT_ONCE]` repeats a run, except for the kernel's timing. */
 #include "tests/integration/net.h"
 #include "tests/integration/severd.h"
 
@@ -23,16 +21,16 @@ enum {
     PAIRS_MAX = 4096,
     EVENTS = 256,
     ACTIONS_PER_TURN = 32,
-    HEADER = 4, /* the number of the connection, before all else from the client */
+    HEADER = 4, /* The client first sends the connection's number. */
     PIECE = 16384
 };
-#define END_NS (60 * NS_PER_S) /* all is healed */
+#define END_NS (60 * NS_PER_S) /* the time limit after the final heal */
 
 enum kind { STEADY, CUTTING, CORRUPTING, KINDS };
 static const char *const kind_names[KINDS] = {"steady", "cutting", "corrupting"};
 
 struct end {
-    int fd; /* -1: closed, or not there yet */
+    int fd; /* This is -1 unless the socket is open. */
     uint64_t written, read;
     bool shut, ended; /* FIN sent; FIN seen */
     uint8_t header[HEADER];
@@ -42,7 +40,7 @@ struct pair {
     struct end near, far;
     enum kind kind;
     uint32_t number;
-    bool used, broken; /* broken: by a peer of the test's own, or a fault: not all may arrive */
+    bool used, broken; /* A pair that a peer or a fault has broken may lose data. */
 };
 
 /* What an epoll event is about. */
@@ -55,7 +53,7 @@ static struct soak {
     int listeners[KINDS], ports[KINDS];
     struct pair pairs[PAIRS_MAX];
     struct pair strangers[PAIRS_MAX]; /* far ends whose near end is not known yet */
-    uint32_t slots[1 << 16];          /* of a connection's number, plus one */
+    uint32_t slots[1 << 16];          /* the slot plus one, indexed by connection number */
     unsigned begun, alive, whole, total, at_once;
     bool ending;
 } soak;
@@ -107,7 +105,7 @@ static void pair_free(struct pair *pair)
     soak.alive--;
 }
 
-/* Of a pair whose ends are both done. */
+/* Finishes a pair if both ends are done. */
 static void pair_settle(struct pair *pair)
 {
     bool near_done = pair->near.fd < 0 || (pair->near.ended && pair->near.shut);
@@ -126,7 +124,7 @@ static void pair_settle(struct pair *pair)
     pair_free(pair);
 }
 
-/* An end that is gone: nothing is expected of the pair any more. */
+/* Closes one end, after which the pair may lose data. */
 static void pair_break(struct pair *pair, struct end *end, bool reset)
 {
     end_close(end, reset);
@@ -161,8 +159,8 @@ static void accept_strangers(enum kind kind)
     }
 }
 
-/* The rest of the header, when it has come: which connection it is. A corrupted number may be
- * anybody's; such an end is read and answered, but its bytes are not looked at. */
+/* Reads the header to identify the connection. A corrupted number is unreliable, so such a
+ * connection is served without checking its bytes. */
 static void meet_stranger(struct pair *stranger)
 {
     struct end *far = &stranger->far;
@@ -251,7 +249,7 @@ static void end_shut(struct pair *pair, struct end *end)
     pair_settle(pair);
 }
 
-/* What a peer does of its own accord. */
+/* Performs a random action of a peer. */
 static void act(struct pair *pair)
 {
     bool near = chance(2);
@@ -266,7 +264,7 @@ static void act(struct pair *pair)
     else if (what < 95)
         pair_break(pair, end, true);
     else if (what < 97)
-        pair_break(pair, end, false); /* with what it has not read: that is a reset, too */
+        pair_break(pair, end, false); /* Closing with unread data also sends a reset. */
 }
 
 static void take_event(const struct epoll_event *event)
@@ -383,7 +381,7 @@ static void remove_rules(void)
     }
 }
 
-/* --- accounts --- */
+/* --- counters --- */
 
 /* GET /metrics, which is no JSON. */
 static void get_metrics(struct text *page)
@@ -438,7 +436,7 @@ static void check_accounts(void)
     text_free(&page);
 }
 
-/* But for the socket filters and pipes that are kept for the next one. */
+/* The count excludes the socket filters and pipes that severd caches. */
 static size_t count_descriptors(void)
 {
     char path[64], link[96], target[64];
@@ -506,7 +504,7 @@ static void say_alive(void)
     }
 }
 
-/* All is healed: both peers of each connection finish, and read what there is. */
+/* After the final heal, both peers of each connection finish and read the remaining data. */
 static void end_all(void)
 {
     uint64_t deadline_ns = monotonic_now_ns() + END_NS;

@@ -12,9 +12,8 @@
 
 #include "proxy/io/filter.h"
 
-/* A small send buffer, so that stamps stay fresh. The receive buffer is left alone: one that is
- * small next to loopback's 64 KiB segments makes the kernel drop them, and then back off for
- * seconds. */
+/* A small send buffer keeps the epochs in the records recent. The receive buffer keeps its size,
+ * because a small one makes the kernel drop 64 KiB loopback segments and back off for seconds. */
 static int open_socket(int type)
 {
     int small = 16384, on = 1;
@@ -29,7 +28,7 @@ static int open_socket(int type)
     return fd;
 }
 
-/* Bound to a free port; stream sockets listen. */
+/* Binds to a free port, and listens if the socket is a stream. */
 static int open_server(int type, int *port)
 {
     struct sockaddr_in address = net_address(0);
@@ -47,7 +46,8 @@ static int connect_to(int port)
 {
     struct sockaddr_in address = net_address(port);
     int fd = open_socket(SOCK_STREAM);
-    net_await(connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0); /* it waits 50 ms */
+    /* Each attempt times out after 50 ms. */
+    net_await(connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0);
     return fd;
 }
 
@@ -99,8 +99,7 @@ static void *hammer_send(void *context)
                 records[i] = (struct record){.sequence = sequence++, .epoch = now};
             pending = sizeof(records);
         }
-        /* the rest of a block that was begun before the cut has its old epoch: never a false alarm
-         */
+        /* A block that began before the cut keeps its old epoch, so it causes no false alarm. */
         ssize_t done =
             send(hammer->from, (char *)records + sizeof(records) - pending, pending, MSG_NOSIGNAL);
         if (done <= 0)
@@ -156,7 +155,7 @@ static void stop_hammers(struct hammer *hammers)
     }
 }
 
-/* Both directions of one connection through each route, n1 to the others. */
+/* Opens a connection from n1 through each route, with traffic in both directions. */
 static void open_hammers(struct severd *severd, struct hammer *hammers, int *listeners)
 {
     severd_add_node(severd, "n1");
@@ -175,7 +174,7 @@ static void open_hammers(struct severd *severd, struct hammer *hammers, int *lis
 
 static const char *const stall_only[] = {"--stall-only", NULL};
 
-/* extra: NULL for cuts by socket filters, where the kernel allows them. */
+/* If `extra` is NULL, cuts use socket filters where the kernel allows them. */
 static void check_that_nothing_crosses_a_cut(const char *const *extra)
 {
     static struct hammer hammers[FLOWS];
@@ -217,24 +216,23 @@ static void check_that_nothing_crosses_a_cut(const char *const *extra)
     severd_stop(&severd);
 }
 
-static void nothing_crosses_a_cut_that_was_answered(void **state)
+static void nothing_crosses_an_acknowledged_cut(void **state)
 {
     (void)state;
     check_that_nothing_crosses_a_cut(NULL);
 }
 
-static void nothing_crosses_a_stall_that_was_answered(void **state)
+static void nothing_crosses_an_acknowledged_stall(void **state)
 {
     (void)state;
     check_that_nothing_crosses_a_cut(stall_only);
 }
 
-/* With a stall a token hops when its link opens; with filters, when TCP sends it again: that both
- * hold the bytes of a whole change at one moment is the same code, and quicker to see here.
+/* Two links are on different workers. Exactly one is cut at any time, and each change swaps them. A
+ * token circulates over both, so each change allows one hop. It would make two if both links were
+ * briefly open.
  *
- * Two links on different workers, of which exactly one is cut at any time; each change swaps them.
- * A token runs in a ring over both, so each change lets it make exactly one hop: were both links
- * open for a moment, it would make two. */
+ * The test uses stalls. Filters share the same code, but would have to wait for retransmissions. */
 struct ring {
     int receive, send;
     atomic_ulong *hops;
@@ -265,7 +263,7 @@ static void put_cut(struct severd *severd, const char *link)
     severd_tell(severd, "PUT", "/v1/ruleset", ruleset);
 }
 
-static void a_change_to_many_links_is_one_step(void **state)
+static void a_change_to_many_links_is_atomic(void **state)
 {
     (void)state;
     struct severd severd;
@@ -401,7 +399,7 @@ static void what_a_cut_drops_or_holds_is_counted(void **state)
     severd_stop(&severd);
 }
 
-/* The kernel drops the segment, and each time that TCP sends it again. */
+/* The kernel drops the segment and each retransmission. */
 static void segments_that_a_cut_drops_are_counted(void **state)
 {
     (void)state;
@@ -450,7 +448,7 @@ static void a_refused_change_changes_nothing(void **state)
     assert_non_null(strstr(error.place, "listen"));
     json_t *after = severd_ask(&severd, "GET", "/v1/ruleset", NULL);
     assert_true(json_equal(before, after));
-    /* the same name goes once the address is free */
+    /* The same name is accepted once the address is free. */
     close(taken);
     severd_tell(&severd, "POST", "/v1/routes", route);
     json_decref(before);
@@ -458,8 +456,8 @@ static void a_refused_change_changes_nothing(void **state)
     severd_stop(&severd);
 }
 
-/* Contract line 6: peers that never read, an upstream that is dead: the others and the API go on.
- */
+/* Contract line 6 says that stuck peers and dead upstreams block neither other peers nor the
+ * API. */
 static void a_stuck_peer_delays_nobody(void **state)
 {
     (void)state;
@@ -479,7 +477,7 @@ static void a_stuck_peer_delays_nobody(void **state)
         clients[i] = connect_to(route);
         servers[i] = accept_from(listener);
         int full = 0;
-        while (full < 2) /* two timeouts: nothing goes any more */
+        while (full < 2) /* Two timeouts mean that the buffers are full. */
             full += send(clients[i], bytes, sizeof(bytes), MSG_NOSIGNAL) <= 0;
     }
     int refused = connect_to(dead);
@@ -506,7 +504,7 @@ static void a_stuck_peer_delays_nobody(void **state)
 }
 
 /* A terminal that closes must not leave clocks shifted, nor end what was started under nohup. */
-static void a_hangup_ends_it_unless_that_is_ignored(void **state)
+static void sighup_stops_severd_unless_it_is_ignored(void **state)
 {
     (void)state;
     struct severd severd;
@@ -517,7 +515,7 @@ static void a_hangup_ends_it_unless_that_is_ignored(void **state)
     severd_start(&severd, "1", NULL);
     sigaction(SIGHUP, &before, NULL);
     assert_int_equal(kill(severd.pid, SIGHUP), 0);
-    for (int i = 0; i < 2; i++) /* a signal is seen at the latest with the first */
+    for (int i = 0; i < 2; i++) /* severd handles the signal no later than the first request. */
         json_decref(severd_ask(&severd, "GET", "/v1/status", NULL));
     severd_stop(&severd);
 }
@@ -525,15 +523,15 @@ static void a_hangup_ends_it_unless_that_is_ignored(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_crosses_a_cut_that_was_answered),
-        cmocka_unit_test(nothing_crosses_a_stall_that_was_answered),
-        cmocka_unit_test(a_change_to_many_links_is_one_step),
+        cmocka_unit_test(nothing_crosses_an_acknowledged_cut),
+        cmocka_unit_test(nothing_crosses_an_acknowledged_stall),
+        cmocka_unit_test(a_change_to_many_links_is_atomic),
         cmocka_unit_test(a_split_of_a_hundred_nodes_is_quick),
         cmocka_unit_test(what_a_cut_drops_or_holds_is_counted),
         cmocka_unit_test(segments_that_a_cut_drops_are_counted),
         cmocka_unit_test(a_refused_change_changes_nothing),
         cmocka_unit_test(a_stuck_peer_delays_nobody),
-        cmocka_unit_test(a_hangup_ends_it_unless_that_is_ignored),
+        cmocka_unit_test(sighup_stops_severd_unless_it_is_ignored),
     };
     return cmocka_run_group_tests_name("contract", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* When something runs out - descriptors, the log, the disk, memory, an upstream that answers - the
- * rest goes on, and the control API above all. Against the real process. */
+/* Checks that severd, and above all its API, keeps working when it runs out of descriptors, disk
+ * space or memory, or when its log or an upstream blocks. */
 #include "tests/integration/net.h"
 #include "tests/integration/severd.h"
 
@@ -18,7 +18,6 @@ static json_int_t open_connections(struct severd *severd)
     return open;
 }
 
-/* The API does all that it has to do. */
 static void check_api(struct severd *severd)
 {
     severd_tell(severd, "POST", "/v1/faults",
@@ -39,7 +38,7 @@ static void allow_few_files(struct severd *severd)
 
 enum { CROWD = 200 };
 
-/* Each client says a byte and leaves when it has come back. Returns how many have left. */
+/* Each client sends a byte and closes after the echo. Returns the number that have closed. */
 static int serve_crowd(int listener, int *clients, int *servers, size_t *server_count)
 {
     char byte;
@@ -65,7 +64,7 @@ static int serve_crowd(int listener, int *clients, int *servers, size_t *server_
     return left;
 }
 
-static void a_crowd_waits_for_descriptors(void **state)
+static void excess_clients_wait_for_descriptors(void **state)
 {
     (void)state;
     static int clients[CROWD], servers[CROWD];
@@ -96,7 +95,7 @@ static void a_crowd_waits_for_descriptors(void **state)
     severd_stop(&severd);
 }
 
-/* Sessions of datagrams are bounded by the same number; what has none is counted. */
+/* UDP sessions have the same limit as connections. */
 static void datagrams_without_a_descriptor_are_counted(void **state)
 {
     (void)state;
@@ -142,8 +141,8 @@ static void datagrams_without_a_descriptor_are_counted(void **state)
     severd_stop(&severd);
 }
 
-/* Silent clients of the API take all that is kept for it: each new one is served all the same. */
-static void silent_clients_of_the_api_make_room(void **state)
+/* Idle clients use all of the API's descriptors, but each new client must still be served. */
+static void idle_api_clients_are_evicted(void **state)
 {
     (void)state;
     static int silent[CROWD];
@@ -247,7 +246,7 @@ static void a_log_that_cannot_be_written_stops_nothing(void **state)
 
 /* --- the disk --- */
 
-/* A file system of its own, in a namespace of its own, over the test's directory. */
+/* Mounts a file system over the test's directory, in a private mount namespace. */
 static void mount_over(struct severd *severd, const char *options, unsigned long flags)
 {
     if (unshare(CLONE_NEWNS) || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) ||
@@ -271,7 +270,7 @@ static void run_on_read_only(struct severd *severd)
     mount_over(severd, "size=16k", MS_RDONLY);
 }
 
-/* Waits for the end of a severd that does not start. Returns its exit code; its log in *said. */
+/* Waits for a severd that fails to start. Returns its exit code, and stores its log. */
 static int await_refusal(struct severd *severd, struct text *said)
 {
     int status;
@@ -303,7 +302,7 @@ static void no_run_directory_is_an_error_at_the_start(void **state)
     text_free(&said);
 }
 
-/* A node has a clock page, for which there is no room; and nothing else is lost by that. */
+/* There is no room for the node's clock page. Everything else must keep working. */
 static void a_full_disk_refuses_nodes(void **state)
 {
     (void)state;
@@ -341,7 +340,7 @@ static size_t resident_bytes(const struct severd *severd)
     return resident * (size_t)sysconf(_SC_PAGESIZE);
 }
 
-/* A sanitizer has its own memory for severd's. */
+/* A sanitizer adds its own memory to severd's. */
 #if defined(__SANITIZE_THREAD__) || defined(__SANITIZE_ADDRESS__)
 enum { SHADOW = 8 };
 #else
@@ -349,7 +348,7 @@ enum { SHADOW = 1 };
 #endif
 enum { MEMORY_MIB = 16, FLOODS = 20 };
 
-/* Sends until nothing goes any more for a while. */
+/* Sends until the sockets stay full. */
 static void flood(int *clients)
 {
     static char bytes[65536];
@@ -364,8 +363,8 @@ static void flood(int *clients)
     }
 }
 
-/* Behind an hour of latency, and behind a peer that does not read. */
-static void who_does_not_read_fills_its_own_share(void **state)
+/* Data queues up behind an hour of latency, and behind a peer that does not read. */
+static void a_blocked_connection_uses_bounded_memory(void **state)
 {
     (void)state;
     static const char *const extra[] = {"--memory", "16MiB", NULL};
@@ -409,8 +408,8 @@ static void who_does_not_read_fills_its_own_share(void **state)
     severd_stop(&severd);
 }
 
-/* An upstream whose backlog is full: SYNs stay unanswered, and so do those who dial it. */
-static void an_upstream_that_never_answers_keeps_nobody_else(void **state)
+/* The upstream's backlog is full, so it ignores SYNs. */
+static void an_unresponsive_upstream_blocks_no_other_route(void **state)
 {
     (void)state;
     static int waiting[CROWD], fillers[8];
@@ -453,14 +452,14 @@ static void an_upstream_that_never_answers_keeps_nobody_else(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crowd_waits_for_descriptors),
+        cmocka_unit_test(excess_clients_wait_for_descriptors),
         cmocka_unit_test(datagrams_without_a_descriptor_are_counted),
-        cmocka_unit_test(silent_clients_of_the_api_make_room),
+        cmocka_unit_test(idle_api_clients_are_evicted),
         cmocka_unit_test(a_log_that_cannot_be_written_stops_nothing),
         cmocka_unit_test(no_run_directory_is_an_error_at_the_start),
         cmocka_unit_test(a_full_disk_refuses_nodes),
-        cmocka_unit_test(who_does_not_read_fills_its_own_share),
-        cmocka_unit_test(an_upstream_that_never_answers_keeps_nobody_else),
+        cmocka_unit_test(a_blocked_connection_uses_bounded_memory),
+        cmocka_unit_test(an_unresponsive_upstream_blocks_no_other_route),
     };
     struct sigaction ignore = {.sa_handler = SIG_IGN};
     sigaction(SIGPIPE, &ignore, NULL);

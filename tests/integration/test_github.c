@@ -1,7 +1,7 @@
 /* These tests run the steps of examples/ci/github.yaml with bash -e, as GitHub's runner does. */
 #include "tests/integration/sever.h"
 
-/* In a folder of that name, after the commands of `before`. The summary goes to a file there. */
+/* Runs `before` and then the step in the directory `name`, which also receives the summary. */
 static int run_step(const char *name, const char *step, const char *before, struct text *told)
 {
     static const char script[] =
@@ -17,7 +17,7 @@ static int run_step(const char *name, const char *step, const char *before, stru
     return child_run(argv, NULL, "", told);
 }
 
-static void what_a_cluster_says_is_no_command(void **state)
+static void cluster_output_cannot_inject_workflow_commands(void **state)
 {
     (void)state;
     struct text told = {0}, expected = {0};
@@ -68,7 +68,7 @@ static void a_private_image_is_pulled_after_a_login(void **state)
     text_free(&told);
 }
 
-static void a_long_story_keeps_its_verdict(void **state)
+static void a_long_summary_keeps_its_verdict(void **state)
 {
     (void)state;
     struct text told = {0};
@@ -78,14 +78,14 @@ static void a_long_story_keeps_its_verdict(void **state)
     assert_string_equal(text_get(&told), "::error::FAIL     a: 5 %250A\n");
     char *summary = read_file("long", "summary");
     assert_compare(strlen(summary), <, 1 << 20);
-    assert_memory_equal(summary, "    ", 4); /* all is a block of code */
+    assert_memory_equal(summary, "    ", 4); /* The whole summary is a code block. */
     assert_int_equal(count_of(summary, "\n"), count_of(summary, "\n    ") + 1);
     assert_non_null(strstr(summary, "\n    FAIL     a: 5 %0A\n"));
     free(summary);
     text_free(&told);
 }
 
-static void nothing_is_added_to_a_pass_or_to_no_run(void **state)
+static void a_passed_or_missing_run_adds_no_summary(void **state)
 {
     (void)state;
     struct text told = {0};
@@ -99,11 +99,11 @@ static void nothing_is_added_to_a_pass_or_to_no_run(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_a_cluster_says_is_no_command),
+        cmocka_unit_test(cluster_output_cannot_inject_workflow_commands),
         cmocka_unit_test(a_push_runs_the_suite_and_the_schedule_searches),
         cmocka_unit_test(a_private_image_is_pulled_after_a_login),
-        cmocka_unit_test(a_long_story_keeps_its_verdict),
-        cmocka_unit_test(nothing_is_added_to_a_pass_or_to_no_run),
+        cmocka_unit_test(a_long_summary_keeps_its_verdict),
+        cmocka_unit_test(a_passed_or_missing_run_adds_no_summary),
     };
     return cmocka_run_group_tests_name("github", tests, sever_set_up, sever_tear_down);
 }

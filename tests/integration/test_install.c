@@ -1,4 +1,4 @@
-/* What `make install` leaves below another root works from there, for an ordinary user. */
+/* Checks that an ordinary user can run Sever after `make install` into another root. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-/* Says nothing: it compiles nothing, though the flags are others than those of the build. */
+/* make must print and compile nothing, although the flags differ from those of the build. */
 static void make(const char *target)
 {
     char built[512], build[600], root[128];
@@ -28,7 +28,7 @@ static void make(const char *target)
     text_free(&output);
 }
 
-/* In a shell that has the installed programs in PATH. */
+/* Runs the command in a shell that has the installed programs in PATH. */
 static void expect_output(const char *command, const char *expected)
 {
     const char *const argv[] = {"sh", "-c", command, NULL};
@@ -40,7 +40,7 @@ static void expect_output(const char *command, const char *expected)
     text_free(&output);
 }
 
-static void every_program_says_what_it_is(void **state)
+static void every_installed_program_identifies_itself(void **state)
 {
     (void)state;
     expect_output("for program in severd severctl sever raftkv apkv; do $program --version; done",
@@ -48,7 +48,7 @@ static void every_program_says_what_it_is(void **state)
                   "\nraftkv " SEVER_VERSION "\napkv " SEVER_VERSION "\n");
 }
 
-static void a_run_finds_its_parts(void **state)
+static void a_run_finds_the_installed_programs(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -110,7 +110,7 @@ static void warnings_stop_only_the_builds_of_developers(void **state)
 }
 
 /* The next release of Debian has neither lld-14 nor postgresql-15. */
-static void the_packages_to_build_it_name_no_version(void **state)
+static void build_dependencies_name_no_version(void **state)
 {
     (void)state;
     expect_output(
@@ -118,7 +118,7 @@ static void the_packages_to_build_it_name_no_version(void **state)
         "");
 }
 
-static void nothing_is_left_of_it(void **state)
+static void uninstall_removes_every_file(void **state)
 {
     (void)state;
     make("uninstall");
@@ -140,14 +140,14 @@ static int set_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_program_says_what_it_is),
-        cmocka_unit_test(a_run_finds_its_parts),
+        cmocka_unit_test(every_installed_program_identifies_itself),
+        cmocka_unit_test(a_run_finds_the_installed_programs),
         cmocka_unit_test(severctl_finds_the_clock_library),
         cmocka_unit_test(no_git_file_or_executable_document_is_installed),
         cmocka_unit_test(the_flags_of_a_packager_are_added_to_ours),
         cmocka_unit_test(warnings_stop_only_the_builds_of_developers),
-        cmocka_unit_test(the_packages_to_build_it_name_no_version),
-        cmocka_unit_test(nothing_is_left_of_it),
+        cmocka_unit_test(build_dependencies_name_no_version),
+        cmocka_unit_test(uninstall_removes_every_file),
     };
     return cmocka_run_group_tests_name("install", tests, set_up, sever_tear_down);
 }

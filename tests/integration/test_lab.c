@@ -1,5 +1,5 @@
-/* Labs as a person has them: severd, severctl, real programs in nodes. What they leave behind:
- * test_lab_ends. */
+/* Tests labs through severd and severctl, with real programs in the nodes. test_lab_cleanup.c tests
+ * their cleanup. */
 #include "tests/lib/test.h"
 
 #include <fcntl.h>
@@ -9,7 +9,7 @@
 #include "tests/integration/lab_fixture.h"
 #include "tests/integration/net.h"
 
-/* A counter of a link, such as "units" or "cut" (of dropped). */
+/* Returns a counter of a link, such as "units", or "cut" from its dropped packets. */
 static int64_t count(struct fixture *fixture, const char *name, const char *counter)
 {
     json_t *answer = severd_ask(&fixture->severd, "GET", "/v1/links", NULL), *link;
@@ -53,7 +53,7 @@ static void tcp_and_icmp_cross_over_both_families(void **state)
     child_kill(&server);
 }
 
-/* What a kernel tells of its groups a second later would pass for traffic that a cut has met. */
+/* Late multicast listener reports would count as traffic that a cut has dropped. */
 static void a_new_node_is_quiet_at_once(void **state)
 {
     must(*state, "lab up 1");
@@ -61,13 +61,14 @@ static void a_new_node_is_quiet_at_once(void **state)
                  "/proc/sys/net/ipv6/conf/eth0/mldv2_unsolicited_report_interval");
 }
 
-static void a_cut_is_silence_and_a_heal_goes_on(void **state)
+static void a_cut_stalls_connections_and_a_heal_resumes_them(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, stubborn, impatient, late;
     must(fixture, "lab up 3");
     start_server(fixture, &server, "n2");
-    start(fixture, &stubborn, "n1", "talk n2 2379 60000"); /* twice the cut, if need be */
+    /* TCP's backoff can double the outage. */
+    start(fixture, &stubborn, "n1", "talk n2 2379 60000");
     start(fixture, &impatient, "n1", "talk 10.77.0.2 2379 20000 800");
     hear(&stubborn, "connected");
     hear(&impatient, "connected");
@@ -88,11 +89,11 @@ static void a_cut_is_silence_and_a_heal_goes_on(void **state)
     child_kill(&server);
 }
 
-static void a_cut_one_way_is_one(void **state)
+static void a_one_way_cut_blocks_only_one_direction(void **state)
 {
     struct fixture *fixture = *state;
     must(fixture, "lab up 2");
-    assert_int_equal(ping(fixture, "n1", "n2"), 5); /* neighbours are known */
+    assert_int_equal(ping(fixture, "n1", "n2"), 5); /* This fills the neighbour caches. */
     must(fixture, "cut n1->n2");
     int64_t there = count(fixture, "n1->n2", "units"), back = count(fixture, "n2->n1", "units");
     assert_int_equal(ping_in_vain(fixture, "n2", "n1"), 0); /* requests arrive, answers do not */
@@ -122,7 +123,7 @@ static void loss_makes_tcp_send_again(void **state)
     child_kill(&server);
 }
 
-/* Once: what is later than that is so only because of the machine, and then not always. */
+/* The delay must apply once. Load makes some round trips longer, but not all. */
 static void latency_is_added_to_each_way(void **state)
 {
     enum { LEAST_US = 80000, MOST_US = 400000, TRIES = 30 };
@@ -144,7 +145,7 @@ static void latency_is_added_to_each_way(void **state)
     child_kill(&server);
 }
 
-static void reject_refuses(void **state)
+static void a_rejecting_link_refuses_connections(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -179,7 +180,7 @@ static void nodes_come_and_go_while_others_talk(void **state)
         hear(&client, "echoed");
     }
     must(fixture, "lab remove n3");
-    child_finish(&gone, &output); /* what ran there has ended, and its severctl with it */
+    child_finish(&gone, &output); /* Removing the node has ended its command and that severctl. */
     assert_int_equal(ctl(fixture, &output, "lab exec n3 -- true"), 1);
     assert_non_null(strstr(text_get(&output), "no node 'n3'"));
     assert_int_equal(ctl(fixture, &output, "nodes remove n2"), 1);
@@ -229,7 +230,8 @@ static void connections_show_which_cut_holds_them(void **state)
     struct fixture *fixture = *state;
     struct child server, free_server, client, free_client, late;
     struct text output = {0};
-    must(fixture, "lab up n0 n3 n1 n2"); /* those that are free would come first */
+    /* Without sorting, the uncut connections would come first. */
+    must(fixture, "lab up n0 n3 n1 n2");
     start_server(fixture, &free_server, "n3");
     start(fixture, &free_client, "n0", "talk n3 2379 60000");
     hear(&free_client, "connected");
@@ -263,7 +265,7 @@ static void connections_show_which_cut_holds_them(void **state)
     text_free(&output);
 }
 
-static void exec_is_as_any_command(void **state)
+static void lab_exec_behaves_like_a_local_command(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -277,7 +279,7 @@ static void exec_is_as_any_command(void **state)
     assert_int_equal(ctl(fixture, &output, "lab exec n1"), 2);
     start(fixture, &child, "n1", "sleep");
     hear(&child, "ready");
-    assert_int_equal(kill(child.pid, SIGTERM), 0); /* handed on */
+    assert_int_equal(kill(child.pid, SIGTERM), 0); /* severctl forwards the signal. */
     assert_int_equal(child_finish(&child, NULL), 128 + SIGTERM);
     text_free(&output);
 }
@@ -296,7 +298,7 @@ static void a_clock_reaches_what_runs_in_a_node(void **state)
     text_free(&output);
 }
 
-static void two_labs_do_not_know_each_other(void **state)
+static void two_labs_are_independent(void **state)
 {
     struct fixture *one = *state, other = {0};
     struct child server;
@@ -304,7 +306,7 @@ static void two_labs_do_not_know_each_other(void **state)
     start_severd(&other);
     must(one, "lab up 2");
     must(&other, "lab up 2");
-    start_server(&other, &server, "n2"); /* in the one nobody listens */
+    start_server(&other, &server, "n2"); /* The first lab has no server. */
     must(one, "cut n1 n2");
     assert_int_equal(ping_in_vain(one, "n1", "n2"), 0);
     assert_int_equal(ping(&other, "n1", "n2"), 5);
@@ -328,7 +330,7 @@ static void a_lab_may_do_without_ipv6(void **state)
     text_free(&output);
 }
 
-/* What would tell of IPv6 is not there. (Each namespace has a /proc/sys/net/ipv6 of its own.) */
+/* Hides the signs of IPv6 support. Each namespace has its own /proc/sys/net/ipv6. */
 static void become_one_without_ipv6(struct severd *severd)
 {
     (void)severd;
@@ -343,7 +345,7 @@ static void become_nobody_without_ipv6(struct severd *severd)
     become_nobody(severd);
 }
 
-/* Where the machine has no IPv6 a lab has none, and says so; one that must have it is refused. */
+/* The lab reports that it has no IPv6, and a lab that requires IPv6 is refused. */
 static void a_machine_without_ipv6_has_labs(void **state)
 {
     struct fixture *fixture = *state;
@@ -360,8 +362,7 @@ static void a_machine_without_ipv6_has_labs(void **state)
     text_free(&output);
 }
 
-/* What the caller has open by accident is not the node's. */
-static void exec_hands_on_no_other_descriptor(void **state)
+static void lab_exec_leaks_no_descriptor_into_the_node(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -369,12 +370,12 @@ static void exec_hands_on_no_other_descriptor(void **state)
     int leaked = fcntl(STDERR_FILENO, F_DUPFD, 77);
     assert_compare(leaked, >=, 77);
     assert_int_equal(ctl(fixture, &output, "lab exec n1 -- ls /proc/self/fd"), 0);
-    assert_string_equal(text_get(&output), "0\n1\n2\n3\n"); /* 3: of ls */
+    assert_string_equal(text_get(&output), "0\n1\n2\n3\n"); /* ls itself opens descriptor 3. */
     close(leaked);
     text_free(&output);
 }
 
-static void what_is_no_node_is_said_to_be_none(void **state)
+static void an_unknown_node_is_reported(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -406,21 +407,21 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         LAB_TEST(tcp_and_icmp_cross_over_both_families),
         LAB_TEST(a_new_node_is_quiet_at_once),
-        LAB_TEST(a_cut_is_silence_and_a_heal_goes_on),
-        LAB_TEST(a_cut_one_way_is_one),
+        LAB_TEST(a_cut_stalls_connections_and_a_heal_resumes_them),
+        LAB_TEST(a_one_way_cut_blocks_only_one_direction),
         LAB_TEST(loss_makes_tcp_send_again),
         LAB_TEST(latency_is_added_to_each_way),
-        LAB_TEST(reject_refuses),
+        LAB_TEST(a_rejecting_link_refuses_connections),
         LAB_TEST(nodes_come_and_go_while_others_talk),
         LAB_TEST(a_port_of_the_host_reaches_a_node),
         LAB_TEST(connections_show_which_cut_holds_them),
-        LAB_TEST(exec_is_as_any_command),
+        LAB_TEST(lab_exec_behaves_like_a_local_command),
         LAB_TEST(a_clock_reaches_what_runs_in_a_node),
-        LAB_TEST(two_labs_do_not_know_each_other),
+        LAB_TEST(two_labs_are_independent),
         LAB_TEST(a_lab_may_do_without_ipv6),
         LAB_TEST(a_machine_without_ipv6_has_labs),
-        LAB_TEST(exec_hands_on_no_other_descriptor),
-        LAB_TEST(what_is_no_node_is_said_to_be_none),
+        LAB_TEST(lab_exec_leaks_no_descriptor_into_the_node),
+        LAB_TEST(an_unknown_node_is_reported),
         LAB_TEST(without_severd_it_says_how_to_start_one),
     };
     return cmocka_run_group_tests_name("integration/lab", tests, NULL, NULL);

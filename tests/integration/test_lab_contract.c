@@ -1,12 +1,9 @@
-/* The first line of the contract, for labs: once the API has answered a cut, nothing that a node
- * sends afterwards arrives, and a change to many links is one step; hundreds of times, under
- * traffic.
+/* Tests the first line of the contract for labs, hundreds of times under traffic. Nothing that is
+ * sent after a cut is acknowledged may arrive, and a change to many links is atomic.
  *
- * Node n1 sends numbered datagrams in turn to n2 and to n3, as fast as it is told to. Sender and
- * receivers write what they do into one file that all of them, and the test, have mapped: when each
- * datagram was begun and done by one clock, and whether it came. So nothing depends on how fast the
- * machine is: a datagram is judged only when all of its sending lies between an answer and the next
- * request. */
+ * n1 sends numbered datagrams to n2 and n3 in turn. A shared mapping records when each send began
+ * and ended, and whether the datagram arrived. A datagram is checked only if its whole send lies
+ * between a response and the next request, so the machine's speed does not matter. */
 #include "tests/lib/test.h"
 
 #include <arpa/inet.h>
@@ -28,7 +25,7 @@ struct datagram {
 
 struct board {
     _Atomic uint32_t sent;      /* datagrams 0 .. sent - 1 are done; number k goes to k % 2 */
-    _Atomic uint32_t overflown; /* what receivers' sockets had no room for */
+    _Atomic uint32_t overflown; /* the number of datagrams lost to full receive buffers */
     atomic_bool stop;
     struct datagram datagrams[DATAGRAMS_MAX];
 };
@@ -99,7 +96,7 @@ static int role_receive(struct board *board)
     }
 }
 
-/* --- the scene --- */
+/* --- setup --- */
 
 struct scene {
     struct severd severd;
@@ -155,7 +152,7 @@ static void scene_close(struct scene *scene)
         }                                                                                          \
     } while (0)
 
-/* That many more have been sent, by sends that were begun from now on. */
+/* Waits for `more` sends that begin after this call. */
 static void await_sent(struct scene *scene, uint32_t more)
 {
     uint32_t now = atomic_load(&scene->board->sent);
@@ -171,7 +168,7 @@ static bool has_come(const struct scene *scene, uint32_t from, unsigned receiver
     return false;
 }
 
-/* Both links are open, as the receivers see it. */
+/* Waits until both receivers get datagrams. */
 static void await_open(struct scene *scene)
 {
     uint32_t from = atomic_load(&scene->board->sent) + 1; /* one may be under way */
@@ -204,7 +201,7 @@ static void play(struct scene *scene, struct round *round)
     severd_tell(&scene->severd, "DELETE", "/v1/partitions/p", NULL);
 }
 
-/* Datagrams of which all lies within the cut. Returns how many there are. */
+/* Checks the datagrams that were sent entirely during the cut, and returns their number. */
 static unsigned judge(const struct board *board, const struct round *round, uint32_t *number)
 {
     unsigned judged = 0;
@@ -223,9 +220,8 @@ static unsigned judge(const struct board *board, const struct round *round, uint
     return judged;
 }
 
-/* One sender's datagrams cross one behind the other, whichever link they are for: where both links
- * change in one step there is one datagram at which it does. So what came is as often interrupted
- * as there were cuts. */
+/* A sender's datagrams are processed in order across links. If both links change atomically, each
+ * cut therefore leaves exactly one gap in the sequence. */
 static unsigned count_interruptions(const struct board *board)
 {
     unsigned count = 0;
@@ -245,7 +241,7 @@ static json_int_t count_lost_at_port(struct scene *scene)
     return count;
 }
 
-static void nothing_crosses_a_cut_that_was_answered(void **state)
+static void nothing_crosses_an_acknowledged_cut(void **state)
 {
     static struct scene scene;
     static struct round rounds[ROUNDS];
@@ -258,7 +254,7 @@ static void nothing_crosses_a_cut_that_was_answered(void **state)
     atomic_store(&scene.board->stop, true);
     assert_int_equal(child_finish(&scene.sender, NULL), 0);
     uint32_t sent = atomic_load(&scene.board->sent);
-    for (uint32_t i = sent - RECEIVERS; i < sent; i++) /* the last ones have come */
+    for (uint32_t i = sent - RECEIVERS; i < sent; i++) /* Wait for the last datagrams. */
         await_board(atomic_load(&scene.board->datagrams[i].came));
     for (unsigned i = 0; i < ROUNDS; i++)
         assert_compare(judge(scene.board, &rounds[i], &number), >=, RECEIVERS);
@@ -272,7 +268,7 @@ static void nothing_crosses_a_cut_that_was_answered(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_crosses_a_cut_that_was_answered),
+        cmocka_unit_test(nothing_crosses_an_acknowledged_cut),
     };
     if (argc == 3)
         return strcmp(argv[1], "send") == 0 ? role_send(map_board(argv[2]))

@@ -1,5 +1,5 @@
-/* What a lab leaves behind when something of it is killed or stopped: nothing. And what goes on
- * meanwhile: all else. */
+/* Kills or stops each process of a lab, and checks that nothing leaks and the rest keeps
+ * working. */
 #include "tests/lib/test.h"
 
 #include <dirent.h>
@@ -10,7 +10,7 @@
 #include "tests/integration/lab_fixture.h"
 #include "tests/integration/net.h"
 
-#define GIVEN_UP_NS (5 * NS_PER_S) /* a keeper that is stopped, when it is asked for something */
+#define GIVEN_UP_NS (5 * NS_PER_S) /* the timeout of a request to the lab supervisor */
 enum { PROCESSES_MAX = 16 };
 
 /* The lab's processes and their network namespaces. The namespaces are held open, because the
@@ -63,8 +63,8 @@ static bool has_namespace(const struct traces *traces, ino_t namespace)
     return false;
 }
 
-/* Of the lab's own processes; what the kernel has yet to clear away does not. A node's first
- * process ends behind all others of the node. */
+/* Returns whether all of the lab's processes have exited, even if they are not yet reaped. A node's
+ * init exits after the node's other processes. */
 static bool none_runs(const struct traces *traces)
 {
     bool runs = false;
@@ -98,7 +98,7 @@ static void await_nothing_left(const struct traces *traces)
     net_await(no_process_left(traces));
     for (size_t i = 0; i < traces->count; i++)
         close(traces->fds[i]);
-    snprintf(device, sizeof(device), "sever%d", (int)traces->supervisor); /* this host's */
+    snprintf(device, sizeof(device), "sever%d", (int)traces->supervisor); /* the host's device */
     net_await(if_nametoindex(device) == 0);
 }
 
@@ -125,7 +125,7 @@ static void severd_killed_leaves_nothing(void **state)
     assert_int_equal(waitpid(fixture->severd.pid, NULL, 0), fixture->severd.pid);
     fixture->severd.pid = 0;
     await_nothing_left(&traces);
-    child_finish(&server, NULL); /* by themselves: they were in the nodes */
+    child_finish(&server, NULL); /* The programs exit with their nodes. */
     child_kill(&client);
     wire_client_destroy(fixture->severd.client);
     close(fixture->severd.log_fd);
@@ -146,7 +146,7 @@ static void severd_ended_leaves_nothing(void **state)
     child_kill(&client);
 }
 
-/* Ends what start_busy_lab began, and has another lab. */
+/* Stops what start_busy_lab started, and creates a new lab. */
 static void begin_anew(struct fixture *fixture, struct child *server, struct child *client,
                        const struct traces *traces)
 {
@@ -158,7 +158,7 @@ static void begin_anew(struct fixture *fixture, struct child *server, struct chi
     assert_int_equal(ping(fixture, "n1", "n2"), 5);
 }
 
-static void a_killed_keeper_is_told_and_leaves_nothing(void **state)
+static void a_killed_supervisor_is_reported_and_leaves_nothing(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -179,7 +179,7 @@ static void a_killed_keeper_is_told_and_leaves_nothing(void **state)
     text_free(&output);
 }
 
-static void a_killed_node_is_told_and_the_others_go_on(void **state)
+static void a_killed_node_is_reported_and_the_others_continue(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -203,7 +203,7 @@ static void a_killed_node_is_told_and_the_others_go_on(void **state)
     text_free(&output);
 }
 
-/* As ctl for what succeeds. *longest_ns: of those so far. */
+/* Runs a severctl command that must succeed, and updates the maximum duration in *longest_ns. */
 static void must_timed(struct fixture *fixture, struct text *output, const char *command,
                        uint64_t *longest_ns)
 {
@@ -213,10 +213,9 @@ static void must_timed(struct fixture *fixture, struct text *output, const char 
     *longest_ns = took_ns > *longest_ns ? took_ns : *longest_ns;
 }
 
-/* Nothing of severd waits for a keeper that does not answer, and nobody without end. Commands
- * follow each other until the keeper is given up, so that one which waited for it, too, would have
- * done so for nearly all of that time; how fast this machine is does not matter. */
-static void a_stopped_keeper_stops_nothing_else(void **state)
+/* Commands run back to back until the request to the supervisor times out. One that was blocked by
+ * it would take nearly that whole time, so the machine's speed does not matter. */
+static void a_stopped_supervisor_blocks_no_other_request(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -247,7 +246,7 @@ static void a_stopped_keeper_stops_nothing_else(void **state)
     text_free(&output);
 }
 
-/* The process that serves host ports: the younger one of that name; the other is its node's. */
+/* Finds the process that serves host ports. The older process of that name belongs to its node. */
 static pid_t find_gateway(pid_t supervisor)
 {
     char path[64], name[32] = "";
@@ -268,7 +267,7 @@ static pid_t find_gateway(pid_t supervisor)
     return found;
 }
 
-static void a_killed_gateway_is_told_and_the_next_port_makes_one(void **state)
+static void a_killed_gateway_is_reported_and_replaced_on_demand(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -302,10 +301,10 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         LAB_TEST(severd_killed_leaves_nothing),
         LAB_TEST(severd_ended_leaves_nothing),
-        LAB_TEST(a_killed_keeper_is_told_and_leaves_nothing),
-        LAB_TEST(a_killed_node_is_told_and_the_others_go_on),
-        LAB_TEST(a_stopped_keeper_stops_nothing_else),
-        LAB_TEST(a_killed_gateway_is_told_and_the_next_port_makes_one),
+        LAB_TEST(a_killed_supervisor_is_reported_and_leaves_nothing),
+        LAB_TEST(a_killed_node_is_reported_and_the_others_continue),
+        LAB_TEST(a_stopped_supervisor_blocks_no_other_request),
+        LAB_TEST(a_killed_gateway_is_reported_and_replaced_on_demand),
     };
     return cmocka_run_group_tests_name("integration/lab_ends", tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
-/* A lab and its host: the host as a node, ports that lead out, and the host's loopback in a node.
- * As root all of it is in a network of this test's own. */
+/* Tests the host as a node, outbound ports, and the host's loopback inside a node. As root, the
+ * test uses a private network namespace. */
 #include "tests/lib/test.h"
 
 #include <sched.h>
@@ -32,7 +32,7 @@ static void expect_end(struct child *child, int code, const char *told)
     text_free(&output);
 }
 
-/* severctl, with words as printf makes them, ends with that code, and has told that. */
+/* Runs severctl with formatted arguments, and checks its exit code and output. */
 #define expect(fixture, code, told, ...)                                                           \
     do {                                                                                           \
         struct child child_;                                                                       \
@@ -75,7 +75,7 @@ static int take_client(const struct service *service)
     return fd;
 }
 
-/* One byte of a role that talks, and back. Returns the microseconds. */
+/* Echoes one byte for the role `talk`, and returns the round-trip time in microseconds. */
 static uint64_t echo(struct child *talker, int fd)
 {
     char byte;
@@ -86,7 +86,7 @@ static uint64_t echo(struct child *talker, int fd)
     return hear(talker, "echoed");
 }
 
-/* From n1. Returns the service's end. */
+/* Connects from n1, and returns the service's socket. */
 static int reach(struct fixture *fixture, struct child *talker, const char *options,
                  const char *host, int port, const struct service *service)
 {
@@ -98,7 +98,7 @@ static int reach(struct fixture *fixture, struct child *talker, const char *opti
     return fd;
 }
 
-/* code: an errno, or 0 for FIN. */
+/* `code` is an errno, or 0 for a FIN. */
 static void expect_close(int fd, int code)
 {
     char byte;
@@ -111,7 +111,7 @@ static void expect_close(int fd, int code)
 
 /* --- ports that lead out --- */
 
-static void a_port_leads_out_across_the_gateways_links(void **state)
+static void an_outbound_port_uses_the_gateways_links(void **state)
 {
     struct fixture *fixture = *state;
     struct service service = open_service("127.0.0.1:0");
@@ -134,7 +134,7 @@ static void a_port_leads_out_across_the_gateways_links(void **state)
     close(service.listener);
 }
 
-/* Where the gateway is the host, this service has the gateway's port before it leads out. */
+/* If the gateway is the host, this service already holds the gateway's port. */
 static void a_service_on_all_addresses_is_reached_and_ports_go_with_the_gateway(void **state)
 {
     struct fixture *fixture = *state;
@@ -151,7 +151,8 @@ static void a_service_on_all_addresses_is_reached_and_ports_go_with_the_gateway(
     close(service.listener);
 }
 
-/* A role: asks the API there to end the lab, and prints the answer. Or sends much, and ends. */
+/* This role asks the API to remove the lab and prints the response, or sends bulk data and
+ * exits. */
 static int send_to(const char *role, const char *host, const char *port)
 {
     static char bytes[POURED_BYTES];
@@ -168,7 +169,7 @@ static int send_to(const char *role, const char *host, const char *port)
     return got <= 0 || write(STDOUT_FILENO, bytes, (size_t)got) != got;
 }
 
-/* Another severd in the fixture's place, with its API on a TCP port, too. */
+/* Replaces the fixture's severd with one that also serves its API over TCP. */
 static void listen_on_tcp(struct fixture *fixture, char port[6])
 {
     struct severd *severd = &fixture->severd;
@@ -182,7 +183,7 @@ static void listen_on_tcp(struct fixture *fixture, char port[6])
     assert_int_equal(sscanf(address, "127.0.0.1:%5[0-9]", port), 1);
 }
 
-static void a_node_is_not_severds_user_by_either_way(void **state)
+static void a_node_never_gets_the_permissions_of_severds_user(void **state)
 {
     static const char refusal[] = "cannot identify the caller";
     struct fixture *fixture = *state;
@@ -250,7 +251,7 @@ static void what_a_command_sends_last_reaches_the_host(void **state)
 
 /* --- the host as a node --- */
 
-static void the_host_is_a_node_for_root_alone(void **state)
+static void only_root_can_add_the_host_as_a_node(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, talker;
@@ -271,11 +272,11 @@ static void the_host_is_a_node_for_root_alone(void **state)
     expect(fixture, 0, "", "lab exec gateway --host-port %d -- true", service.port);
     close(service.listener);
     must(fixture, "lab remove gateway");
-    must(fixture, "lab port n1 2379"); /* brings it in unasked */
+    must(fixture, "lab port n1 2379"); /* This adds the host implicitly. */
     expect(fixture, 0, "node gateway added to the lab as a client at 10.77.0.", "lab add --host");
 }
 
-static void of_two_labs_at_once_one_has_the_host_and_the_other_advice(void **state)
+static void only_one_lab_gets_the_host_and_the_other_gets_advice(void **state)
 {
     static const char advice[] = "--subnet 10.78.0.0/24,fd78::/64";
     void *labs[2] = {*state};
@@ -298,7 +299,7 @@ static void of_two_labs_at_once_one_has_the_host_and_the_other_advice(void **sta
     tear_down(&labs[1]);
 }
 
-static void the_subnets_that_are_named_are_free(void **state)
+static void suggested_subnets_are_free(void **state)
 {
     if (geteuid() != 0)
         skip();
@@ -328,15 +329,15 @@ int main(int argc, char **argv)
     if (argc > 1)
         return role_main(argc, argv);
     const struct CMUnitTest tests[] = {
-        LAB_TEST(a_port_leads_out_across_the_gateways_links),
+        LAB_TEST(an_outbound_port_uses_the_gateways_links),
         LAB_TEST(a_service_on_all_addresses_is_reached_and_ports_go_with_the_gateway),
-        LAB_TEST(a_node_is_not_severds_user_by_either_way),
+        LAB_TEST(a_node_never_gets_the_permissions_of_severds_user),
         LAB_TEST(a_command_has_the_hosts_ports_as_long_as_it_runs),
         LAB_TEST(what_a_command_sends_last_reaches_the_host),
-        LAB_TEST(the_host_is_a_node_for_root_alone),
-        cmocka_unit_test_setup_teardown(of_two_labs_at_once_one_has_the_host_and_the_other_advice,
+        LAB_TEST(only_root_can_add_the_host_as_a_node),
+        cmocka_unit_test_setup_teardown(only_one_lab_gets_the_host_and_the_other_gets_advice,
                                         set_up, tear_down),
-        cmocka_unit_test_setup_teardown(the_subnets_that_are_named_are_free, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(suggested_subnets_are_free, set_up, tear_down),
     };
     return cmocka_run_group_tests_name("integration/lab_host", tests, leave_the_machines_network,
                                        NULL);

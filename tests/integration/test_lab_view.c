@@ -1,4 +1,4 @@
-/* What a program in a node can reach of the machine, and what it finds there of its own. */
+/* Tests which parts of the host a node can access, and which are private to the node. */
 #include "tests/lib/test.h"
 
 #include <sched.h>
@@ -6,7 +6,8 @@
 
 #include "tests/integration/lab_fixture.h"
 
-/* A shell's script in a node; blanks are tabs, for words end at blanks. Returns its exit code. */
+/* Runs a script in a node and returns its exit code. Use tabs in it, since spaces split
+ * arguments. */
 static int sh(struct fixture *fixture, const char *node, const char *options, const char *script,
               struct text *output)
 {
@@ -15,7 +16,7 @@ static int sh(struct fixture *fixture, const char *node, const char *options, co
     return ctl(fixture, output, command);
 }
 
-static void the_kernels_settings_are_not_a_nodes(void **state)
+static void a_node_cannot_change_global_sysctls(void **state)
 {
     static const char *const shared[] = {
         "/proc/sys/kernel/core_pattern", "/proc/sys/vm/swappiness", "/proc/sysrq-trigger",
@@ -25,8 +26,7 @@ static void the_kernels_settings_are_not_a_nodes(void **state)
     char script[128];
     must(fixture, "lab up 2");
     assert_int_equal(
-        sh(fixture, "n1", "", "grep\t-q\tCapPrm.*0000000000000000\t/proc/1/status", &output),
-        0); /* nothing is won by getting hold of it */
+        sh(fixture, "n1", "", "grep\t-q\tCapPrm.*0000000000000000\t/proc/1/status", &output), 0);
     for (size_t i = 0; i < sizeof(shared) / sizeof(shared[0]); i++) {
         if (access(shared[i], F_OK))
             continue;
@@ -36,12 +36,12 @@ static void the_kernels_settings_are_not_a_nodes(void **state)
     text_free(&output);
 }
 
-static void settings_of_its_own_network_are(void **state)
+static void a_node_can_change_its_network_sysctls(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
     if (access("/proc/sys/net/ipv4/ip_forward", W_OK))
-        skip(); /* a container's are read-only */
+        skip(); /* Sysctls are read-only in a container. */
     child_needs("ip");
     must(fixture, "lab up 2");
     assert_int_equal(sh(fixture, "n1", "", "echo\t1\t>/proc/sys/net/ipv4/ip_forward", &output), 0);
@@ -51,7 +51,7 @@ static void settings_of_its_own_network_are(void **state)
     text_free(&output);
 }
 
-static void sys_shows_its_own_devices(void **state)
+static void sysfs_shows_the_nodes_devices(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -67,7 +67,7 @@ static void sys_shows_its_own_devices(void **state)
     text_free(&output);
 }
 
-static void mounts_are_for_the_privileged(void **state)
+static void only_privileged_commands_can_mount(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -84,14 +84,14 @@ static void mounts_are_for_the_privileged(void **state)
     text_free(&output);
 }
 
-/* A file that asks for what a user's process doesn't have. */
+/* The file requests a capability that an ordinary process lacks. */
 static void programs_with_file_capabilities_start(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
     char command[600], folder[] = "/tmp/sever-test-XXXXXX";
     if (geteuid() != 0)
-        skip(); /* nobody else gives a file capabilities */
+        skip(); /* Only root can set file capabilities. */
     child_needs("setcap");
     assert_non_null(mkdtemp(folder));
     assert_int_equal(chmod(folder, 0755), 0);
@@ -108,7 +108,7 @@ static void programs_with_file_capabilities_start(void **state)
     text_free(&output);
 }
 
-static void folders_can_be_a_nodes_own(void **state)
+static void a_node_can_have_private_directories(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -134,8 +134,8 @@ static void folders_can_be_a_nodes_own(void **state)
     text_free(&output);
 }
 
-/* With root's severd, in a network that is nobody else's: the host and the nodes talk both ways at
- * their addresses; where the host has another way to these, it is left alone. */
+/* Runs severd as root in a private network. The host and the nodes reach each other directly,
+ * unless the host already has a route to those addresses. */
 static void the_host_is_in_the_lab(void **state)
 {
     const struct fixture *fixture = *state;
@@ -173,7 +173,7 @@ static void the_host_is_in_the_lab(void **state)
     text_free(&output);
 }
 
-/* With a /run of its own, in which a cache of names is. */
+/* Mounts a private /run that appears to have nscd. */
 static void become_one_with_nscd(struct severd *severd)
 {
     (void)severd;
@@ -183,7 +183,7 @@ static void become_one_with_nscd(struct severd *severd)
         _exit(126);
 }
 
-static void names_are_not_asked_of_the_hosts_cache(void **state)
+static void nodes_do_not_use_the_hosts_nscd(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -197,7 +197,7 @@ static void names_are_not_asked_of_the_hosts_cache(void **state)
     text_free(&output);
 }
 
-/* As programs do that want to know: no packet is sent. */
+/* Finds the local address by connecting a UDP socket, which sends no packet. */
 static int tell_own_address(void)
 {
     struct address far, own = {.length = sizeof(own.storage)};
@@ -214,7 +214,7 @@ static int tell_own_address(void)
     return recv(fd, text, 1, 0) < 0 ? role_fail(errno, monotonic_now_ns()) : 0;
 }
 
-static void outside_there_is_nobody_at_once(void **state)
+static void outside_addresses_are_unreachable_at_once(void **state)
 {
     struct fixture *fixture = *state;
     struct child child;
@@ -238,11 +238,15 @@ int main(int argc, char **argv)
     if (argc > 1)
         return role_main(argc, argv);
     const struct CMUnitTest tests[] = {
-        LAB_TEST(the_host_is_in_the_lab),          LAB_TEST(the_kernels_settings_are_not_a_nodes),
-        LAB_TEST(settings_of_its_own_network_are), LAB_TEST(sys_shows_its_own_devices),
-        LAB_TEST(mounts_are_for_the_privileged),   LAB_TEST(programs_with_file_capabilities_start),
-        LAB_TEST(outside_there_is_nobody_at_once), LAB_TEST(names_are_not_asked_of_the_hosts_cache),
-        LAB_TEST(folders_can_be_a_nodes_own),
+        LAB_TEST(the_host_is_in_the_lab),
+        LAB_TEST(a_node_cannot_change_global_sysctls),
+        LAB_TEST(a_node_can_change_its_network_sysctls),
+        LAB_TEST(sysfs_shows_the_nodes_devices),
+        LAB_TEST(only_privileged_commands_can_mount),
+        LAB_TEST(programs_with_file_capabilities_start),
+        LAB_TEST(outside_addresses_are_unreachable_at_once),
+        LAB_TEST(nodes_do_not_use_the_hosts_nscd),
+        LAB_TEST(a_node_can_have_private_directories),
     };
     return cmocka_run_group_tests_name("integration/lab_view", tests, NULL, NULL);
 }

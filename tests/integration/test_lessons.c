@@ -1,10 +1,10 @@
-/* Examples whose lesson is a verdict, on the two clusters that sever brings along. What they rest
- * on is tested exactly elsewhere, in virtual time; here, that a user sees it. */
+/* Checks the verdicts of the lessons that use raftkv and apkv. Tests in virtual time cover the
+ * underlying behaviour exactly. */
 #include "tests/integration/examples.h"
 
 /* The example's skew of 2 ms shows only where operations take less than that, which a busy machine
  * does not promise. So the example runs in virtual time, and the real run gets a larger skew. */
-static void an_answer_stands_first_by_clocks_that_differ(void **state)
+static void clock_skew_orders_an_answer_before_its_question(void **state)
 {
     (void)state;
     static const char *const scripts[] = {
@@ -27,7 +27,7 @@ static void an_answer_stands_first_by_clocks_that_differ(void **state)
     run_example("ledger/raft.yaml", "raft", NULL, PASS);
 }
 
-static void a_cache_is_as_old_as_it_may_be(void **state)
+static void cache_staleness_stays_within_its_bound(void **state)
 {
     (void)state;
     if (SHORT)
@@ -38,14 +38,14 @@ static void a_cache_is_as_old_as_it_may_be(void **state)
     expect_verdict("cache", "reads at most 1s behind", "fail");
 }
 
-static void a_cart_keeps_what_is_put_in_and_not_taken_out(void **state)
+static void an_available_cart_keeps_its_items(void **state)
 {
     (void)state;
     become_ordinary();
     run_example("apkv/cart.yaml", "cart", NULL, PASS);
 }
 
-static void the_same_cart_is_closed_where_it_must_be_right(void **state)
+static void a_consistent_cart_becomes_unavailable(void **state)
 {
     (void)state;
     if (SHORT)
@@ -59,10 +59,10 @@ static void the_same_cart_is_closed_where_it_must_be_right(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_stands_first_by_clocks_that_differ),
-        cmocka_unit_test(a_cache_is_as_old_as_it_may_be),
-        cmocka_unit_test(a_cart_keeps_what_is_put_in_and_not_taken_out),
-        cmocka_unit_test(the_same_cart_is_closed_where_it_must_be_right),
+        cmocka_unit_test(clock_skew_orders_an_answer_before_its_question),
+        cmocka_unit_test(cache_staleness_stays_within_its_bound),
+        cmocka_unit_test(an_available_cart_keeps_its_items),
+        cmocka_unit_test(a_consistent_cart_becomes_unavailable),
     };
     return cmocka_run_group_tests_name("lessons", tests, sever_set_up_in_memory, sever_tear_down);
 }

@@ -49,7 +49,7 @@ static void expect(int code, const char *shown, const char *command)
     assert_shown(shown);
 }
 
-static void the_right_examples_are_valid(void **state)
+static void the_correct_examples_are_valid(void **state)
 {
     (void)state;
     expect(0, "none twice",
@@ -63,7 +63,7 @@ static void the_right_examples_are_valid(void **state)
            TEST "-w kafka --node-count 2 --recovery-time 0.01 --bin " NODES "kafka.py");
 }
 
-static void histories_are_for_sever_check_too(void **state)
+static void sever_check_reads_the_histories(void **state)
 {
     (void)state;
     expect(0, "are linearizable",
@@ -72,7 +72,7 @@ static void histories_are_for_sever_check_too(void **state)
     expect(0, "", "\"$SEVER\" check kv/history.jsonl txn/history.jsonl");
 }
 
-static void a_failure_has_its_sentence_and_diagram(void **state)
+static void a_failure_has_an_explanation_and_a_diagram(void **state)
 {
     (void)state;
     expect(1, "\ninvalid: the final read on n",
@@ -82,7 +82,7 @@ static void a_failure_has_its_sentence_and_diagram(void **state)
     assert_shown("add --seed 1\n");
 }
 
-static void a_killed_node_is_started_and_told_again(void **state)
+static void a_killed_node_is_restarted_and_initialized_again(void **state)
 {
     (void)state;
     expect(0, "kill ends: n0 restarts",
@@ -230,10 +230,10 @@ static void a_clock_is_shifted_or_the_test_says_why_not(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_right_examples_are_valid),
-        cmocka_unit_test(histories_are_for_sever_check_too),
-        cmocka_unit_test(a_failure_has_its_sentence_and_diagram),
-        cmocka_unit_test(a_killed_node_is_started_and_told_again),
+        cmocka_unit_test(the_correct_examples_are_valid),
+        cmocka_unit_test(sever_check_reads_the_histories),
+        cmocka_unit_test(a_failure_has_an_explanation_and_a_diagram),
+        cmocka_unit_test(a_killed_node_is_restarted_and_initialized_again),
         cmocka_unit_test(stray_output_is_named_and_logs_are_shown),
         cmocka_unit_test(json_is_a_line_for_each_run),
         cmocka_unit_test(exit_codes_are_maelstroms),

@@ -1,4 +1,4 @@
-/* The page of a real run, and of a lesson. What a browser makes of one: tests/browser. */
+/* Tests lessons and the HTML report of a real run. tests/browser tests the rendering. */
 #include "tests/integration/sever.h"
 
 #define RUN "sever-results/lesson-half/run"
@@ -21,7 +21,7 @@ static void a_lesson_is_played(void **state)
     text_free(&told);
 }
 
-/* Nothing can be written in /proc, so that each is over at once. */
+/* /proc is not writable, so each lesson ends at once. */
 static void all_lessons_are_tried_though_one_cannot_run(void **state)
 {
     (void)state;
@@ -33,7 +33,7 @@ static void all_lessons_are_tried_though_one_cannot_run(void **state)
     text_free(&told);
 }
 
-/* Of two lines that are typed it takes one, and the shell gets the other. */
+/* The lesson must consume only the first of two typed lines, and leave the second for the shell. */
 static void on_a_terminal_it_waits_for_a_guess(void **state)
 {
     (void)state;
@@ -52,8 +52,7 @@ static void on_a_terminal_it_waits_for_a_guess(void **state)
     text_free(&told);
 }
 
-/* The same page, from what the run has left. */
-static void a_page_can_be_made_again(void **state)
+static void the_html_report_can_be_rebuilt_from_the_run_directory(void **state)
 {
     (void)state;
     char path[256];
@@ -80,7 +79,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lesson_is_played),
         cmocka_unit_test(all_lessons_are_tried_though_one_cannot_run),
-        cmocka_unit_test(a_page_can_be_made_again),
+        cmocka_unit_test(the_html_report_can_be_rebuilt_from_the_run_directory),
         cmocka_unit_test(on_a_terminal_it_waits_for_a_guess),
     };
     return cmocka_run_group_tests_name("page", tests, sever_set_up, sever_tear_down);

@@ -1,5 +1,5 @@
-/* A program for test_clock_vdso.c, which links it in several ways. Its first argument says what it
- * does. True time is what the raw system call tells. */
+/* test_clock_vdso.c runs this program, linked in several ways. The first argument selects the
+ * action. The raw system call supplies the true time. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -48,7 +48,7 @@ static int64_t true_ns(void)
     return now.tv_sec * SECOND + now.tv_nsec;
 }
 
-/* Rounded; by a reading that nothing has come between. */
+/* Returns the rounded clock offset, taken from an uninterrupted reading. */
 static long ahead_ms(void)
 {
     for (;;) {
@@ -95,7 +95,7 @@ static void *execute(void *arguments)
     return NULL;
 }
 
-/* Four times: by vfork with an empty environment, by fork, by execveat, and in a thread. */
+/* Starts the program by vfork with an empty environment, by fork, by execveat, and in a thread. */
 static void start_all_ways(char **argv)
 {
     pid_t child;
@@ -121,7 +121,7 @@ static void *fail_to_execute(void *argv)
     return NULL;
 }
 
-/* Itself with one argument less, while other threads try, too. */
+/* Executes itself with one argument less, while other threads also call exec. */
 static void execute_in_a_race(int argc, char **argv)
 {
     pthread_t thread;
@@ -150,7 +150,7 @@ static void *call_under_signals(void *argv)
     UNDER_A_SIGNAL(execl("/nowhere", "x", NULL) < 0 && errno == ENOENT);
     UNDER_A_SIGNAL(execlp("/nowhere", "x", NULL) < 0 && errno == ENOENT);
     UNDER_A_SIGNAL(syscall(SYS_execveat, 0, "/nowhere", argv, environ, 0) < 0 && errno == ENOENT);
-    if (!getauxval(AT_BASE)) /* static */
+    if (!getauxval(AT_BASE)) /* The program is statically linked. */
         UNDER_A_SIGNAL(timerfd_settime(fd, TFD_TIMER_ABSTIME, &past, NULL) == 0);
     UNDER_A_SIGNAL(getchar() == EOF && errno == EINTR);
     execle("/bin/sh", "sh", "-c", "echo $0 $B", "a", NULL, (const char *[]){"B=b", NULL});
@@ -174,7 +174,7 @@ static void await_input(void)
     printf("%d\n", epoll_wait(fd, &event, 1, -1));
 }
 
-/* And finds the auxiliary vector behind it, as Go does. */
+/* Prints the environment, and finds the auxiliary vector after it, as Go does. */
 static void tell_environment(char **variable)
 {
     for (; *variable; variable++)
@@ -247,7 +247,7 @@ static void wait_for_condition(void)
     pthread_mutex_unlock(&mutex);
 }
 
-/* One that is too long lasts an hour, which the test does not wait for. */
+/* A wait that is not converted lasts an hour, so the test times out. */
 static void wait_all_ways(void)
 {
     pthread_t thread;
@@ -271,8 +271,8 @@ static void wait_all_ways(void)
     printf("waited\n");
 }
 
-/* As a container's profile: load the number; if it is ptrace, EPERM; else allow. musl has no header
- * for this. */
+/* Installs a seccomp filter that fails ptrace with EPERM, as a container might. musl has no header
+ * for the constants. */
 static void forbid_ptrace(char **argv)
 {
     const uint64_t code[] = {0x20, 0x01000015 | (uint64_t)SYS_ptrace << 32, 0x0005000100000006,

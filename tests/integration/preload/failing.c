@@ -50,7 +50,7 @@ static void note_caller(const void *caller)
                  (unsigned long)((uintptr_t)caller - (uintptr_t)info.dli_fbase));
 }
 
-/* Whether this call of the function is the one. */
+/* Returns whether this call must fail. */
 static bool fails(enum failing_call call, int code, const void *caller)
 {
     if (!page || !atomic_load(&page->armed))
@@ -58,7 +58,7 @@ static bool fails(enum failing_call call, int code, const void *caller)
     uint64_t number = atomic_fetch_add(&page->seen[call], 1) + 1;
     if (atomic_load(&page->call) != (uint32_t)call || atomic_load(&page->at) != number)
         return false;
-    atomic_store(&page->armed, 0); /* what note_caller calls does not count */
+    atomic_store(&page->armed, 0); /* Calls made by note_caller are not counted. */
     note_caller(caller);
     atomic_fetch_add(&page->failed, 1);
     errno = code;
@@ -98,7 +98,7 @@ void *realloc(void *block, size_t size)
 }
 #endif
 
-/* The next definition behind this one, looked up once. */
+/* Looks up the real function once. */
 #define REAL(name)                                                                                 \
     ({                                                                                             \
         static __typeof__(name) *_Atomic real_;                                                    \

@@ -9,8 +9,7 @@
 
 #define FAILING_PAGE "SEVER_FAILING_PAGE"
 
-/* name, and the errno that the call fails with: one that the kernel gives when something has run
- * out, or that a peer can bring about. */
+/* Lists each function with its errno, which exhaustion or a peer could really cause. */
 /* clang-format off */
 #define FAILING_CALLS(call) \
     call(malloc, ENOMEM) \
@@ -53,12 +52,12 @@ enum failing_call {
 };
 
 struct failing_page {
-    _Atomic uint32_t armed; /* counts, and fails, only while it is not 0 */
+    _Atomic uint32_t armed; /* Calls are counted and failed only while this is set. */
     _Atomic uint32_t call;  /* enum failing_call */
-    _Atomic uint64_t at;    /* the call that fails, from 1 on; 0: none */
+    _Atomic uint64_t at;    /* the number of the failing call from 1, or 0 for none */
     _Atomic uint64_t seen[FAILING_CALLS_END];
     _Atomic uint64_t failed;
-    char where[128]; /* who called: the program or library, and the place in it */
+    char where[128]; /* the calling program or library, and the location in it */
 };
 
 #endif
