@@ -22,7 +22,7 @@ const char *audit_node_name(const struct audit *audit, size_t node)
     return audit->experiment->cluster.nodes[node];
 }
 
-/* A node gets a brief time even after the deadline, which another one may have used up by hanging. */
+/* A node gets a brief time even after the deadline, which a hanging node may have used up. */
 uint64_t audit_request_deadline_ns(const struct audit *audit,
                                    const struct experiment_workload *workload)
 {
@@ -127,7 +127,6 @@ static node_set find_serving_nodes(const struct audit *audit, const struct histo
     return nodes;
 }
 
-/* A scripted run may leave a store read-only on purpose, so reads are enough for it. */
 static void audit_workload(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
@@ -138,8 +137,21 @@ static void audit_workload(struct audit *audit)
         audit_drain_queue(audit);
     else if (has_data)
         audit_replicas(audit);
-    if (!has_data || experiment->random_faults || audit->findings->service_is_expected)
-        audit_writes(audit);
+    audit_writes(audit, has_data);
+}
+
+/* With a command as the only load, Sever has nothing to send. It still knows if no node is ready,
+ * because the nemesis has waited for restarted nodes. */
+static void audit_readiness(struct audit *audit)
+{
+    const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
+    if (last->alive || !last->restarting ||
+        last->end_ns - last->begin_ns < audit->experiment->cluster.ready_within_ns) {
+        *audit->findings = (struct check_audit){0};
+        return;
+    }
+    audit->has_served = true;
+    audit_report_outage(audit, "no node had become ready again");
 }
 
 int audit_run(const struct audit_setup *setup, struct check_audit *findings, struct error *error)
@@ -150,8 +162,6 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
                           .findings = findings,
                           .pause_ns = FIRST_PAUSE_NS};
     *findings = (struct check_audit){0};
-    if (!workload_has_clients(&experiment->workload) && !experiment->probe_count)
-        return 0;
     findings->service = CHECK_SERVICE_RESUMED;
     findings->service_is_expected = expectation_any_demands(experiment, DEMAND_EVENTUAL_SERVICE);
     findings->began_ns = audit_now_ns(&audit);
@@ -165,6 +175,8 @@ int audit_run(const struct audit_setup *setup, struct check_audit *findings, str
     for (size_t i = 0; i < experiment->probe_count; i++)
         audit_probe(&audit, i);
     findings->ended_ns = audit_now_ns(&audit);
+    if (!workload_has_clients(&experiment->workload) && !experiment->probe_count)
+        audit_readiness(&audit);
     for (size_t node = 0; node < experiment->cluster.node_count; node++) {
         free(audit.copies[node].presence);
         free(audit.copies[node].elements.items);

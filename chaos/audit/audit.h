@@ -6,7 +6,7 @@
  *
  * The audit reads every written key from every running member, and compares the values with the
  * acknowledged writes. It repeats that until all nodes are complete or their time is over. It then
- * makes sure that writes and probes succeed again. Writing comes last, because it could hide a loss.
+ * makes sure that writes and probes succeed again. Writing comes last, as it could hide a loss.
  *
  * Its requests are not part of the history, except for the final read of a set or a queue. The
  * module is pure, so real and simulated runs share it. */
@@ -17,7 +17,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/workload/workload.h"
 
-/* How the audit reaches the nodes. Each function that waits returns -ECANCELED if it is interrupted. */
+/* How the audit reaches the nodes. A function that is interrupted returns -ECANCELED. */
 struct audit_operations {
     uint64_t (*now_ns)(void *context);
     /* Waits until then. `reason` tells the user what the audit is waiting for. */

@@ -61,7 +61,7 @@ void audit_report_garbage(struct audit *audit, size_t node);
 /* Reads and compares the copies of all nodes. */
 void audit_replicas(struct audit *audit);
 /* These wait until a write succeeds, and until a probe does. */
-void audit_writes(struct audit *audit);
+void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probe(struct audit *audit, size_t probe);
 
 #endif

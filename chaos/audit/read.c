@@ -8,7 +8,7 @@
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 
-enum { KEYS_PER_TRANSACTION = 4 };
+enum { KEYS_PER_TRANSACTION = 4, EMPTY_POLLS_MAX = 10 };
 
 /* Sends a read. If it fails, the node's copy keeps the reason. A request that only ran into the
  * audit's deadline says less than an earlier failure. */
@@ -23,13 +23,11 @@ static bool send_read(struct audit *audit, size_t node, struct workload_request 
     return false;
 }
 
-/* Compares the values with the writes to their key. Returns false if no client wrote one of them. */
+/* Compares the values with the writes to their key. Returns false if one of them is garbage. */
 static bool compare(struct audit *audit, size_t node, unsigned key,
                     const struct writes_values *values)
 {
     struct audit_copy *copy = &audit->copies[node];
-    if (!copy->presence)
-        copy->presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
     const int64_t *foreign = writes_compare(&audit->writes, key, values, copy->presence);
     for (size_t i = 0; i < values->count; i++)
         copy->digest += random_key_fold(key, (uint64_t)values->items[i]);
@@ -69,22 +67,37 @@ static bool read_key(struct audit *audit, size_t node, const struct writes_entry
     return is_read && compare(audit, node, write->key, values);
 }
 
-/* A poll may end early, so this polls until nothing new comes. A log that is longer than all sends
- * together has been read far enough. */
+static bool lacks_messages(struct audit *audit, size_t node, unsigned key,
+                           const struct writes_values *values)
+{
+    uint8_t *presence = audit->copies[node].presence;
+    size_t first = writes_find_key(&audit->writes, key);
+    writes_compare(&audit->writes, key, values, presence);
+    return memchr(presence + first, WRITES_MISSING,
+                  writes_find_key(&audit->writes, key + 1) - first) != NULL;
+}
+
+/* A poll may end early or return nothing, so an empty one is repeated while messages are missing. A
+ * log that is much longer than all sends together has been read far enough. */
 static bool read_log(struct audit *audit, size_t node, const struct writes_entry *write,
                      struct writes_values *values)
 {
     bool is_read = true;
     values->count = 0;
-    for (int64_t from = -1, next = 0;
-         is_read && next > from && values->count <= 2 * audit->writes.count;) {
-        struct workload_request request = request_for(write, from = next);
+    int64_t next = 0;
+    unsigned empty_polls = 0;
+    while (is_read && empty_polls < EMPTY_POLLS_MAX && values->count <= 2 * audit->writes.count) {
+        int64_t from = next;
+        struct workload_request request = request_for(write, from);
         is_read = send_read(audit, node, &request);
         for (size_t i = 0; i + 1 < request.count; i += 2) {
             ARRAY_PUSH(values->items, values->count, values->capacity, request.elements[i + 1]);
             next = request.elements[i] + (request.elements[i] < INT64_MAX);
         }
         workload_request_free(&request);
+        empty_polls = next > from ? 0 : empty_polls + 1;
+        if (empty_polls && !lacks_messages(audit, node, write->key, values))
+            break;
     }
     return is_read && compare(audit, node, write->key, values);
 }
@@ -123,6 +136,8 @@ bool audit_read_copy(struct audit *audit, size_t node)
 {
     struct audit_copy *copy = &audit->copies[node];
     bool is_read = true;
+    if (!copy->presence)
+        copy->presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
     copy->digest = copy->elements.count = 0;
     if (workload_type_of(audit->experiment->workload.kind)->reads_final)
         return read_elements(audit, node, &copy->elements);

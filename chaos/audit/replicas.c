@@ -1,11 +1,11 @@
 /* Compares the data of all nodes with the acknowledged writes, and waits for replicas that lag.
  *
- * A write that every node lacks is lost. A node that lacks further writes is behind, which fails the
- * run if that node has to serve all data, and is a warning otherwise.
+ * A write that every node lacks is lost. A node that lacks further writes is behind, which fails
+ * the run if that node has to serve all data, and is a warning otherwise.
  *
  * A set has its own checker, which counts the losses in the final read. That read comes from the
- * node that the workload names, or from the leader, or from the most complete node. What it lacks is
- * left to that checker, so that `lost at most N` keeps its meaning. */
+ * node that the workload names, or from the leader, or from the most complete node. What it lacks
+ * is left to that checker, so that `lost at most N` keeps its meaning. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -30,10 +30,11 @@ struct rules {
 /* The result of reading each node once. */
 struct round {
     node_set leaders, read, garbled;
-    node_set silent;    /* These members served during the run, but cannot be read now. */
+    node_set silent;    /* These members should serve, but cannot be read now. */
     node_set authority; /* the node whose read of a set counts, if there is one */
     node_set behind;
     bool disagree;
+    uint64_t digest; /* It changes when the data of any node does. */
     size_t lost, lost_example;
     size_t missing[EXPERIMENT_NODES_MAX], example[EXPERIMENT_NODES_MAX];
     bool is_usable;      /* The nodes that matter most have been read. */
@@ -86,7 +87,8 @@ static void read_nodes(struct audit *audit, const struct rules *rules, struct ro
                   audit_find_leaders(audit, &round->leaders, &election);
     if (rules->is_set && is_led)
         round->authority = rules->named || node_set_count(nodes) == 1 ? nodes : round->leaders;
-    node_set serving = audit->served | round->leaders | round->authority;
+    node_set serving =
+        audit->served | round->leaders | round->authority | find_full_replicas(audit, round, true);
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         if (!node_set_has(nodes, node))
             continue;
@@ -113,10 +115,13 @@ static void compare_nodes(const struct audit *audit, struct round *round)
 {
     size_t node_count = audit->experiment->cluster.node_count;
     node_set reference = round->authority ? round->authority : round->read;
-    for (size_t node = 0; node < node_count; node++)
+    for (size_t node = 0; node < node_count; node++) {
+        if (!node_set_has(round->read, node))
+            continue;
         round->disagree |=
-            node_set_has(round->read, node) &&
             audit->copies[node].digest != audit->copies[node_set_first(round->read)].digest;
+        round->digest += audit->copies[node].digest;
+    }
     bool counts_outdated = audit->had_restarts || round->disagree;
     for (size_t i = 0; round->read && i < audit->writes.count; i++) {
         node_set lacking = 0;
@@ -138,22 +143,24 @@ static void compare_nodes(const struct audit *audit, struct round *round)
 
 /* Returns until when another round can change the result, and says what is being waited for. */
 static uint64_t find_end_of_wait(const struct audit *audit, const struct rules *rules,
-                                 const struct round *round, uint64_t readable_ns,
+                                 const struct round *round, uint64_t progress_ns,
                                  struct error *reason)
 {
     uint64_t catch_up_ns = audit->experiment->audit.catch_up_ns, until_ns = 0;
-    if (round->garbled || (round->authority && round->lost > rules->tolerated))
+    bool authority_fails = round->authority && round->lost > rules->tolerated;
+    bool can_fetch = round->disagree && !round->authority;
+    if (round->garbled)
         return 0;
-    if (rules->expects_data && round->lost && !round->authority) {
-        error_set(reason, -EAGAIN, "every node lacks acknowledged writes");
-        until_ns =
-            readable_ns +
-            (round->disagree || catch_up_ns < rules->visible_ns ? catch_up_ns : rules->visible_ns);
+    if (rules->expects_data && (authority_fails || (round->lost && !round->authority))) {
+        error_set(reason, -EAGAIN, "acknowledged writes are missing");
+        until_ns = progress_ns +
+                   (can_fetch || catch_up_ns < rules->visible_ns ? catch_up_ns : rules->visible_ns);
     }
-    if (rules->expects_data && (round->behind || (round->silent && !round->outage.code))) {
+    if (rules->expects_data && !authority_fails &&
+        (round->behind || (round->silent && !round->outage.code))) {
         error_set(reason, -EAGAIN, "%s has not caught up",
                   audit_node_name(audit, node_set_first(round->behind | round->silent)));
-        until_ns = readable_ns + catch_up_ns;
+        until_ns = progress_ns + catch_up_ns;
     }
     if (!round->outage.code)
         return until_ns;
@@ -194,7 +201,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
             round->missing[node] > rules->tolerated ? node_set_of(node) & round->behind & full : 0;
     }
     if (round->authority && round->lost > rules->tolerated)
-        return 0; /* The run fails anyway, so the other nodes got no time to catch up. */
+        return 0; /* The run fails anyway, so the other nodes got little time to catch up. */
     if (round->silent && !round->outage.code) {
         struct error silence = {0};
         describe_unreadable(audit, round->silent, &silence);
@@ -211,9 +218,13 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     }
     /* A node that could not be read may have the only copy, but a leader must have everything. */
     bool is_certain = (round->leaders & round->read) || (!audit->has_nodes_down && !round->silent);
+    bool may_have_declined = audit->experiment->cluster.system == EXPERIMENT_CLIENT &&
+                             writes_may_overdraw(&audit->writes);
     if (round->lost && !rules->is_set)
-        describe_loss(audit, round->read, round->lost, round->lost_example, "",
-                      is_certain ? findings->violation : findings->warning);
+        describe_loss(audit, round->read, round->lost, round->lost_example,
+                      may_have_declined ? "; the client may have acknowledged a declined transfer"
+                                        : "",
+                      is_certain && !may_have_declined ? findings->violation : findings->warning);
     return failed;
 }
 
@@ -245,15 +256,18 @@ void audit_replicas(struct audit *audit)
     struct error reason = {0};
     struct round round;
     node_set ever_read = 0;
-    uint64_t readable_ns = 0; /* The time to catch up counts from the last node's first response. */
+    uint64_t progress_ns = 0; /* The time to catch up counts from here. */
+    uint64_t digest = 0;
     do {
         round = (struct round){0};
         read_nodes(audit, &rules, &round);
         compare_nodes(audit, &round);
-        if (round.read & ~ever_read)
-            readable_ns = audit_now_ns(audit);
+        bool has_progress = round.digest != digest && audit_now_ns(audit) < audit->deadline_ns;
+        digest = round.digest;
+        if (has_progress || (round.read & ~ever_read))
+            progress_ns = audit_now_ns(audit);
         ever_read |= round.read;
-    } while (audit_retry(audit, find_end_of_wait(audit, &rules, &round, readable_ns, &reason),
+    } while (audit_retry(audit, find_end_of_wait(audit, &rules, &round, progress_ns, &reason),
                          reason.message));
     conclude(audit, &rules, &round);
 }

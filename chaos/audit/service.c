@@ -1,18 +1,40 @@
 /* Waits until writes and probes succeed again. A success just before the end of the load is proof
  * enough, so a healthy run usually sends nothing here. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/audit/internal.h"
 #include "chaos/experiment/type.h"
 
 #define RECENT_NS (500 * NS_PER_MS)
+#define WARNING_NS (2 * NS_PER_S) /* the time to wait if the result is only a warning */
 enum { DRAWS_MAX = 10000 };
 
 static bool is_recent(const struct audit *audit, const struct history_operation *operation)
 {
     return operation->invoke_ns >= audit->faults_end_ns &&
            operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
+}
+
+/* A script may end a part of the service on purpose, for example by leaving a store read-only. */
+static bool may_serve_in_part(const struct audit *audit)
+{
+    return !audit->experiment->random_faults && !audit->findings->service_is_expected;
+}
+
+/* Pauses before another attempt. If the time is over, it reports the failure and returns false. */
+static bool retry(struct audit *audit, bool is_optional, uint64_t began_ns, const char *reason)
+{
+    struct check_audit *findings = audit->findings;
+    if (audit_retry(audit, is_optional ? began_ns + WARNING_NS : audit->deadline_ns, reason))
+        return true;
+    if (!is_optional)
+        audit_report_outage(audit, reason);
+    else if (!findings->warning[0])
+        snprintf(findings->warning, sizeof(findings->warning),
+                 "at the end, %.300s; to make this a failure, expect 'serves again'", reason);
+    return false;
 }
 
 /* Draws operations until one has the wanted function. A transaction also has to write. */
@@ -47,8 +69,9 @@ static bool try_write(struct audit *audit, struct workload_client *client,
     return is_served;
 }
 
-/* The model is the run's first acknowledged write, so the audit asks only for what once worked. */
-void audit_writes(struct audit *audit)
+/* The model is the run's first acknowledged write, so the audit asks only for what once worked. A
+ * compare-and-set or a dequeue is the last choice, because it can be answered without writing. */
+void audit_writes(struct audit *audit, bool has_read_data)
 {
     const struct experiment *experiment = audit->experiment;
     const struct history *history = audit->setup.history;
@@ -61,8 +84,12 @@ void audit_writes(struct audit *audit)
             continue;
         if (is_recent(audit, operation))
             return;
-        model = model ? model : operation;
+        if (!model || model->function == HISTORY_CAS || model->function == HISTORY_DEQUEUE)
+            model = operation;
     }
+    bool is_optional = has_read_data && may_serve_in_part(audit);
+    if (is_optional && (!model || audit->has_nodes_down))
+        return;
     struct txn_history txns = {0};
     struct workload_client client;
     struct error reason = {0};
@@ -74,12 +101,10 @@ void audit_writes(struct audit *audit)
                    audit->writes.entries[i].value &&
                audit->writes.entries[i].effect != HISTORY_REMOVES)
             client.values++;
-    while (!try_write(audit, &client, model, &reason)) {
-        if (!audit_retry(audit, audit->deadline_ns, reason.message)) {
-            audit_report_outage(audit, reason.message);
-            break;
-        }
-    }
+    uint64_t began_ns = audit_now_ns(audit);
+    while (!try_write(audit, &client, model, &reason) &&
+           retry(audit, is_optional, began_ns, reason.message))
+        continue;
     workload_client_free(&client);
     txn_history_free(&txns);
 }
@@ -103,7 +128,17 @@ static bool try_probe(struct audit *audit, size_t probe, struct error *reason)
     return false;
 }
 
-/* A probe that has never succeeded is a broken test, which is reported elsewhere. */
+static bool has_recent_answer(const struct audit *audit, const struct history *history)
+{
+    for (size_t i = 0; i < history->count; i++)
+        if (history_is_answered(&history->operations[i]) &&
+            is_recent(audit, &history->operations[i]))
+            return true;
+    return false;
+}
+
+/* A probe that has never succeeded is a broken test, which is reported elsewhere. A probe of chosen
+ * nodes may ask for something that a failover has moved, while the cluster still serves. */
 void audit_probe(struct audit *audit, size_t probe)
 {
     const struct history *history = audit->setup.probes;
@@ -116,7 +151,11 @@ void audit_probe(struct audit *audit, size_t probe)
             success = &history->operations[i];
     if (!success || is_recent(audit, success))
         return;
-    while (audit->findings->service == CHECK_SERVICE_RESUMED && !try_probe(audit, probe, &reason))
-        if (!audit_retry(audit, audit->deadline_ns, reason.message))
-            audit_report_outage(audit, reason.message);
+    bool is_optional = may_serve_in_part(audit) &&
+                       audit->experiment->probes[probe].workload.skipped_nodes &&
+                       (audit->findings->read || has_recent_answer(audit, history));
+    uint64_t began_ns = audit_now_ns(audit);
+    while (audit->findings->service == CHECK_SERVICE_RESUMED && !try_probe(audit, probe, &reason) &&
+           retry(audit, is_optional, began_ns, reason.message))
+        continue;
 }

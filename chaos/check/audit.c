@@ -7,7 +7,11 @@ void checker_serves_again(struct checker *checker)
     const struct check_audit *audit = checker->timeline->audit;
     switch (audit ? audit->service : CHECK_SERVICE_NOT_AUDITED) {
     case CHECK_SERVICE_RESUMED:
-        checker_conclude(checker, CAUSE_NONE, "the cluster served requests after the last fault");
+        if (audit->found_garbage)
+            checker_untested(checker, CAUSE_NO_SERVICE, "%s", audit->violation);
+        else
+            checker_conclude(checker, CAUSE_NONE,
+                             "the cluster served requests after the last fault");
         break;
     case CHECK_SERVICE_LOST:
         checker_conclude(checker, CAUSE_VIOLATION,
@@ -70,9 +74,10 @@ void checker_apply_audit(const struct checker *checker, struct check_result *res
     const struct check_audit *audit = checker->timeline->audit;
     if (expectation_type_of(checker->expectation->kind)->input == INPUT_VALUES)
         report_violation(checker, result);
-    if (audit && audit->warning[0] && result->verdict == CHECK_PASS && expectation_concerns_final_data(checker->expectation))
-check_result_append(result, "; warning: %s", audit->warning);
-if (!audit || audit->service != CHECK_SERVICE_LOST || result->cause > CAUSE_NO_SERVICE)
+    if (audit && audit->warning[0] && result->verdict == CHECK_PASS &&
+        expectation_concerns_final_data(checker->expectation))
+        check_result_append(result, "; warning: %s", audit->warning);
+    if (!audit || audit->service != CHECK_SERVICE_LOST || result->cause > CAUSE_NO_SERVICE)
         return;
     if (!audit->service_is_expected || expectation_concerns_final_data(checker->expectation))
         check_result_set(result, CAUSE_NO_SERVICE,

@@ -1,4 +1,4 @@
-/* The findings of the audit at the end of a run (chaos/audit), which the verdicts take into account. */
+/* The findings of the audit at the end of a run (chaos/audit), which the verdicts use. */
 #ifndef SEVER_CHAOS_CHECK_AUDIT_H
 #define SEVER_CHAOS_CHECK_AUDIT_H
 

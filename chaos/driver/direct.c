@@ -9,6 +9,7 @@
 #include "proxy/base/monotonic.h"
 
 #define ASK_TIMEOUT_NS NS_PER_S
+#define SLOW_ROLE_NS (5 * NS_PER_S) /* A client's `role` may have to start a program. */
 #define REPORT_NS (2 * NS_PER_S)
 enum { PAUSE_MS = 50 };
 
@@ -193,10 +194,10 @@ int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint
                           .since_ns = since_ns};
     char masters[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX];
     node_set answered = 0;
+    uint64_t timeout_ns = visit.driver->patience_ns ? SLOW_ROLE_NS : ASK_TIMEOUT_NS;
     for (size_t i = 0; i < setup->node_count && visit.code != -ECANCELED; i++) {
         text_clear(&visit.status);
-        if (!node_set_has(nodes, i) ||
-            make_visit(&visit, i, ASK_TIMEOUT_NS, UINT64_MAX, ask_role) < 0)
+        if (!node_set_has(nodes, i) || make_visit(&visit, i, timeout_ns, UINT64_MAX, ask_role) < 0)
             continue;
         const char *status = text_get(&visit.status);
         answered |= node_set_of(i);

@@ -176,6 +176,30 @@ static void a_search_without_an_election_suggests_longer_faults(void **state)
     expect_script("sever sim brief.yaml --search 2", PASS, "raise the nemesis's 'interval'");
 }
 
+/* The files in replays/ were written by a release whose clients did not yet read keys back. */
+static void released_replays_still_fail(void **state)
+{
+    (void)state;
+#define REPLAY "sever sim \"$SEVER_SOURCE_DIR\"/tests/integration/replays/"
+    expect_script(REPLAY "ack-before-fsync-replay.yaml -- --bug ack-before-fsync", FAIL,
+                  "FAIL     linearizable");
+    expect_script(REPLAY "ack-before-fsync-shrunk.yaml -- --bug ack-before-fsync", FAIL,
+                  "FAIL     linearizable");
+    expect_script(REPLAY "torn-tail-shrunk.yaml -- --bug torn-tail", FAIL,
+                  "FAIL     all nodes come back");
+}
+
+static void a_replay_reads_keys_back_as_its_run_did(void **state)
+{
+    (void)state;
+    write_experiment("kills.yaml", head,
+                     "duration: 4s\nnemesis: {faults: [kill], interval: 500ms, quiet: 1s}\n");
+    expect_script(
+        "sever sim kills.yaml --seed 1 --out drawn && sever sim drawn/replay.yaml --out replayed "
+        "&& cmp drawn/history.jsonl replayed/history.jsonl && cat drawn/replay.yaml",
+        PASS, "read_back: true");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +210,8 @@ int main(void)
         cmocka_unit_test(a_real_candidate_that_failed_by_luck_is_not_the_result),
         cmocka_unit_test(a_command_that_always_fails_is_not_shrunk),
         cmocka_unit_test(a_search_without_an_election_suggests_longer_faults),
+        cmocka_unit_test(released_replays_still_fail),
+        cmocka_unit_test(a_replay_reads_keys_back_as_its_run_did),
     };
     return cmocka_run_group_tests_name("shrink", tests, sever_set_up_in_memory, sever_tear_down);
 }

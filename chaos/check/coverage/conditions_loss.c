@@ -11,12 +11,14 @@ struct outage {
     uint64_t down_ns, restart_ns;
 };
 
+/* A write that began before the outage can still arrive after it, if its client tries again. */
 static bool may_hide(const struct outage *outage, const struct writes_entry *write)
 {
     const struct history_operation *operation = write->operation;
     return write->effect == HISTORY_REPLACES &&
-           (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_UNKNOWN) &&
-           operation->invoke_ns >= outage->down_ns && operation->settled_ns >= outage->restart_ns;
+           (operation->outcome == HISTORY_OK ||
+            (operation->outcome == HISTORY_UNKNOWN && operation->invoke_ns >= outage->down_ns)) &&
+           operation->settled_ns >= outage->restart_ns;
 }
 
 static bool is_at_risk(const struct outage *outage, const struct writes_entry *write)

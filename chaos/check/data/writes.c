@@ -90,6 +90,33 @@ const struct writes_entry *writes_find_value(const struct writes *writes, unsign
     return index >= 0 && writes->entries[index].key == key ? &writes->entries[index] : NULL;
 }
 
+/* The balance is lowest if each debit applies when it begins, and each credit when it returns. */
+bool writes_may_overdraw(const struct writes *writes)
+{
+    int64_t balance = 0;
+    for (size_t i = 0, credited = 0; i < writes->count; i++) {
+        const struct writes_entry *debit = &writes->entries[i];
+        if (i == 0 || debit->key != debit[-1].key) {
+            balance = TXN_BALANCE;
+            credited = i;
+        }
+        if (debit->effect != HISTORY_ADDS || debit->value >= 0 || !may_have_happened(debit))
+            continue;
+        for (; credited < i; credited++) {
+            const struct writes_entry *credit = &writes->entries[credited];
+            if (credit->value < 0 || credit->operation->outcome != HISTORY_OK)
+                continue;
+            if (credit->operation->return_ns >= debit->operation->invoke_ns)
+                break;
+            balance += credit->value;
+        }
+        balance += debit->value;
+        if (balance < 0)
+            return true;
+    }
+    return false;
+}
+
 void writes_values_of_read(const struct history_operation *read, struct writes_values *values)
 {
     values->count = 0;

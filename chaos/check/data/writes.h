@@ -45,6 +45,9 @@ size_t writes_find_key(const struct writes *writes, unsigned key);
 const struct writes_entry *writes_find_value(const struct writes *writes, unsigned key,
                                              int64_t value);
 
+/* Returns whether a transfer may have found too little money in its account. */
+bool writes_may_overdraw(const struct writes *writes);
+
 /* These replace *values with the result of a successful read of a register, counter or string, and
  * of a read in a transaction. A malformed part of a string becomes HISTORY_GARBAGE. */
 void writes_values_of_read(const struct history_operation *read, struct writes_values *values);

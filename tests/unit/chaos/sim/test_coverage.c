@@ -105,6 +105,7 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
     play(RAFTKV REGISTER SPLIT STOPS, 1, &played);
     struct observations observed = {0};
     sim_result_observe(&played.result, 0, &observed);
+    observed.role_count = 0; /* Expectations about leaders need roles instead of operations. */
     struct verdict_input input = verdict_input_create(&played.experiment.cluster, &observed);
     struct check_run run = {&played.experiment.workload, &(struct history){0}, &input.timeline};
     for (unsigned kind = 0; kind < EXPERIMENT_EXPECTATIONS; kind++) {
@@ -120,7 +121,8 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
         }
         check_result_set_cause(&result, CAUSE_NONE);
         check_coverage(&expectation, &run, &result);
-        assert_int_equal(result.verdict, CHECK_UNKNOWN);
+        if (result.verdict != CHECK_UNKNOWN)
+            fail_msg("expectation %u was not unknown: %s", kind, summary);
         assert_ptr_equal(strstr(summary, "not tested: "), summary);
         assert_non_null(strstr(summary, "; ")); /* Advice follows. */
     }
@@ -396,12 +398,11 @@ static void one_watchdog_waits_as_long_as_the_clients(void **state)
                            "timeline: [{at: 1s, pause: n1}, {at: 4500ms, resume: n1}]\n" RECOVERS,
                     kinds[k]);
         play(text_get(&text), 1, &played);
-        struct checker checker = {.history = &played.result.history};
         for (size_t i = 0; i < played.result.history.count; i++) {
             const struct history_operation *operation = &played.result.history.operations[i];
             if (operation->client < 6)
                 continue;
-            assert_true(checker_reads(&checker, operation));
+            assert_true(history_only_reads(&played.result.history, operation));
             patient += operation->settled_ns - operation->invoke_ns > 2 * NS_PER_S;
         }
         assert_compare(patient, >=, 1);
@@ -449,12 +450,11 @@ static void readers_only_read_and_nobody_watches_a_healthy_cluster(void **state)
                     RAFTKV "workload: {kind: %s, clients: 3, readers: 2, rate: 30}\n" RECOVERS,
                     kinds[k]);
         play(text_get(&text), 1, &played);
-        struct checker checker = {.history = &played.result.history};
         for (size_t i = 0; i < played.result.history.count; i++) {
             const struct history_operation *operation = &played.result.history.operations[i];
             assert_compare(operation->client, <, 5);
             operations[operation->client]++;
-            writes[operation->client] += !checker_reads(&checker, operation);
+            writes[operation->client] += !history_only_reads(&played.result.history, operation);
         }
         assert_compare(writes[0] + writes[1] + writes[2], >, 0);
         assert_int_equal(writes[3] + writes[4], 0);
@@ -549,21 +549,61 @@ static void only_random_faults_on_a_serving_system_are_excusable(void **state)
 #define BRIEF "timeline: [{at: 1s, isolate: n1, for: 200ms}]\n" STOPS
     static const struct {
         const char *text;
-        enum kind hanging;
+        enum check_service service;
         enum check_cause cause;
     } cases[] = {
-        {RAFTKV REGISTER BRIEF, 0, CAUSE_EXPERIMENT},
-        {RAFTKV REGISTER BRIEF "replay: true\n", 0, CAUSE_DRAWN_FAULTS},
-        {RAFTKV REGISTER BRIEF "replay: true\n", ALL, CAUSE_NO_SERVICE},
-        {RAFTKV REGISTER BRIEF "replay: true\n", WRITES, CAUSE_NO_SERVICE},
+        {RAFTKV REGISTER BRIEF, CHECK_SERVICE_RESUMED, CAUSE_EXPERIMENT},
+        {RAFTKV REGISTER BRIEF "replay: true\n", CHECK_SERVICE_RESUMED, CAUSE_DRAWN_FAULTS},
+        {RAFTKV REGISTER BRIEF "replay: true\n", CHECK_SERVICE_LOST, CAUSE_NO_SERVICE},
+        {RAFTKV REGISTER BRIEF "replay: true\n", CHECK_SERVICE_NEVER, CAUSE_NO_SERVICE},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct played played;
         play(cases[i].text, 1, &played);
-        time_out(&played, (struct selection){NULL, cases[i].hanging, 2, 1000});
+        assert_int_equal(played.result.audit.service, CHECK_SERVICE_RESUMED);
+        played.result.audit.service = cases[i].service;
         assert_int_equal(assert_verdict(&played, CHECK_UNKNOWN, "not tested"), cases[i].cause);
         forget(&played);
     }
+}
+
+/* ---- losses that a later write could hide ---------------------------------------------------- */
+
+#define BLACKOUT "timeline: [{at: 1s, power-off: all, for: 200ms}]\nexpect: [linearizable]\n"
+
+static void a_total_loss_always_fails(void **state)
+{
+    (void)state;
+    static const char text[] = RAFTKV BLACKOUT
+        "workload: {kind: register, clients: 3, keys: 1, rate: 30, mix: {read: 1, write: 9}}\n";
+    char option[] = "--bug", bug[] = "ack-before-fsync";
+    for (uint64_t seed = 1; seed <= 20; seed++) {
+        struct played played;
+        play_with(text, seed, (char *[]){option, bug}, 2, &played);
+        assert_verdict(&played, CHECK_FAIL, "");
+        forget(&played);
+    }
+    assert_run(text, CHECK_PASS, "");
+}
+
+static void reads_of_overwritten_keys_do_not_cover_a_restart(void **state)
+{
+    (void)state;
+    assert_changed_run(RAFTKV REGISTER BLACKOUT, never_send, (struct selection){NULL, READS, 1, 4},
+                       CHECK_UNKNOWN, "no read could have shown a loss");
+}
+
+static void garbage_in_the_audit_is_not_service(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV REGISTER SPLIT "expect: [serves again]\n", 1, &played);
+    assert_verdict(&played, CHECK_PASS, "served requests");
+    played.result.audit.found_garbage = true;
+    assert_int_equal(assert_verdict(&played, CHECK_UNKNOWN, "not tested"), CAUSE_NO_SERVICE);
+    played.result.audit.service = CHECK_SERVICE_LOST;
+    assert_verdict(&played, CHECK_FAIL, "sets the time limit");
+    forget(&played);
 }
 
 int main(void)
@@ -594,6 +634,9 @@ int main(void)
         cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
         cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),
         cmocka_unit_test(only_random_faults_on_a_serving_system_are_excusable),
+        cmocka_unit_test(a_total_loss_always_fails),
+        cmocka_unit_test(reads_of_overwritten_keys_do_not_cover_a_restart),
+        cmocka_unit_test(garbage_in_the_audit_is_not_service),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
 }

@@ -1,0 +1,239 @@
+/* Audits three in-memory nodes in virtual time. The run has written the values 1 to WRITES, and
+ * each node holds the first few of them. */
+#include "tests/lib/test.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/audit/audit.h"
+#include "proxy/base/memory.h"
+#include "proxy/base/monotonic.h"
+
+enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
+#define END_NS (10 * NS_PER_S)
+#define CLUSTER                                                                                    \
+    "name: t\nduration: 10s\n"                                                                     \
+    "cluster: {network: lab, system: client, nodes: 3, command: [server],\n"                       \
+    "          ports: {client: 80}, client: {command: [client], answers: [ready, role]}}\n"
+#define WORKLOAD(kind) "workload: {clients: 3, kind: " kind "}\n"
+#define REGISTER WORKLOAD("register, keys: 1") "expect: [linearizable]\n"
+#define SERVES WORKLOAD("register, keys: 1") "expect: [linearizable, serves again]\n"
+#define SET WORKLOAD("set") "expect: [no acknowledged write lost]\n"
+#define LOG WORKLOAD("log, keys: 1") "expect: [offsets agree]\n"
+#define PROBE(nodes) "probes: {up: {shell: check, nodes: [" nodes "]}}\n"
+#define REPLICATED "audit: {replicated: true, within: 20s, catch_up: 5s}\n"
+
+struct scenario {
+    const char *name, *text;
+    node_set lagging, silent, garbled, down, starting, also_leading;
+    int lag;                /* A lagging node lacks this many writes at first, */
+    unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
+    unsigned silent_s;
+    bool is_read_only, is_interrupted;
+    /* The expected findings follow. A text that is NULL must be empty. */
+    const char *violation, *warning, *outage;
+    size_t final_count;
+};
+
+static struct scenario scenarios[] = {
+    {"healthy", .text = SERVES REPLICATED},
+    {"total loss", REGISTER, .lagging = ALL, .lag = WRITES, .violation = "n1,n2,n3 still lacked"},
+    {"loss on a replica", REGISTER REPLICATED, .lagging = N3, .lag = 1, .violation = "n3 still"},
+    {"loss on a possible shard", REGISTER, .lagging = N3, .lag = 1, .warning = "n3 still"},
+    {"loss on the leader", REGISTER, .lagging = N1, .lag = 1, .violation = "n1 still"},
+    {"slow but steady replica", REGISTER REPLICATED, .lagging = N3, .lag = 4, .fetch_every_s = 3},
+    {"slow restart", SERVES REPLICATED, .starting = ALL, .silent = ALL, .silent_s = 15},
+    {"dead cluster", SERVES, .silent = ALL, .silent_s = NEVER, .outage = "could not be read"},
+    {"dead replica without clients", REGISTER REPLICATED, .silent = N3, .silent_s = NEVER,
+     .outage = "of n3"},
+    {"dead shard", REGISTER, .silent = N2, .silent_s = NEVER, .warning = "of n2"},
+    {"node left down", SERVES REPLICATED, .down = N2, .silent = N2, .silent_s = NEVER},
+    {"majority left down", SERVES, .down = N2 | N3, .silent = ALL, .silent_s = NEVER,
+     .outage = "of n1"},
+    {"garbage", REGISTER, .garbled = N2, .violation = "unexpected value '777'"},
+    {"read-only after a script", REGISTER, .is_read_only = true, .warning = "no node accepted"},
+    {"read-only but expected to serve", SERVES, .is_read_only = true, .outage = "no node accepted"},
+    {"leader that catches up", SET, .lagging = N1, .lag = 1, .fetch_every_s = 1,
+     .final_count = WRITES},
+    {"leader that has lost elements", SET, .lagging = N1, .lag = 2, .final_count = WRITES - 2},
+    {"two leaders", SET, .also_leading = N2, .outage = "2 nodes report"},
+    {"named node", WORKLOAD("set, final: n2") "expect: [no acknowledged write lost]\n" REPLICATED,
+     .lagging = N1, .lag = 2, .final_count = WRITES},
+    {"tolerated loss", WORKLOAD("set") "expect: [acknowledged writes lost at most 2]\n" REPLICATED,
+     .lagging = N3, .lag = 2, .warning = "n3 still", .final_count = WRITES},
+    {"empty polls", .text = LOG},
+    {"truncated log", LOG, .lagging = ALL, .lag = 1, .violation = "such as 6"},
+    {"probe of a chosen node", REGISTER PROBE("n3"), .silent = N3, .silent_s = NEVER,
+     .warning = "the probe up"},
+    {"required probe", SERVES PROBE("n3"), .silent = N3, .silent_s = NEVER,
+     .outage = "the probe up"},
+    {"dead cluster under a command", "workload: {command: [tests]}\nexpect: [command succeeds]\n",
+     .starting = ALL, .outage = "become ready"},
+    {"interruption", SET, .silent = ALL, .silent_s = NEVER, .is_interrupted = true},
+};
+
+struct model {
+    const struct scenario *scenario;
+    uint64_t elapsed_ns;
+    unsigned polls;
+};
+
+static uint64_t now_ns(void *context)
+{
+    return END_NS + ((struct model *)context)->elapsed_ns;
+}
+
+static int wait_until(void *context, uint64_t until_ns, const char *reason)
+{
+    struct model *model = context;
+    assert_true(reason[0]);
+    model->elapsed_ns = until_ns - END_NS;
+    return model->scenario->is_interrupted ? -ECANCELED : 0;
+}
+
+static node_set find_exits(void *context)
+{
+    (void)context;
+    return 0;
+}
+
+static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)
+{
+    (void)error;
+    *leaders = nodes & (N1 | ((struct model *)context)->scenario->also_leading);
+    return 0;
+}
+
+static int64_t last_value(const struct model *model, size_t node)
+{
+    const struct scenario *scenario = model->scenario;
+    int64_t lag = node_set_has(scenario->lagging, node) ? scenario->lag : 0;
+    if (scenario->fetch_every_s)
+        lag -= (int64_t)(model->elapsed_ns / NS_PER_S / scenario->fetch_every_s);
+    return lag > 0 ? WRITES - lag : WRITES;
+}
+
+/* Only every third poll returns a message. */
+static int serve(void *context, size_t node, struct workload_request *request, uint64_t deadline_ns)
+{
+    struct model *model = context;
+    const struct scenario *scenario = model->scenario;
+    struct history_operation *operation = &request->operation;
+    int64_t last = last_value(model, node);
+    assert_true(deadline_ns > now_ns(model));
+    if ((node_set_has(scenario->silent, node) &&
+         model->elapsed_ns < scenario->silent_s * NS_PER_S) ||
+        (scenario->is_read_only && !history_reads(operation->function)))
+        return 0;
+    operation->outcome = HISTORY_OK;
+    if (operation->function == HISTORY_READ) {
+        operation->value = node_set_has(scenario->garbled, node) ? 777 : last ? last : HISTORY_NIL;
+        return 0;
+    }
+    request->elements = memory_allocate_zeroed(WRITES, sizeof(*request->elements));
+    for (int64_t value = 1; operation->function == HISTORY_LIST && value <= last; value++)
+        request->elements[request->count++] = value;
+    if (operation->function == HISTORY_POLL && ++model->polls % 3 == 0 && operation->value < last) {
+        request->elements[request->count++] = operation->value;
+        request->elements[request->count++] = operation->value + 1;
+    }
+    return 0;
+}
+
+static int serve_probe(void *context, size_t probe, size_t node, struct workload_request *request,
+                       uint64_t deadline_ns)
+{
+    assert_int_equal(probe, 0);
+    return serve(context, node, request, deadline_ns);
+}
+
+/* The clients have used only n1 and n2. */
+static void record_writes(struct history *history, enum experiment_workload_kind kind)
+{
+    for (unsigned i = 1; i <= WRITES; i++) {
+        struct history_operation write = {.function = kind == EXPERIMENT_SET   ? HISTORY_ADD
+                                                      : kind == EXPERIMENT_LOG ? HISTORY_SEND
+                                                                               : HISTORY_WRITE,
+                                          .value = i,
+                                          .invoke_ns = i * NS_PER_MS,
+                                          .return_ns = i * NS_PER_MS + 1};
+        snprintf(write.key, sizeof(write.key), "%s", kind == EXPERIMENT_SET ? "set" : "k1");
+        snprintf(write.node, sizeof(write.node), "n%u", 1 + i % 2);
+        history_add(history, &write);
+    }
+}
+
+static void assert_finding(const char *found, const char *expected)
+{
+    if (!expected || !strstr(found, expected))
+        assert_string_equal(found, expected ? expected : "");
+}
+
+static int parse(const char *sections, struct experiment *experiment, struct error *error)
+{
+    char text[1024];
+    snprintf(text, sizeof(text), CLUSTER "%s", sections);
+    return experiment_parse(text, strlen(text), "t.yaml", experiment, error);
+}
+
+static void audit_scenario(void **state)
+{
+    static const struct audit_operations operations = {now_ns,       wait_until, find_exits,
+                                                       find_leaders, serve,      serve_probe};
+    const struct scenario *scenario = *state;
+    struct experiment experiment;
+    struct error error = {0};
+    struct history history = {0}, probes = {0};
+    struct model model = {.scenario = scenario};
+    struct check_audit findings;
+    struct check_period period = {.end_ns = END_NS,
+                                  .alive = ALL & ~(scenario->down | scenario->starting),
+                                  .restarting = scenario->starting};
+    memset(period.membership, CHECK_MEMBER, NODES);
+    if (parse(scenario->text, &experiment, &error) < 0)
+        fail_msg("%s", error.message);
+    experiment.cluster.ready_within_ns = END_NS;
+    record_writes(&history, experiment.workload.kind);
+    history_add(&probes, &(struct history_operation){.key = "up", .node = "n3"});
+    struct audit_setup setup = {&experiment, &operations, &model, &period, 1, &history, &probes};
+
+    assert_int_equal(audit_run(&setup, &findings, &error),
+                     scenario->is_interrupted ? -ECANCELED : 0);
+    assert_finding(findings.violation, scenario->violation);
+    assert_finding(findings.warning, scenario->warning);
+    assert_finding(findings.outage, scenario->outage);
+    assert_int_equal(findings.service == CHECK_SERVICE_LOST, scenario->outage && !scenario->down);
+    assert_int_equal(history.final.count, scenario->final_count);
+    assert_compare(model.elapsed_ns, <=, experiment.audit.within_ns + experiment.audit.catch_up_ns);
+    history_free(&history);
+    history_free(&probes);
+    experiment_free(&experiment);
+}
+
+static void options_are_parsed(void **state)
+{
+    (void)state;
+    struct experiment experiment;
+    struct error error = {0};
+    assert_int_equal(parse(REGISTER REPLICATED, &experiment, &error), 0);
+    assert_int_equal(experiment.audit.within_ns, 20 * NS_PER_S);
+    assert_int_equal(experiment.audit.catch_up_ns, 5 * NS_PER_S);
+    assert_true(experiment.audit.is_replicated && experiment.audit.reads_back);
+    experiment_free(&experiment);
+    assert_int_equal(parse(REGISTER "replay: true\n", &experiment, &error), 0);
+    assert_false(experiment.audit.is_replicated || experiment.audit.reads_back);
+    experiment_free(&experiment);
+    assert_int_equal(parse(REGISTER "audit: {within: 1ms}\n", &experiment, &error), -EINVAL);
+    assert_int_equal(parse(REGISTER "audit: {replicas: 3}\n", &experiment, &error), -EINVAL);
+}
+
+int main(void)
+{
+    enum { COUNT = sizeof(scenarios) / sizeof(scenarios[0]) };
+    struct CMUnitTest tests[COUNT + 1] = {cmocka_unit_test(options_are_parsed)};
+    for (size_t i = 0; i < COUNT; i++)
+        tests[i + 1] = (struct CMUnitTest){
+            .name = scenarios[i].name, .test_func = audit_scenario, .initial_state = &scenarios[i]};
+    return cmocka_run_group_tests_name("audit", tests, NULL, NULL);
+}

@@ -1,0 +1,64 @@
+/* Tests when a client reads a key in place of overwriting it. */
+#include "tests/lib/test.h"
+
+#include "chaos/workload/read_back.h"
+
+static void respond(struct read_back *keys, size_t node, enum history_function function,
+                    enum history_outcome outcome, uint64_t invoke_ns)
+{
+    struct history_operation operation = {
+        .function = function, .outcome = outcome, .key = "k1", .invoke_ns = invoke_ns};
+    read_back_note_response(keys, node, &operation, NULL);
+}
+
+static bool may_write(const struct read_back *keys, size_t node)
+{
+    struct history_operation operation = {.function = HISTORY_WRITE, .key = "k1"};
+    read_back_apply(keys, node, &operation, NULL);
+    assert_int_equal(operation.function, operation.replaces_write ? HISTORY_READ : HISTORY_WRITE);
+    return !operation.replaces_write;
+}
+
+static void only_a_successful_read_after_the_fault_frees_a_key(void **state)
+{
+    (void)state;
+    struct read_back keys = {0};
+    respond(&keys, 0, HISTORY_WRITE, HISTORY_OK, 1);
+    assert_true(may_write(&keys, 0));
+    read_back_note_fault(&keys, node_set_of(0), 10);
+    respond(&keys, 1, HISTORY_READ, HISTORY_OK, 9);
+    respond(&keys, 1, HISTORY_READ, HISTORY_FAIL, 11);
+    assert_false(may_write(&keys, 1));
+    respond(&keys, 1, HISTORY_READ, HISTORY_OK, 12);
+    assert_true(may_write(&keys, 2));
+    assert_false(may_write(&keys, 0));
+    respond(&keys, 0, HISTORY_READ, HISTORY_OK, 13);
+    assert_true(may_write(&keys, 0));
+    read_back_free(&keys);
+}
+
+static void a_transaction_still_writes_keys_that_had_nothing_to_lose(void **state)
+{
+    (void)state;
+    struct read_back keys = {0};
+    struct txn_history txns = {0};
+    respond(&keys, 0, HISTORY_WRITE, HISTORY_OK, 1);
+    read_back_note_fault(&keys, node_set_of(0), 10);
+    txn_begin(&txns, &(struct txn){0});
+    txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k1"), .length = TXN_WRITES});
+    txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2"), .length = TXN_WRITES});
+    read_back_apply(&keys, 0, &(struct history_operation){.function = HISTORY_TXN}, &txns);
+    assert_int_equal(txns.operations[0].length, 0);
+    assert_int_equal(txns.operations[1].length, TXN_WRITES);
+    txn_history_free(&txns);
+    read_back_free(&keys);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_a_successful_read_after_the_fault_frees_a_key),
+        cmocka_unit_test(a_transaction_still_writes_keys_that_had_nothing_to_lose),
+    };
+    return cmocka_run_group_tests_name("read back", tests, NULL, NULL);
+}
