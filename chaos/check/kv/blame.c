@@ -15,7 +15,7 @@ static uint32_t change_of(const struct kv_key *key, uint32_t place)
     return place == 0 ? KV_START : key->members[key->places[place].maker];
 }
 
-/* A change of this text, which stands where it can't. */
+/* Returns an operation that appended or put the text, or KV_NOBODY. */
 static uint32_t change_with(const struct kv_key *key, uint32_t text)
 {
     if (text == KV_NONE)
@@ -32,7 +32,7 @@ static void set_role(const struct kv_key *key, uint32_t member, struct kv_role *
     if (here == KV_NONE || function == KV_PUT)
         return;
     const struct kv_place *place = &key->places[here];
-    if (place->strange)
+    if (place->impossible)
         role->shown_by = change_with(key, place->text);
     else
         role->after = change_of(key, function == KV_GET ? here : place->before);
@@ -66,8 +66,8 @@ static struct kv_role *make_roles(const struct kv_key *key)
 enum { REPORTED_MAX = 200 }; /* A larger counterexample is only counted. */
 struct counterexample {
     const struct kv_key *key;
-    bool *shows;       /* by member */
-    uint32_t *returns; /* members, as they returned */
+    bool *shows;       /* for each member, whether it is included */
+    uint32_t *returns; /* the members, sorted by return time */
     uint64_t *by;   /* For each place, the time by which other operations show that it existed. */
     bool *expanded; /* For each text, whether its equal appends have been added. */
     uint32_t count;
@@ -98,7 +98,7 @@ static void show_at(struct counterexample *counterexample, uint64_t time, const 
     }
 }
 
-/* Does one of those show it? */
+/* Returns true if the text is repeated and one of its writers is in the counterexample. */
 static bool is_shown(const struct counterexample *counterexample, const struct kv_text *text)
 {
     const struct kv_piece *pieces = counterexample->key->pieces + text->first;
@@ -108,7 +108,7 @@ static bool is_shown(const struct counterexample *counterexample, const struct k
     return false;
 }
 
-/* What it saw was made by one of those. */
+/* Adds the writer of the last piece that the member saw, if that text is repeated. */
 static void show_maker(struct counterexample *counterexample, uint32_t member)
 {
     const struct kv_key *key = counterexample->key;
@@ -137,7 +137,7 @@ static void show_start(struct counterexample *counterexample)
 static void show_alike(struct counterexample *counterexample)
 {
     const struct kv_key *key = counterexample->key;
-    for (uint32_t i = 0; i < key->count && !key->strange; i++)
+    for (uint32_t i = 0; i < key->count && !key->impossible; i++)
         if (counterexample->shows[i])
             show_maker(counterexample, i);
     for (uint32_t i = 0; i < key->text_count; i++) {
@@ -203,7 +203,7 @@ static void complete(struct kv_key *key, bool *shows, uint32_t count)
     free(counterexample.expanded);
 }
 
-/* Returns whether none of those that show it can go. */
+/* Marks the members of a counterexample in `shows`. Returns true if it is minimal. */
 static bool find_counterexample(struct kv_key *key, const struct check_linearizable_limits *limits,
                                 bool *shows)
 {
@@ -213,7 +213,7 @@ static bool find_counterexample(struct kv_key *key, const struct check_lineariza
     size_t count = register_shrink(key->operations, key->operation_count, limits, &steps);
     for (size_t i = 0; i < count; i++)
         shows[key->operations[i].index] = true;
-    if (!key->strange)
+    if (!key->impossible)
         complete(key, shows, (uint32_t)count);
     return steps > 0;
 }

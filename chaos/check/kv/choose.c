@@ -19,34 +19,34 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-/* Appends and places that are looked at for one choice: it is a guess in any case. */
+/* Limits the lookahead for one choice, which is only a heuristic. */
 enum { AHEAD_MAX = 32 };
 
 struct block {
     uint64_t by, until; /* its earliest return, and its latest call */
-    uint32_t end;       /* how many places there are up to its last */
+    uint32_t end;       /* the index in `row` after its last place */
 };
-struct queue {       /* of a text whose appends are alike */
-    uint32_t next;   /* piece: those before it were called */
+struct queue {       /* the equal appends of one text */
+    uint32_t next;   /* the first piece that has not been called yet */
     uint32_t waits;  /* appends that were called, and are not taken */
-    uint32_t places; /* that they make, */
-    uint32_t taken;  /* and of these the walk has passed */
-    uint32_t spare;  /* appends that make none */
+    uint32_t places; /* the number of places that they must create */
+    uint32_t taken;  /* the number of those places that the walk has passed */
+    uint32_t spare;  /* the number of appends that create no place */
 };
 struct walk {
     struct kv_key *key;
     struct block *blocks; /* by their first place */
     struct queue *queues; /* by text */
-    uint32_t *first;      /* by place: the first of its block */
+    uint32_t *first;      /* for each place, the first place of its block */
     uint32_t *row;        /* the places in their order */
-    uint32_t *rank;       /* by place: where it stands in the row */
-    uint32_t *text_of;    /* by member, where others appended the same; or KV_NONE */
-    uint32_t *returns;    /* members, as they returned */
-    uint32_t *waiting;    /* by piece, text by text: members, the first to return last */
-    uint32_t *made;       /* by piece, text by text: places in their order */
-    uint32_t passed;      /* places, from the front of the row on */
+    uint32_t *rank;       /* for each place, its index in `row` */
+    uint32_t *text_of;    /* for each member, its text if that is repeated, or KV_NONE */
+    uint32_t *returns;    /* the members, sorted by return time */
+    uint32_t *waiting;    /* for each text, its pending appends, latest return first */
+    uint32_t *made;       /* for each text, its places in order */
+    uint32_t passed;      /* the number of places in `row` that the walk has passed */
     uint32_t return_count;
-    uint64_t now, gap; /* gap: when the walk was between two blocks last */
+    uint64_t now, gap; /* `gap` is the last time at which the walk was between two blocks. */
 };
 
 /* ---- the row -----------------------------------------------------------------------------------
@@ -107,8 +107,8 @@ static uint32_t take(struct walk *walk, uint32_t text, uint32_t at)
     return taken;
 }
 
-/* The first to return of those that wait: best of those that were called since the last gap, as the
- * others may have happened in it. */
+/* Chooses the pending append that returns first. It prefers appends called since the last gap,
+ * because the others may have happened in that gap. */
 static uint32_t find_maker(const struct walk *walk, uint32_t text)
 {
     const uint32_t *waiting = walk->waiting + walk->key->texts[text].first;
@@ -119,7 +119,7 @@ static uint32_t find_maker(const struct walk *walk, uint32_t text)
     return last;
 }
 
-/* Is it between two blocks? */
+/* Returns true if the walk is between two blocks. */
 static bool in_gap(const struct walk *walk)
 {
     uint32_t last = walk->row[walk->passed - 1];
@@ -161,7 +161,7 @@ static bool is_called(const struct walk *walk, uint32_t piece, uint64_t by)
     return !kv_is_free(walk->key, member) || kv_member(walk->key, member)->invoke <= by;
 }
 
-/* Can others make the next places of the text, if the one that returns now makes none? */
+/* Returns true if the text's next places can be created without the append that returns now. */
 static bool is_dispensable(const struct walk *walk, uint32_t text)
 {
     const struct kv_key *key = walk->key;
@@ -183,15 +183,14 @@ static bool is_dispensable(const struct walk *walk, uint32_t text)
     return true;
 }
 
-/* A change that made no place happened where nobody looked: between two blocks. */
+/* A change that created no place must have happened unobserved, between two blocks. */
 static void pass_gap(struct walk *walk, uint32_t member)
 {
     if (!in_gap(walk) && walk->gap < kv_member(walk->key, member)->invoke)
         go_to(walk, walk->blocks[walk->first[walk->row[walk->passed - 1]]].end);
 }
 
-/* One of several that appended the same, and not taken yet, makes the next place of its text, or
- * none. */
+/* Decides whether an unassigned append creates the next place of its text or stays unobserved. */
 static void choose(struct walk *walk, uint32_t member, uint32_t text)
 {
     const struct kv_text *same = &walk->key->texts[text];
@@ -215,7 +214,7 @@ static void choose(struct walk *walk, uint32_t member, uint32_t text)
     queue->spare -= queue->spare > 0;
 }
 
-/* It must have happened by now. */
+/* Advances the walk until the returning operation has taken effect. */
 static void on_return(struct walk *walk, uint32_t member)
 {
     uint32_t place = walk->key->place_of[member], text = walk->text_of[member];
@@ -246,8 +245,8 @@ static void find_returns(struct walk *walk)
     for (uint32_t i = 0; i < key->count; i++) {
         const struct kv_operation *operation = kv_member(key, i);
         bool idle = operation->function == KV_APPEND && operation->value.length == 0;
-        bool strange = key->strange && i == key->last; /* what it saw is in no row */
-        if (operation->outcome == HISTORY_OK && !idle && !strange)
+        bool impossible = key->impossible && i == key->last; /* Its string has no place in `row`. */
+        if (operation->outcome == HISTORY_OK && !idle && !impossible)
             walk->returns[walk->return_count++] = i;
     }
     qsort_r(walk->returns, walk->return_count, sizeof(walk->returns[0]), kv_compare_returns, key);
@@ -268,7 +267,7 @@ static void go_all_the_way(struct walk *walk)
     go_to(walk, walk->key->place_count);
 }
 
-/* Places that the walk came to too early get what is left. */
+/* Assigns the remaining appends to places that the walk reached too early. */
 static void fill(struct walk *walk)
 {
     struct kv_key *key = walk->key;

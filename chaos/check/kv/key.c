@@ -41,27 +41,28 @@ static uint32_t add_place(struct kv_key *key, struct kv_place place)
     return key->place_count++;
 }
 
-/* The place with this text behind the one before; strange, if nobody can have made it. */
+/* Finds or adds the place for `text` after `before`. It is marked as impossible if no operation can
+ * have created it. */
 static uint32_t find_place(struct kv_key *key, uint32_t before, uint32_t text, uint32_t get)
 {
-    struct kv_place place = {.before = before, .text = text, .get = get, .strange = true};
+    struct kv_place place = {.before = before, .text = text, .get = get, .impossible = true};
     if (text == KV_NONE)
         return add_place(key, place);
     uint32_t *slot = find_slot(key, before, text);
     if (*slot != KV_NONE)
         return *slot;
     place.put = before == 0 && key->texts[text].puts > 0;
-    place.strange = !place.put && key->texts[text].places == key->texts[text].appends;
-    if (place.strange)
+    place.impossible = !place.put && key->texts[text].places == key->texts[text].appends;
+    if (place.impossible)
         return add_place(key, place);
     key->texts[text].places += !place.put;
     return *slot = add_place(key, place);
 }
 
-/* The place that comes next in a string, of which these bytes are the rest: mostly the one that did
- * last time. */
-static uint32_t go_on(struct kv_key *key, uint32_t before, const char *rest, size_t length,
-                      uint32_t get)
+/* Returns the place after `before` in a string that continues with `rest`. The previous successor
+ * usually matches, so it is tried first. */
+static uint32_t next_place(struct kv_key *key, uint32_t before, const char *rest, size_t length,
+                           uint32_t get)
 {
     uint32_t after = key->places[before].after;
     if (after != KV_NONE) {
@@ -70,13 +71,13 @@ static uint32_t go_on(struct kv_key *key, uint32_t before, const char *rest, siz
             return after;
     }
     after = find_place(key, before, kv_texts_at(key, rest, length), get);
-    if (!key->places[after].strange)
+    if (!key->places[after].impossible)
         key->places[before].after = after;
     return after;
 }
 
-/* Mostly a string goes on where the last one ended. */
-static void take_apart(struct kv_key *key, uint32_t get)
+/* Splits a get's string into places. It usually extends the string of the previous get. */
+static void split_string(struct kv_key *key, uint32_t get)
 {
     const struct kv_operation *operation = kv_member(key, get), *last = kv_member(key, key->last);
     const char *all = text_get(&key->history->bytes), *bytes = all + operation->value.at;
@@ -86,10 +87,10 @@ static void take_apart(struct kv_key *key, uint32_t get)
         here = 0;
         at = 0;
     }
-    while (at < length && !key->strange) {
-        here = go_on(key, here, bytes + at, length - at, get);
-        key->strange = key->places[here].strange;
-        at += key->strange ? 0 : key->texts[key->places[here].text].length;
+    while (at < length && !key->impossible) {
+        here = next_place(key, here, bytes + at, length - at, get);
+        key->impossible = key->places[here].impossible;
+        at += key->impossible ? 0 : key->texts[key->places[here].text].length;
     }
     struct kv_place *place = &key->places[here];
     key->place_of[get] = here;
@@ -138,8 +139,8 @@ static bool is_change(const struct kv_operation *operation)
            operation->value.length > 0;
 }
 
-/* Each place has a change that made it, but for the first and a strange one. */
-enum { ALIKE_BY_CHANGE = 72, ALIKE_BY_MEMBER = 16 }; /* bytes to choose and to loosen */
+/* Each place is created by a change, except the first one and an impossible one. */
+enum { ALIKE_BY_CHANGE = 72, ALIKE_BY_MEMBER = 16 }; /* bytes for choose.c and loosen.c */
 static bool allocate(struct kv_key *key, size_t changes, uint64_t memory_bytes)
 {
     key->slot_count = 4;
@@ -173,18 +174,18 @@ bool kv_key_create(struct kv_key *key, const struct kv_history *history, const u
         changes += is_change(kv_member(key, i));
     if (!allocate(key, changes, memory_bytes))
         return false;
-    key->apart = kv_texts_find(key);
-    if (!key->apart)
+    key->prefix_free = kv_texts_find(key);
+    if (!key->prefix_free)
         return true;
     add_place(key, (struct kv_place){.before = KV_NONE, .text = KV_NONE, .get = KV_NONE});
-    for (uint32_t i = 0; i < count && !key->strange; i++)
+    for (uint32_t i = 0; i < count && !key->impossible; i++)
         if (kv_member(key, i)->function == KV_GET && kv_member(key, i)->outcome == HISTORY_OK)
-            take_apart(key, i);
-    key->place_count -= key->strange; /* it is the last, and no change made it */
+            split_string(key, i);
+    key->place_count -= key->impossible; /* Drop the impossible place, which is the last. */
     kv_makers_find(key);
-    if (key->strange)
+    if (key->impossible)
         add_operation(key, key->last);
-    for (uint32_t i = 0; i < count && !key->strange; i++)
+    for (uint32_t i = 0; i < count && !key->impossible; i++)
         add_operation(key, i);
     return true;
 }

@@ -6,23 +6,23 @@
 #include "chaos/check/kv/kv.h"
 #include "chaos/check/kv/parts.h"
 
-/* members: `count` operations of one key, in invocation order; not copied. False: more than
- * memory_bytes would be needed. */
+/* `members` lists the key's operations in invocation order, and is not copied. Returns false if the
+ * key needs more than memory_bytes. */
 bool kv_key_create(struct kv_key *key, const struct kv_history *history, const uint32_t *members,
                    uint32_t count, uint64_t memory_bytes);
 void kv_key_free(struct kv_key *key);
-/* Where appends are alike: the operations become such that they can be ordered if the key can be,
- * whoever made which place. */
+/* Relaxes the times of equal appends, so that the operations have a valid order if any assignment
+ * of appends to places has one. */
 void kv_key_loosen(struct kv_key *key);
 /* Fills in the roles and the counterexample, which must be allocated, for a key that is not
  * linearizable. */
 void kv_key_blame(struct kv_key *key, const struct check_linearizable_limits *limits,
                   struct kv_registers *registers, struct check_linearizable *result);
 
-/* Is it certain who made each place? */
+/* Returns true if the writer of every place is certain. */
 static inline bool kv_key_is_exact(const struct kv_key *key)
 {
-    return key->apart && !key->alike && !key->guessed;
+    return key->prefix_free && !key->alike && !key->guessed;
 }
 
 #endif

@@ -15,8 +15,8 @@ static bool afford(struct kv_keys *keys, uint64_t bytes, uint64_t memory_bytes)
     return keys->bytes <= memory_bytes;
 }
 
-/* Numbers the keys as they come. slots: hash table, `count` of them, a power of two. of: by
- * operation, its key's number. */
+/* Numbers the keys in order of appearance, and stores each operation's key number in `of`. `slots`
+ * is a hash table whose size `count` is a power of two. */
 static bool find_names(struct kv_keys *keys, const struct kv_history *history, uint32_t *slots,
                        size_t count, uint32_t *of, uint64_t memory_bytes)
 {
@@ -50,7 +50,7 @@ static int compare_names(const void *left, const void *right)
     return strcmp(a->name, b->name);
 }
 
-/* Did a get return after a change was called that was acknowledged? */
+/* A key counts as tested if a get returned after an acknowledged change was invoked. */
 static void summarize(struct kv_part *part, const uint32_t *members,
                       const struct kv_history *history)
 {
@@ -67,7 +67,7 @@ static void summarize(struct kv_part *part, const uint32_t *members,
     part->tested = changed <= looked;
 }
 
-/* Each key gets its operations. */
+/* Groups the operations by key. */
 static void fill(struct kv_keys *keys, const struct kv_history *history, const uint32_t *of)
 {
     uint32_t next = 0;

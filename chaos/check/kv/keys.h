@@ -7,23 +7,23 @@
 
 struct kv_part {
     const char *name;
-    uint32_t first, count; /* operations, in invocation order: in keys.members */
-    uint32_t taking_part;  /* of them: they happened, or may have, and would be seen */
-    bool tested;           /* something could have been wrong */
-    /* Of its last check: */
+    uint32_t first, count; /* its range in keys.members, in invocation order */
+    uint32_t taking_part;  /* the number of acknowledged operations and unknown changes */
+    bool tested;           /* A get could have seen an acknowledged change. */
+    /* The next three members describe the key's last check. */
     struct register_result result;
-    bool searched;  /* orders were tried */
-    bool alone;     /* with the memory of all */
+    bool searched;  /* It needed a search through orders. */
+    bool alone;     /* It had the whole memory budget. */
     uint64_t taken; /* steps that all checks took */
 };
 struct kv_keys {
-    struct kv_part *parts; /* by name */
+    struct kv_part *parts; /* sorted by name */
     uint32_t count;
-    uint32_t *members; /* part by part */
-    uint64_t bytes;    /* of all this */
+    uint32_t *members; /* operation indexes, grouped by key */
+    uint64_t bytes;    /* the memory used */
 };
 
-/* False: more than memory_bytes would be needed; *keys is empty then. */
+/* Returns false and leaves *keys empty if they need more than memory_bytes. */
 bool kv_keys_create(struct kv_keys *keys, const struct kv_history *history, uint64_t memory_bytes);
 void kv_keys_free(struct kv_keys *keys);
 

@@ -19,23 +19,23 @@ struct check {
     const struct kv_history *history;
     struct kv_keys keys;
     const struct check_linearizable_limits *all;
-    struct check_linearizable_limits each; /* key in this round */
-    bool alone;                            /* one key after the other */
-    atomic_uint failed; /* the first that does; those behind it don't matter any more */
+    struct check_linearizable_limits each; /* the limits for each key in this round */
+    bool alone;                            /* The keys are checked sequentially. */
+    atomic_uint failed;                    /* the first failing key; later keys are skipped */
 };
 
 /* ---- one key -----------------------------------------------------------------------------------
  */
 
-/* By the zones. On fail, key->operations can't be ordered, and so the key can't. */
+/* Checks the key by its zones. After a failure, key->operations have no valid order. */
 static void settle(struct kv_key *key, const struct check_linearizable_limits *limits,
                    struct register_result *result)
 {
     *result = (struct register_result){.verdict = CHECK_UNKNOWN};
-    if (!key->apart)
+    if (!key->prefix_free)
         return;
     register_zones(key->operations, key->operation_count, limits, NULL, result);
-    if (result->verdict != CHECK_FAIL || key->strange || kv_key_is_exact(key))
+    if (result->verdict != CHECK_FAIL || key->impossible || kv_key_is_exact(key))
         return;
     result->verdict = CHECK_UNKNOWN;
     if (key->again || key->guessed)
@@ -72,7 +72,7 @@ static void decide_key(struct check *check, struct kv_part *part)
 /* ---- rounds ------------------------------------------------------------------------------------
  */
 
-/* What ran out of memory beside others may do alone. */
+/* A key that ran out of memory in parallel is retried with the whole budget. */
 static bool is_due(const struct check *check, const struct kv_part *part)
 {
     return part->result.verdict == CHECK_UNKNOWN &&
@@ -101,7 +101,7 @@ static void check_round(struct check *check)
         evaluate_part(check, i);
 }
 
-/* What each key that is due may take of the steps that are left; 0: none is due. */
+/* Returns each pending key's share of the remaining steps, or 0 if no key is pending. */
 static uint64_t share(const struct check *check)
 {
     uint64_t left = check->all->steps, due = 0;
@@ -140,8 +140,7 @@ static void check_all(struct check *check, unsigned lanes)
         check_all(check, 1);
 }
 
-/* ---- what they say together --------------------------------------------------------------------
- */
+/* ---- the overall verdict ---- */
 
 /* The search does not report which of the operations matter. */
 static void set_fail(struct check *check, const struct kv_part *part,

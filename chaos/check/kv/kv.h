@@ -11,20 +11,20 @@
 #define KV_NOBODY UINT32_MAX
 #define KV_START (UINT32_MAX - 1)
 
-/* What the gets say of an operation of the key that failed. */
+/* Describes what the gets reveal about one operation of the failing key. */
 struct kv_role {
-    /* The last change that a get saw, or that was there before an append: its operation, or
-     * KV_START. KV_NOBODY: a get saw what can't be, or nobody saw what was appended. */
+    /* The last change that a get saw or that preceded an append, or KV_START. It is KV_NOBODY for
+     * an impossible get or an unobserved append. */
     uint32_t after;
-    /* Of an append: the first get that shows where. Of a get that saw what can't be: a change whose
-     * piece stands where it can't; KV_NOBODY: what stands there is no piece. */
+    /* For an append, this is the first get that shows its position. For an impossible get, it is
+     * the change whose piece is misplaced, or KV_NOBODY if the bytes match no piece. */
     uint32_t shown_by;
-    uint32_t times; /* that what it appended was */
-    bool alike;     /* others appended or put the same */
+    uint32_t times; /* how often its text was appended */
+    bool alike;     /* Another operation wrote the same text. */
 };
 struct kv_registers {
-    struct kv_role *roles; /* by operation; NULL: no key failed, or nothing is known */
-    size_t searched;       /* keys whose orders had to be tried */
+    struct kv_role *roles; /* one per operation, or NULL if no key failed or they are unknown */
+    size_t searched;       /* the number of keys that needed a search */
 };
 
 void kv_registers_free(struct kv_registers *registers);

@@ -15,8 +15,8 @@ struct entry {
     const struct kv_operation *operation;
     bool known;  /* It shows the string's length, and no put called before it can follow it. */
     size_t next; /* the first entry that was called after it had returned */
-    size_t puts; /* among the entries before it */
-    size_t appends, bytes; /* from it on, that returned before the get which looks back */
+    size_t puts; /* the number of puts in earlier entries */
+    size_t appends, bytes; /* totals of the appends from here on that precede the current get */
 };
 
 static size_t first_after(const struct entry *entries, size_t count, uint64_t time)
@@ -24,7 +24,7 @@ static size_t first_after(const struct entry *entries, size_t count, uint64_t ti
     return SORTED_SEARCH(at, 0, count, entries[at].operation->invoke <= time);
 }
 
-/* Returns their number; one more entry counts all puts. */
+/* Collects the key's operations and returns their number. An extra entry counts all puts. */
 static size_t collect(const struct kv_history *history, const char *key, struct entry *entries)
 {
     size_t count = 0;
@@ -79,7 +79,7 @@ bool kv_length_find(const struct kv_history *history, const char *key, struct kv
     bool is_found = false;
     for (size_t i = 0; i < count && !is_found && steps < STEPS_MAX; i++)
         if (entries[i].known && entries[entries[i].next].puts == entries[i].puts)
-            is_found = look_back(entries, i, &steps, found); /* a get, with no put meanwhile */
+            is_found = look_back(entries, i, &steps, found); /* No put overlaps this get. */
     free(entries);
     return is_found;
 }

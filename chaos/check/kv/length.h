@@ -8,12 +8,12 @@
 
 struct kv_shortfall {
     const struct kv_operation *get;
-    const struct kv_operation *since; /* a get or a put before it; NULL: the start */
-    size_t appends, bytes;            /* called after `since`, and returned before the get */
+    const struct kv_operation *since; /* an earlier get or put, or NULL for the start */
+    size_t appends, bytes;            /* totals of the appends between `since` and the get */
 };
 
-/* The first get of the key that read less than must have been there. False: none was found within
- * a fraction of a second, which says nothing about the key. */
+/* Finds the key's first get whose string is too short. Returns false if it finds none within a
+ * fraction of a second, which does not prove the key correct. */
 bool kv_length_find(const struct kv_history *history, const char *key, struct kv_shortfall *found);
 
 #endif

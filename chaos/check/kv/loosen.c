@@ -19,7 +19,7 @@ static void loosen(const struct kv_key *key, const struct kv_text *text,
             continue;
         struct kv_range range = place == KV_NONE ? all : kv_makers_of(key, &key->places[place]);
         if (range.first >= range.end)
-            continue; /* none fits, nor does this one */
+            continue; /* No append fits this place. */
         struct register_operation *operation = operations[member];
         operation->invoke_ns = kv_member(key, key->pieces[range.first].member)->invoke;
         operation->return_ns = key->latest[range.end - 1];
@@ -37,7 +37,7 @@ void kv_key_loosen(struct kv_key *key)
 {
     struct register_operation **operations = memory_allocate(key->count * sizeof(operations[0]));
     for (uint32_t i = 0; i < key->operation_count; i++)
-        operations[key->operations[i].index] = &key->operations[i]; /* by member */
+        operations[key->operations[i].index] = &key->operations[i];
     for (uint32_t i = 0; i < key->text_count; i++)
         if (key->texts[i].alike)
             loosen(key, &key->texts[i], operations);

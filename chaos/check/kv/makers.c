@@ -9,7 +9,7 @@
 
 enum { ROUNDS = 4, TRIMMED_MAX = 16 };
 
-/* Did a first append make a place, so that no other did? */
+/* Returns true if some place was created by an append to the empty string. */
 static bool has_start(const struct kv_key *key)
 {
     for (uint32_t i = 1; i < key->place_count; i++)
@@ -41,7 +41,7 @@ static void find_certain(struct kv_key *key)
     }
 }
 
-/* Each place comes after all before it, and what saw them. */
+/* Propagates time bounds: each place follows its prefixes and the gets that saw them. */
 static void find_times(struct kv_key *key)
 {
     for (uint32_t i = key->place_count; i-- > 1;) {
@@ -99,7 +99,7 @@ struct kv_range kv_makers_of(const struct kv_key *key, const struct kv_place *pl
     return range;
 }
 
-/* False: nothing new is certain. */
+/* Assigns each place that has only one possible writer. Returns false if there was none. */
 static bool narrow(struct kv_key *key)
 {
     bool any = false;
@@ -131,5 +131,5 @@ void kv_makers_find(struct kv_key *key)
         key->texts[key->places[i].text].alike |= key->places[i].chosen;
     if (key->alike)
         kv_makers_choose(key);
-    key->alike |= key->again || key->guessed; /* what was found of times doesn't hold then */
+    key->alike |= key->again || key->guessed; /* These invalidate the time bounds. */
 }

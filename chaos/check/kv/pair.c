@@ -13,14 +13,14 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-struct state {             /* a place, with those that know it */
-    uint32_t block, depth; /* the place with which it begins, and how many are before it */
-    uint32_t early, late;  /* members: who returned first, and who saw it and was called last */
+struct state {             /* a place and the operations that show it */
+    uint32_t block, depth; /* the first place of its block, and the distance from there */
+    uint32_t early, late;  /* the member that returned first, and the observer called last */
 };
 struct pairs {
     const struct kv_key *key;
-    struct state *states; /* by place, then by block, the deepest first */
-    uint32_t *lost;       /* by member: of the unseen changes from it on, which returned first */
+    struct state *states; /* indexed by place, and later sorted by block, deepest first */
+    uint32_t *lost; /* for each member, the first to return of the unseen changes from it on */
 };
 
 static uint64_t end_of(const struct pairs *pairs, uint32_t member)
@@ -81,7 +81,7 @@ static void find_states(struct pairs *pairs)
     qsort(pairs->states, key->place_count, sizeof(pairs->states[0]), compare_states);
 }
 
-/* Of the unseen changes that were called after this time, which returned first; KV_NONE. */
+/* Returns the unseen change called after `time` that returned first, or KV_NONE. */
 static uint32_t lost_after(const struct pairs *pairs, uint64_t time)
 {
     uint32_t low =
@@ -89,7 +89,7 @@ static uint32_t lost_after(const struct pairs *pairs, uint64_t time)
     return pairs->lost[low];
 }
 
-/* One block: the states from `begin` to `end`. */
+/* Looks for a counterexample in the block whose states range from `begin` to `end`. */
 static bool find_in(const struct pairs *pairs, uint32_t begin, uint32_t end, bool *shows)
 {
     const struct state *states = pairs->states;
@@ -106,7 +106,7 @@ static bool find_in(const struct pairs *pairs, uint32_t begin, uint32_t end, boo
         if (call_of(pairs, states[i].late) > call_of(pairs, late))
             late = states[i].late;
     }
-    bool start = states[begin].block == 0; /* it was there before all */
+    bool start = states[begin].block == 0; /* The initial block precedes all operations. */
     uint32_t lost = start ? pairs->lost[0] : lost_after(pairs, end_of(pairs, early));
     if (end_of(pairs, lost) >= call_of(pairs, late))
         return false;
@@ -120,7 +120,7 @@ bool kv_pair_find(const struct kv_key *key, bool *shows)
 {
     struct pairs pairs = {.key = key};
     bool found = false;
-    if (key->strange || key->again || !kv_key_is_exact(key))
+    if (key->impossible || key->again || !kv_key_is_exact(key))
         return false;
     for (uint32_t i = 0; i < key->text_count; i++)
         if (kv_text_is_alike(&key->texts[i]))

@@ -16,58 +16,58 @@ struct kv_piece {  /* what an operation put or appended */
     uint32_t member;
     bool append;
 };
-struct kv_text { /* equal pieces: first those that were put, each in invocation order */
+struct kv_text { /* a group of equal pieces: puts, then appends, each in invocation order */
     uint64_t word;
     const char *bytes;
     size_t length;
-    uint32_t first, puts, appends; /* pieces */
-    uint32_t places;               /* made by an append of it */
-    bool alike;                    /* it isn't certain which of them made a place */
+    uint32_t first, puts, appends; /* its first piece, and the number of each kind */
+    uint32_t places;               /* the number of places that its appends created */
+    bool alike;                    /* It is uncertain which append created which place. */
 };
-struct kv_place {          /* a string that a get saw, or that such a one begins with */
-    uint32_t before, text; /* the string without its last piece, and that */
-    uint32_t after;        /* a string that came after it; KV_NONE: none is known */
-    uint32_t get;          /* the first that shows it: member */
-    bool put;              /* its last piece is its first, and was put */
-    /* It can't be, because of this piece, behind which the string goes on; text: KV_NONE when what
-     * stands there is no piece. */
-    bool strange;
-    uint32_t maker;    /* member */
-    bool chosen;       /* another may as well have made it */
-    uint64_t called;   /* the latest get of just this string */
-    uint64_t from, by; /* it was made after this event, and before that */
+struct kv_place {          /* a prefix of a string that a get returned */
+    uint32_t before, text; /* the preceding place, and the piece that extends it */
+    uint32_t after;        /* a known successor, or KV_NONE */
+    uint32_t get;          /* the first member that read it */
+    bool put;              /* It consists of one piece, which was put. */
+    /* No operation can have written this piece here. `text` is KV_NONE if the bytes match no
+     * piece. */
+    bool impossible;
+    uint32_t maker;    /* the member that created it */
+    bool chosen;       /* The writer is a guess among equal appends. */
+    uint64_t called;   /* the latest call of a get that returned exactly this string */
+    uint64_t from, by; /* the bounds of its creation time */
 };
 
 struct kv_key {
     const struct kv_history *history;
     const uint32_t *members; /* its operations, in invocation order */
-    struct kv_piece *pieces; /* by text */
+    struct kv_piece *pieces; /* sorted by text */
     struct kv_text *texts;   /* in the order of their bytes */
     struct kv_place *places; /* the first is "" */
     uint32_t *slots;         /* hash table of places */
-    uint32_t *place_of; /* by member: what a get saw or a change made; KV_NONE: nobody saw it */
-    uint64_t *latest;   /* by piece, if some are alike: the latest return of its text's up to it */
+    uint32_t *place_of;      /* for each member, the place that it read or created, or KV_NONE */
+    uint64_t *latest; /* for each piece, the latest return of equal appends up to it; may be NULL */
     struct register_operation *operations; /* their indexes are members */
-    uint64_t bytes;                        /* of all this, and of what is needed for a while */
+    uint64_t bytes;                        /* the memory needed, including temporary arrays */
     uint32_t count, piece_count, text_count, place_count, slot_count, operation_count;
-    uint32_t last; /* the get that was taken apart last */
-    bool strange;  /* it saw what can't be, and is the only operation */
-    bool apart;    /* no text is the beginning of another: a string has one order of pieces */
-    bool again;    /* the same string may have come twice */
-    bool guessed;  /* a place may have been put, or else appended */
-    bool alike;    /* a place may have been made by one or another append of the same */
+    uint32_t last;    /* the last get whose string was split */
+    bool impossible;  /* That get is impossible, and is the only entry in `operations`. */
+    bool prefix_free; /* No text is a prefix of another, so strings split unambiguously. */
+    bool again;       /* The same string may have occurred twice. */
+    bool guessed;     /* Some place may come from either a put or an append. */
+    bool alike;       /* Some place may come from any of several equal appends. */
 };
 
-/* Two or three operations that contradict each other, whatever the others did: marks them. */
+/* Marks two or three operations that contradict each other. Returns false if it finds none. */
 bool kv_pair_find(const struct kv_key *key, bool *shows);
 
-/* Finds the texts. False: one is the beginning of another. */
+/* Collects the texts. Returns false if one is a prefix of another. */
 bool kv_texts_find(struct kv_key *key);
-/* The text that these bytes begin with; KV_NONE. */
+/* Returns the text that these bytes begin with, or KV_NONE. */
 uint32_t kv_texts_at(const struct kv_key *key, const char *bytes, size_t length);
-/* Finds out who made each place: */
+/* Determines which operation created each place. */
 void kv_makers_find(struct kv_key *key);
-/* where that isn't certain, so that the key can be ordered if it is easily seen how. */
+/* Guesses the uncertain writers, aiming for an assignment that has a valid order. */
 void kv_makers_choose(struct kv_key *key);
 /* The appends that can have made the place are among these pieces. */
 struct kv_range {
@@ -80,13 +80,13 @@ static inline const struct kv_operation *kv_member(const struct kv_key *key, uin
     return &key->history->operations[key->members[member]];
 }
 
-/* Did it make no place, or one that is chosen? */
+/* Returns true unless the member is certain to have created a place. */
 static inline bool kv_is_free(const struct kv_key *key, uint32_t member)
 {
     return key->place_of[member] == KV_NONE || key->places[key->place_of[member]].chosen;
 }
 
-/* Did several the same, an append among them? */
+/* Returns true if several operations wrote the text, and at least one is an append. */
 static inline bool kv_text_is_alike(const struct kv_text *text)
 {
     return text->appends > 0 && text->puts + text->appends > 1;

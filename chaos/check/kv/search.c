@@ -23,18 +23,18 @@ enum { BASES = 2 };
 struct hash {
     uint64_t of[BASES];
 };
-static const struct hash LOST = {{PRIME, PRIME}}; /* no string has it */
+static const struct hash LOST = {{PRIME, PRIME}}; /* No string has this hash. */
 
 struct set {
-    struct hash *slots; /* all 0: empty */
+    struct hash *slots; /* An all-zero slot is empty. */
     size_t count, capacity;
 };
 
 struct candidate {
     enum kv_function function;
-    struct hash string, power; /* power: what its length does to the hash of what is before it */
+    struct hash string, power; /* `power` is each base raised to the string's length. */
     uint64_t invoke, end;
-    uint32_t same; /* the first that does the same */
+    uint32_t same; /* the first candidate with the same effect */
     bool unknown, taken;
 };
 
@@ -45,13 +45,13 @@ struct frame {
 
 struct search {
     struct candidate *candidates;
-    uint32_t count, left; /* left: of those that must happen */
-    uint32_t first;       /* all before it are taken */
+    uint32_t count, left; /* `left` counts the required candidates that are not taken. */
+    uint32_t first;       /* All earlier candidates are taken. */
     struct frame *frames;
     uint32_t depth;
     struct hash now, taken;
     struct set tried;
-    struct set shown; /* strings with which one begins that a get saw */
+    struct set shown; /* all prefixes of the strings that gets returned */
     uint64_t bytes;
     const struct check_linearizable_limits *limits;
     struct register_result *result;
@@ -106,7 +106,7 @@ static bool grow(struct search *search, struct set *set)
     return true;
 }
 
-/* False: it is there, or there is no memory for it. */
+/* Returns false if the key is already present or memory ran out. */
 static bool insert(struct search *search, struct set *set, struct hash key)
 {
     key.of[1] |= !(key.of[0] | key.of[1]);
@@ -141,7 +141,7 @@ static void hash_string(struct search *search, const char *bytes, size_t length,
     }
 }
 
-/* What is there after it. */
+/* Returns the state after the candidate is applied. */
 static struct hash follow(const struct search *search, const struct hash *before,
                           const struct candidate *candidate)
 {
@@ -165,7 +165,7 @@ static struct hash word_of(uint32_t candidate)
         {random_draw(UINT64_C(0x5eed), candidate, 1), random_draw(UINT64_C(0x5eed), candidate, 2)}};
 }
 
-/* Was it never tried to go on from here: with these taken, and this string there? */
+/* Records a configuration of taken operations and string. Returns true if it is new. */
 static bool is_new(struct search *search, const struct hash *taken, const struct hash *string)
 {
     struct hash key = {{taken->of[0] ^ random_mix(string->of[0] + 1),
@@ -176,7 +176,7 @@ static bool is_new(struct search *search, const struct hash *taken, const struct
 /* ---- steps -------------------------------------------------------------------------------------
  */
 
-/* The earliest return of those left. */
+/* Returns the earliest return time of the remaining candidates. */
 static uint64_t find_end(struct search *search)
 {
     uint64_t end = HISTORY_NEVER;
@@ -208,9 +208,9 @@ static bool take(struct search *search, uint32_t candidate)
     return true;
 }
 
-/* Puts back what was taken last, and the gets behind it. Returns what is to be tried next;
- * UINT32_MAX: nothing is left. */
-static uint32_t put_back(struct search *search)
+/* Undoes the last change and the gets after it. Returns the next candidate to try, or UINT32_MAX if
+ * the search is exhausted. */
+static uint32_t backtrack(struct search *search)
 {
     while (search->depth > 0) {
         const struct frame *frame = &search->frames[--search->depth];
@@ -228,8 +228,8 @@ static uint32_t put_back(struct search *search)
     return UINT32_MAX;
 }
 
-/* Of those that do the same, the one that returns first may always come first. end: of those left.
- */
+/* Returns true if an available candidate with the same effect returns earlier, since that one can
+ * always go first. `end` is the result of find_end. */
 static bool is_behind(const struct search *search, uint32_t candidate, uint64_t end)
 {
     const struct candidate *one = &search->candidates[candidate];
@@ -243,8 +243,9 @@ static bool is_behind(const struct search *search, uint32_t candidate, uint64_t 
     return false;
 }
 
-/* Takes the next from `from` on that can come next. False: there is none. */
-static bool go_on(struct search *search, uint32_t from)
+/* Takes a matching get, or the first possible change from `from` on. Returns false if there is
+ * none. */
+static bool take_next(struct search *search, uint32_t from)
 {
     uint64_t end = find_end(search);
     for (uint32_t i = search->first; i < search->count && search->candidates[i].invoke <= end; i++)
@@ -271,17 +272,17 @@ static enum check_verdict run(struct search *search)
 {
     uint32_t from = 0;
     while (search->left > 0) {
-        bool gone_on = go_on(search, from);
+        bool advanced = take_next(search, from);
         if (is_over(search))
             return CHECK_UNKNOWN;
-        from = gone_on ? 0 : put_back(search);
+        from = advanced ? 0 : backtrack(search);
         if (from == UINT32_MAX)
             return CHECK_FAIL;
     }
     return CHECK_PASS;
 }
 
-static int compare_deeds(const void *left, const void *right, void *context)
+static int compare_effects(const void *left, const void *right, void *context)
 {
     const struct candidate *candidates = context;
     uint32_t a = *(const uint32_t *)left, b = *(const uint32_t *)right;
@@ -300,7 +301,7 @@ static void find_same(struct search *search)
     uint32_t *order = memory_allocate((search->count + 1) * sizeof(*order));
     for (uint32_t i = 0; i < search->count; i++)
         order[i] = i;
-    qsort_r(order, search->count, sizeof(*order), compare_deeds, candidates);
+    qsort_r(order, search->count, sizeof(*order), compare_effects, candidates);
     for (uint32_t i = 0; i < search->count; i++) {
         struct candidate *one = &candidates[order[i]];
         const struct candidate *before = &candidates[order[i - (i > 0)]];

@@ -21,7 +21,7 @@ enum {
     VALUE_SIZE = 32
 };
 
-struct event_log {
+struct context {
     const struct history *history;
     const struct check_linearizable *result;
     struct register_operation *counterexample; /* These are in invocation order. */
@@ -29,9 +29,9 @@ struct event_log {
     struct text *out;
 };
 
-static const struct history_operation *operation_at(const struct event_log *event_log, size_t at)
+static const struct history_operation *operation_at(const struct context *context, size_t at)
 {
-    return &event_log->history->operations[event_log->counterexample[at].index];
+    return &context->history->operations[context->counterexample[at].index];
 }
 
 static const char *actor_of(const struct history_operation *operation, char *buffer)
@@ -43,14 +43,14 @@ static const char *actor_of(const struct history_operation *operation, char *buf
     return buffer;
 }
 
-static const char *actor(const struct event_log *event_log, size_t at, char *buffer)
+static const char *actor(const struct context *context, size_t at, char *buffer)
 {
-    return actor_of(operation_at(event_log, at), buffer);
+    return actor_of(operation_at(context, at), buffer);
 }
 
-static const char *value_text(const struct event_log *event_log, int64_t value, char *buffer)
+static const char *value_text(const struct context *context, int64_t value, char *buffer)
 {
-    value = history_reported(event_log->history, value);
+    value = history_reported(context->history, value);
     if (value == HISTORY_NIL)
         snprintf(buffer, VALUE_SIZE, "nil");
     else
@@ -61,29 +61,29 @@ static const char *value_text(const struct event_log *event_log, int64_t value, 
 /* ---- bars --------------------------------------------------------------------------------------
  */
 
-static void label(const struct event_log *event_log, size_t at, char *buffer)
+static void label(const struct context *context, size_t at, char *buffer)
 {
     static const char *const outcomes[] = {"ok", "fail", "mismatch", "unknown"};
-    const struct history_operation *operation = operation_at(event_log, at);
+    const struct history_operation *operation = operation_at(context, at);
     char value[VALUE_SIZE], expected[VALUE_SIZE + 2] = "";
     if (operation->function == HISTORY_CAS) {
-        value_text(event_log, operation->expected, expected);
+        value_text(context, operation->expected, expected);
         snprintf(expected + strlen(expected), 3, "->");
     }
     snprintf(buffer, LABEL_MAX, "c%" PRIu32 "%s%.20s %s %.20s%s%s%s %s", operation->client,
              operation->node[0] ? " " : "", operation->node,
              history_function_name(operation->function), operation->key,
-             operation->key[0] ? "=" : "", expected, value_text(event_log, operation->value, value),
+             operation->key[0] ? "=" : "", expected, value_text(context, operation->value, value),
              outcomes[operation->outcome]);
 }
 
 /* The times that the axis spans: from the first call to the last return that is known. */
-static void find_span(const struct event_log *event_log, uint64_t *begin_ns, uint64_t *end_ns)
+static void find_span(const struct context *context, uint64_t *begin_ns, uint64_t *end_ns)
 {
-    *begin_ns = operation_at(event_log, 0)->invoke_ns;
+    *begin_ns = operation_at(context, 0)->invoke_ns;
     *end_ns = *begin_ns;
-    for (size_t i = 0; i < event_log->count; i++) {
-        const struct history_operation *operation = operation_at(event_log, i);
+    for (size_t i = 0; i < context->count; i++) {
+        const struct history_operation *operation = operation_at(context, i);
         uint64_t last =
             operation->return_ns != HISTORY_NEVER ? operation->return_ns : operation->invoke_ns;
         *end_ns = last > *end_ns ? last : *end_ns;
@@ -105,37 +105,37 @@ static void append_bar(const struct history_operation *operation, uint64_t begin
 }
 
 /* Formats a time for the axis, with no more digits than a column can resolve. */
-static const char *axis_time(const struct event_log *event_log, uint64_t at_ns, uint64_t origin_ns,
+static const char *axis_time(const struct context *context, uint64_t at_ns, uint64_t origin_ns,
                              uint64_t span_ns, char *buffer)
 {
-    if (event_log->history->counted) {
-        snprintf(buffer, UNITS_TEXT_MAX, "%s %" PRIu64, event_log->history->counted, at_ns);
+    if (context->history->counted) {
+        snprintf(buffer, UNITS_TEXT_MAX, "%s %" PRIu64, context->history->counted, at_ns);
         return buffer;
     }
     int64_t digit = span_ns >= UINT64_C(20000000) ? 1000000 : span_ns >= 20000 ? 1000 : 1;
     return units_format_offset((int64_t)(at_ns - origin_ns) / digit * digit, buffer);
 }
 
-static void explain_bars(const struct event_log *event_log, uint64_t origin_ns, unsigned width)
+static void explain_bars(const struct context *context, uint64_t origin_ns, unsigned width)
 {
     char text[LABEL_MAX], begin[UNITS_TEXT_MAX], end[UNITS_TEXT_MAX];
     size_t widest = 0;
     uint64_t begin_ns, end_ns;
-    for (size_t i = 0; i < event_log->count; i++) {
-        label(event_log, i, text);
+    for (size_t i = 0; i < context->count; i++) {
+        label(context, i, text);
         widest = strlen(text) > widest ? strlen(text) : widest;
     }
-    find_span(event_log, &begin_ns, &end_ns);
+    find_span(context, &begin_ns, &end_ns);
     size_t columns = width > widest + 5 + BAR_MIN ? width - widest - 5 : BAR_MIN;
-    for (size_t i = 0; i < event_log->count; i++) {
-        label(event_log, i, text);
-        text_append(event_log->out, "  %-*s ", (int)widest, text);
-        append_bar(operation_at(event_log, i), begin_ns, end_ns, columns, event_log->out);
+    for (size_t i = 0; i < context->count; i++) {
+        label(context, i, text);
+        text_append(context->out, "  %-*s ", (int)widest, text);
+        append_bar(operation_at(context, i), begin_ns, end_ns, columns, context->out);
     }
-    axis_time(event_log, begin_ns, origin_ns, end_ns - begin_ns, begin);
-    axis_time(event_log, end_ns, origin_ns, end_ns - begin_ns, end);
+    axis_time(context, begin_ns, origin_ns, end_ns - begin_ns, begin);
+    axis_time(context, end_ns, origin_ns, end_ns - begin_ns, end);
     int gap = (int)columns + 2 - (int)strlen(begin) - (int)strlen(end);
-    text_append(event_log->out, "  %-*s %s%*s%s\n", (int)widest, "", begin, gap > 1 ? gap : 1, "",
+    text_append(context->out, "  %-*s %s%*s%s\n", (int)widest, "", begin, gap > 1 ? gap : 1, "",
                 end);
 }
 
@@ -150,41 +150,41 @@ static bool saw(const struct register_operation *operation, int64_t *value)
            (operation->kind == REGISTER_READ || operation->kind == REGISTER_CAS);
 }
 
-/* "n4 read 12", "n4's cas found 12", "n4 read -1 (unexpected reply 'x')" */
-static void append_saw(const struct event_log *event_log, size_t at)
+/* Prints an observation, such as "n4 read 12" or "n4's cas found 12". */
+static void append_saw(const struct context *context, size_t at)
 {
     char name[NAME_SIZE], value[VALUE_SIZE];
     int64_t seen;
-    saw(&event_log->counterexample[at], &seen);
-    bool read = operation_at(event_log, at)->function == HISTORY_READ;
-    text_append(event_log->out, "%s%s %s", actor(event_log, at, name),
-                read ? " read" : "'s cas found", value_text(event_log, seen, value));
-    if (operation_at(event_log, at)->reason[0])
-        text_append(event_log->out, " (%s)", operation_at(event_log, at)->reason);
+    saw(&context->counterexample[at], &seen);
+    bool read = operation_at(context, at)->function == HISTORY_READ;
+    text_append(context->out, "%s%s %s", actor(context, at, name), read ? " read" : "'s cas found",
+                value_text(context, seen, value));
+    if (operation_at(context, at)->reason[0])
+        text_append(context->out, " (%s)", operation_at(context, at)->reason);
 }
 
-/* "n2's write of 17", "n2's cas to 17" */
-static void append_change(const struct event_log *event_log, size_t at)
+/* Prints a change, such as "n2's write of 17" or "n2's cas to 17". */
+static void append_change(const struct context *context, size_t at)
 {
     char name[NAME_SIZE], value[VALUE_SIZE];
-    text_append(event_log->out, "%s's %s %s", actor(event_log, at, name),
-                operation_at(event_log, at)->function == HISTORY_CAS ? "cas to" : "write of",
-                value_text(event_log, operation_at(event_log, at)->value, value));
+    text_append(context->out, "%s's %s %s", actor(context, at, name),
+                operation_at(context, at)->function == HISTORY_CAS ? "cas to" : "write of",
+                value_text(context, operation_at(context, at)->value, value));
 }
 
-static bool same_key(const struct event_log *event_log, const struct history_operation *operation)
+static bool same_key(const struct context *context, const struct history_operation *operation)
 {
-    return strcmp(operation->key, event_log->result->key) == 0;
+    return strcmp(operation->key, context->result->key) == 0;
 }
 
 /* Finds a write that was reported as failed, but may explain why the value was present between the
  * two times. A cas fails too often to mean anything. */
-static const struct history_operation *find_failed(const struct event_log *event_log, int64_t value,
+static const struct history_operation *find_failed(const struct context *context, int64_t value,
                                                    uint64_t from_ns, uint64_t until_ns)
 {
-    for (size_t i = 0; i < event_log->history->count; i++) {
-        const struct history_operation *operation = &event_log->history->operations[i];
-        if (same_key(event_log, operation) && operation->function == HISTORY_WRITE &&
+    for (size_t i = 0; i < context->history->count; i++) {
+        const struct history_operation *operation = &context->history->operations[i];
+        if (same_key(context, operation) && operation->function == HISTORY_WRITE &&
             operation->outcome == HISTORY_FAIL && operation->value == value &&
             operation->return_ns >= from_ns && operation->invoke_ns <= until_ns)
             return operation;
@@ -192,50 +192,49 @@ static const struct history_operation *find_failed(const struct event_log *event
     return NULL;
 }
 
-/* A value that nobody had begun to write when it was seen. */
-static bool explain_never_written(const struct event_log *event_log)
+/* Explains a value that was seen before any write of it had begun. */
+static bool explain_never_written(const struct context *context)
 {
-    for (size_t i = 0; i < event_log->count; i++) {
+    for (size_t i = 0; i < context->count; i++) {
         int64_t value;
         bool later = false, before = false;
         char text[VALUE_SIZE], name[NAME_SIZE];
-        if (!saw(&event_log->counterexample[i], &value) || value == HISTORY_NIL)
+        if (!saw(&context->counterexample[i], &value) || value == HISTORY_NIL)
             continue;
-        for (size_t j = 0; j < event_log->history->count && !before; j++) {
-            const struct history_operation *operation = &event_log->history->operations[j];
+        for (size_t j = 0; j < context->history->count && !before; j++) {
+            const struct history_operation *operation = &context->history->operations[j];
             struct register_operation change;
-            if (!same_key(event_log, operation) || j == event_log->counterexample[i].index ||
+            if (!same_key(context, operation) || j == context->counterexample[i].index ||
                 !register_operation_of(operation, j, &change) || !register_is_change(&change) ||
                 change.value != value)
                 continue;
-            before = change.invoke_ns <= event_log->counterexample[i].return_ns;
+            before = change.invoke_ns <= context->counterexample[i].return_ns;
             later = true;
         }
         if (before)
             continue;
-        append_saw(event_log, i);
-        value_text(event_log, value, text);
+        append_saw(context, i);
+        value_text(context, value, text);
         const struct history_operation *failed =
-            find_failed(event_log, value, 0, event_log->counterexample[i].return_ns);
+            find_failed(context, value, 0, context->counterexample[i].return_ns);
         if (failed)
-            text_append(event_log->out, ", but the only write of that value, on %s, had failed.\n",
+            text_append(context->out, ", but the only write of that value, on %s, had failed.\n",
                         actor_of(failed, name));
         else if (later)
-            text_append(event_log->out, " before anybody had begun to write %s.\n", text);
+            text_append(context->out, " before anybody had begun to write %s.\n", text);
         else
-            text_append(event_log->out, ", and nobody ever wrote %s.\n", text);
+            text_append(context->out, ", and nobody ever wrote %s.\n", text);
         return true;
     }
     return false;
 }
 
-/* Is every change to `value` over before `time_ns`, or not begun before `until_ns`? Then the value
- * is not made anew between. */
-static bool none_between(const struct event_log *event_log, int64_t value, uint64_t time_ns,
+/* Returns true if no change to `value` overlaps the interval from time_ns to until_ns. */
+static bool none_between(const struct context *context, int64_t value, uint64_t time_ns,
                          uint64_t until_ns)
 {
-    for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *operation = &event_log->counterexample[i];
+    for (size_t i = 0; i < context->count; i++) {
+        const struct register_operation *operation = &context->counterexample[i];
         if (register_is_change(operation) && operation->value == value &&
             operation->return_ns >= time_ns && operation->invoke_ns <= until_ns)
             return false;
@@ -243,109 +242,109 @@ static bool none_between(const struct event_log *event_log, int64_t value, uint6
     return true;
 }
 
-/* By an operation that began after from_ns; 0: ever. */
-static bool is_seen(const struct event_log *event_log, int64_t value, uint64_t from_ns)
+/* Returns true if an operation invoked at from_ns or later saw the value. */
+static bool is_seen(const struct context *context, int64_t value, uint64_t from_ns)
 {
-    for (size_t i = 0; i < event_log->history->count; i++) {
-        const struct history_operation *operation = &event_log->history->operations[i];
+    for (size_t i = 0; i < context->history->count; i++) {
+        const struct history_operation *operation = &context->history->operations[i];
         struct register_operation here;
         int64_t seen;
-        if (same_key(event_log, operation) && register_operation_of(operation, i, &here) &&
+        if (same_key(context, operation) && register_operation_of(operation, i, &here) &&
             saw(&here, &seen) && seen == value && here.invoke_ns >= from_ns)
             return true;
     }
     return false;
 }
 
-/* What it means that `at` saw an old value though `newer` had been written. A cas that swapped
- * acted on the value itself; a read may have been answered by somebody who was behind. */
-static void append_meaning(const struct event_log *event_log, size_t at, int64_t newer)
+/* Classifies an outdated observation as a stale read or a lost write. A successful cas acted on the
+ * stored value, whereas a read may have come from a lagging replica. */
+static void append_meaning(const struct context *context, size_t at, int64_t newer)
 {
     char value[VALUE_SIZE];
-    bool read = operation_at(event_log, at)->function == HISTORY_READ;
-    value_text(event_log, newer, value);
-    if (read && is_seen(event_log, newer, event_log->counterexample[at].return_ns))
-        text_append(event_log->out, "; %s was seen later, so this is a stale read", value);
-    else if (!is_seen(event_log, newer, 0))
-        text_append(event_log->out, "; nobody ever saw %s, so %s", value,
+    bool read = operation_at(context, at)->function == HISTORY_READ;
+    value_text(context, newer, value);
+    if (read && is_seen(context, newer, context->counterexample[at].return_ns))
+        text_append(context->out, "; %s was seen later, so this is a stale read", value);
+    else if (!is_seen(context, newer, 0))
+        text_append(context->out, "; nobody ever saw %s, so %s", value,
                     read ? "this is a stale read or a lost write" : "the write is lost");
 }
 
-/* That `at` saw the value though nobody had written it again since `newer`. */
-static void append_between(const struct event_log *event_log, size_t at, int64_t value,
+/* States that the value which `at` saw was not written again after `newer`. */
+static void append_between(const struct context *context, size_t at, int64_t value,
                            const struct register_operation *newer)
 {
     char text[VALUE_SIZE], name[NAME_SIZE];
     const struct history_operation *failed =
-        find_failed(event_log, value, newer->invoke_ns, event_log->counterexample[at].return_ns);
+        find_failed(context, value, newer->invoke_ns, context->counterexample[at].return_ns);
     if (value == HISTORY_NIL)
-        text_append(event_log->out, ", as if nothing had been written");
+        text_append(context->out, ", as if nothing had been written");
     else
-        text_append(event_log->out, ", and nobody wrote %s in between",
-                    value_text(event_log, value, text));
+        text_append(context->out, ", and nobody wrote %s in between",
+                    value_text(context, value, text));
     if (failed)
-        text_append(event_log->out, " except %s, whose write failed", actor_of(failed, name));
+        text_append(context->out, " except %s, whose write failed", actor_of(failed, name));
     else
-        append_meaning(event_log, at, newer->value);
+        append_meaning(context, at, newer->value);
 }
 
-/* Who shows that `change` had taken effect before time_ns: itself, by having returned, or one that
- * saw its value and had returned. SIZE_MAX: nobody. */
-static size_t witness(const struct event_log *event_log, size_t change, uint64_t time_ns)
+/* Returns an operation that proves that `change` took effect before time_ns: the change itself or
+ * an observer of its value. Returns SIZE_MAX if neither had returned by then. */
+static size_t witness(const struct context *context, size_t change, uint64_t time_ns)
 {
-    if (event_log->counterexample[change].return_ns < time_ns)
+    if (context->counterexample[change].return_ns < time_ns)
         return change;
-    for (size_t i = 0; i < event_log->count; i++) {
+    for (size_t i = 0; i < context->count; i++) {
         int64_t value;
-        if (saw(&event_log->counterexample[i], &value) &&
-            value == event_log->counterexample[change].value &&
-            event_log->counterexample[i].return_ns < time_ns)
+        if (saw(&context->counterexample[i], &value) &&
+            value == context->counterexample[change].value &&
+            context->counterexample[i].return_ns < time_ns)
             return i;
     }
     return SIZE_MAX;
 }
 
-/* An operation saw a value though another was there already and the old one didn't come back. */
-static bool explain_stale(const struct event_log *event_log)
+/* Explains an operation that saw a value after it had been overwritten. */
+static bool explain_stale(const struct context *context)
 {
-    for (size_t i = 0; i < event_log->count; i++) {
+    for (size_t i = 0; i < context->count; i++) {
         int64_t value;
-        if (!saw(&event_log->counterexample[i], &value))
+        if (!saw(&context->counterexample[i], &value))
             continue;
-        for (size_t j = 0; j < event_log->count; j++) {
-            const struct register_operation *change = &event_log->counterexample[j];
+        for (size_t j = 0; j < context->count; j++) {
+            const struct register_operation *change = &context->counterexample[j];
             if (!register_is_change(change) || change->value == value || i == j ||
-                !none_between(event_log, value, change->invoke_ns,
-                              event_log->counterexample[i].return_ns))
+                !none_between(context, value, change->invoke_ns,
+                              context->counterexample[i].return_ns))
                 continue;
-            size_t by = witness(event_log, j, event_log->counterexample[i].invoke_ns);
+            size_t by = witness(context, j, context->counterexample[i].invoke_ns);
             if (by == SIZE_MAX)
                 continue;
-            append_saw(event_log, i);
-            text_append(event_log->out, " after ");
+            append_saw(context, i);
+            text_append(context->out, " after ");
             if (by == j)
-                append_change(event_log, j);
+                append_change(context, j);
             else
-                append_saw(event_log, by);
-            text_append(event_log->out, by == j ? " had returned" : "");
-            append_between(event_log, i, value, change);
-            text_append(event_log->out, ".\n");
+                append_saw(context, by);
+            text_append(context->out, by == j ? " had returned" : "");
+            append_between(context, i, value, change);
+            text_append(context->out, ".\n");
             return true;
         }
     }
     return false;
 }
 
-/* Each successful cas from a value uses it up; there are more of them than writes of it. */
-static bool explain_double_cas(const struct event_log *event_log)
+/* Explains a value that more cas operations replaced than operations wrote. */
+static bool explain_double_cas(const struct context *context)
 {
-    for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *first = &event_log->counterexample[i];
+    for (size_t i = 0; i < context->count; i++) {
+        const struct register_operation *first = &context->counterexample[i];
         if (first->kind != REGISTER_CAS || first->optional)
             continue;
         size_t swaps = 0, writes = first->expected == HISTORY_NIL, second = i;
-        for (size_t j = 0; j < event_log->count; j++) {
-            const struct register_operation *other = &event_log->counterexample[j];
+        for (size_t j = 0; j < context->count; j++) {
+            const struct register_operation *other = &context->counterexample[j];
             bool swap = other->kind == REGISTER_CAS && !other->optional &&
                         other->expected == first->expected;
             swaps += swap;
@@ -355,62 +354,61 @@ static bool explain_double_cas(const struct event_log *event_log)
         if (swaps <= writes)
             continue;
         char one[NAME_SIZE], two[NAME_SIZE], value[VALUE_SIZE];
-        text_append(event_log->out,
+        text_append(context->out,
                     "%s and %s both swapped from %s, but the register held %s %s, so one of them "
                     "must have found a different value.\n",
-                    actor(event_log, i, one), actor(event_log, second, two),
-                    value_text(event_log, first->expected, value), value,
+                    actor(context, i, one), actor(context, second, two),
+                    value_text(context, first->expected, value), value,
                     writes == 1 ? "only once" : "fewer times than it was swapped");
         return true;
     }
     return false;
 }
 
-/* A cas that failed while its expected value was there all the time. */
-static bool explain_false_mismatch(const struct event_log *event_log)
+/* Explains a cas that failed although its expected value was present throughout. */
+static bool explain_false_mismatch(const struct context *context)
 {
-    for (size_t i = 0; i < event_log->count; i++) {
-        const struct register_operation *cas = &event_log->counterexample[i];
+    for (size_t i = 0; i < context->count; i++) {
+        const struct register_operation *cas = &context->counterexample[i];
         if (cas->kind != REGISTER_MISMATCH)
             continue;
         size_t source = SIZE_MAX; /* the latest change to the expected value */
-        for (size_t j = 0; j < event_log->count; j++)
-            if (register_is_change(&event_log->counterexample[j]) &&
-                event_log->counterexample[j].value == cas->expected &&
-                event_log->counterexample[j].return_ns < cas->invoke_ns)
+        for (size_t j = 0; j < context->count; j++)
+            if (register_is_change(&context->counterexample[j]) &&
+                context->counterexample[j].value == cas->expected &&
+                context->counterexample[j].return_ns < cas->invoke_ns)
                 source = j;
-        uint64_t since_ns = source == SIZE_MAX ? 0 : event_log->counterexample[source].invoke_ns;
+        uint64_t since_ns = source == SIZE_MAX ? 0 : context->counterexample[source].invoke_ns;
         bool alone = source != SIZE_MAX || cas->expected == HISTORY_NIL;
-        for (size_t j = 0; j < event_log->count; j++)
-            if (register_is_change(&event_log->counterexample[j]) &&
-                event_log->counterexample[j].value != cas->expected &&
-                event_log->counterexample[j].return_ns >= since_ns &&
-                event_log->counterexample[j].invoke_ns <= cas->return_ns)
+        for (size_t j = 0; j < context->count; j++)
+            if (register_is_change(&context->counterexample[j]) &&
+                context->counterexample[j].value != cas->expected &&
+                context->counterexample[j].return_ns >= since_ns &&
+                context->counterexample[j].invoke_ns <= cas->return_ns)
                 alone = false;
         if (!alone)
             continue;
         char name[NAME_SIZE], value[VALUE_SIZE];
-        text_append(event_log->out, "%s's cas failed to find %s, but ", actor(event_log, i, name),
-                    value_text(event_log, cas->expected, value));
+        text_append(context->out, "%s's cas failed to find %s, but ", actor(context, i, name),
+                    value_text(context, cas->expected, value));
         if (source == SIZE_MAX) {
-            text_append(event_log->out, "nothing had been written.\n");
+            text_append(context->out, "nothing had been written.\n");
             return true;
         }
-        append_change(event_log, source);
-        text_append(event_log->out, " had returned, and nothing else was written in between.\n");
+        append_change(context, source);
+        text_append(context->out, " had returned, and nothing else was written in between.\n");
         return true;
     }
     return false;
 }
 
-static void explain_generic(const struct event_log *event_log)
+static void explain_generic(const struct context *context)
 {
-    text_append(event_log->out,
+    text_append(context->out,
                 "in every order of these %zu operations, one of them sees a value that the "
                 "register does not hold%s.\n",
-                event_log->count,
-                event_log->result->smallest ? "; removing any one of them leaves a valid order"
-                                            : "");
+                context->count,
+                context->result->smallest ? "; removing any one of them leaves a valid order" : "");
 }
 
 size_t check_linearizable_explain(const struct history *history,
@@ -428,19 +426,19 @@ size_t check_linearizable_explain(const struct history *history,
             result->smallest ? "" : "; the search for a smaller counterexample reached its limit");
         return out->length;
     }
-    struct event_log event_log = {.history = history, .result = result, .out = out};
-    event_log.counterexample =
-        memory_allocate_zeroed(result->counterexample_count, sizeof(*event_log.counterexample));
+    struct context context = {.history = history, .result = result, .out = out};
+    context.counterexample =
+        memory_allocate_zeroed(result->counterexample_count, sizeof(*context.counterexample));
     for (size_t i = 0; i < result->counterexample_count; i++)
-        event_log.count += register_operation_of(&history->operations[result->counterexample[i]],
-                                                 result->counterexample[i],
-                                                 &event_log.counterexample[event_log.count]);
-    explain_bars(&event_log, origin_ns, width);
+        context.count += register_operation_of(&history->operations[result->counterexample[i]],
+                                               result->counterexample[i],
+                                               &context.counterexample[context.count]);
+    explain_bars(&context, origin_ns, width);
     text_append(out, "  why: ");
     size_t reason = out->length;
-    if (!explain_never_written(&event_log) && !explain_stale(&event_log) &&
-        !explain_double_cas(&event_log) && !explain_false_mismatch(&event_log))
-        explain_generic(&event_log);
-    free(event_log.counterexample);
+    if (!explain_never_written(&context) && !explain_stale(&context) &&
+        !explain_double_cas(&context) && !explain_false_mismatch(&context))
+        explain_generic(&context);
+    free(context.counterexample);
     return reason;
 }

@@ -14,13 +14,13 @@
 #include "chaos/check/parts.h"
 #include "proxy/base/text.h"
 
-#define FIRST_STEPS UINT64_C(50) /* for an operation: what most histories need */
+#define FIRST_STEPS UINT64_C(50) /* per operation, which suffices for most histories */
 
 struct check {
     const struct check_linearizable_limits *limits;
     struct parts parts;
-    uint64_t memory_bytes; /* that the parts leave */
-    atomic_size_t failed;  /* the first that does; those behind it don't matter any more */
+    uint64_t memory_bytes; /* the budget left after splitting by key */
+    atomic_size_t failed;  /* the first failing key; later keys are skipped */
 };
 
 static void set_unknown(struct check_linearizable *result, const struct part *part,
@@ -106,7 +106,7 @@ static void check_round(struct check *check, unsigned lanes)
         check_part(check, i);
 }
 
-/* At first each gets what most need. */
+/* Gives each key a small initial budget. */
 static void begin(struct check *check, unsigned lanes)
 {
     uint64_t all = check->parts.operation_count;
@@ -119,9 +119,9 @@ static void begin(struct check *check, unsigned lanes)
     }
 }
 
-/* Then those without a verdict share what is left. False: none of them would get more than it had
- * of what it ran out of. */
-static bool go_on(struct check *check, unsigned lanes)
+/* Divides the remaining budget among the undecided keys. Returns false if none would get more of
+ * the resource that it exhausted. */
+static bool share_remaining_budget(struct check *check, unsigned lanes)
 {
     uint64_t left = check->limits->steps;
     size_t open = 0, due = 0;
@@ -156,12 +156,12 @@ static void check_parts(struct check *check)
     lanes = lanes < most ? lanes : (unsigned)most;
     begin(check, lanes);
     check_round(check, lanes);
-    for (; lanes > 0; lanes = lanes > 1 ? 1 : 0) /* what ran out of memory: alone, at last */
-        while (!is_over(check) && go_on(check, lanes))
+    for (; lanes > 0; lanes = lanes > 1 ? 1 : 0) /* The last pass gives each key all the memory. */
+        while (!is_over(check) && share_remaining_budget(check, lanes))
             check_round(check, lanes);
 }
 
-/* What the parts say together. */
+/* Combines the verdicts of the keys. */
 static void conclude(struct check *check, struct check_linearizable *result)
 {
     size_t failed = atomic_load(&check->failed);

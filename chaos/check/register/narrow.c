@@ -15,17 +15,17 @@
 struct narrow {
     const struct register_operation *operations;
     size_t count;
-    uint64_t *returns; /* of those that saw something, in order, each once */
+    uint64_t *returns; /* the observers' distinct return times, sorted */
     size_t return_count;
-    struct register_operation *known; /* until the time that is tried */
-    size_t *origins;                  /* of those known, in operations */
+    struct register_operation *known; /* the history up to the time being tried */
+    size_t *origins;                  /* the index in `operations` of each entry of `known` */
     uint8_t *shows;
     size_t known_count;
     const struct check_linearizable_limits *limits;
     uint64_t *steps;
 };
 
-static bool looks(const struct register_operation *operation)
+static bool is_observer(const struct register_operation *operation)
 {
     return operation->kind != REGISTER_WRITE && !operation->optional;
 }
@@ -35,7 +35,7 @@ static void know_until(struct narrow *narrow, uint64_t time_ns)
     narrow->known_count = 0;
     for (size_t i = 0; i < narrow->count && narrow->operations[i].invoke_ns <= time_ns; i++) {
         struct register_operation operation = narrow->operations[i];
-        if (looks(&operation) && operation.return_ns > time_ns) {
+        if (is_observer(&operation) && operation.return_ns > time_ns) {
             if (operation.kind != REGISTER_CAS)
                 continue;
             operation.optional = true;
@@ -46,8 +46,8 @@ static void know_until(struct narrow *narrow, uint64_t time_ns)
     }
 }
 
-/* Fails the history until the return with this number? For sure, that is. *last: what showed it had
- * returned by that one. */
+/* Returns true if the history certainly fails by returns[at]. It then sets *last to the index of
+ * the last return in the evidence. */
 static bool fails_by(struct narrow *narrow, size_t at, size_t *last)
 {
     struct register_result result;
@@ -61,7 +61,8 @@ static bool fails_by(struct narrow *narrow, size_t at, size_t *last)
         return false;
     uint64_t shown_ns = 0;
     for (size_t i = 0; i < narrow->known_count; i++)
-        if (narrow->shows[i] && looks(&narrow->known[i]) && narrow->known[i].return_ns > shown_ns)
+        if (narrow->shows[i] && is_observer(&narrow->known[i]) &&
+            narrow->known[i].return_ns > shown_ns)
             shown_ns = narrow->known[i].return_ns;
     for (*last = at; shown_ns && *last > 0 && narrow->returns[*last - 1] >= shown_ns;)
         --*last;
@@ -72,7 +73,7 @@ static void find_returns(struct narrow *narrow)
 {
     size_t used = 0;
     for (size_t i = 0; i < narrow->count; i++)
-        if (looks(&narrow->operations[i]))
+        if (is_observer(&narrow->operations[i]))
             narrow->returns[used++] = narrow->operations[i].return_ns;
     if (used > 1)
         qsort(narrow->returns, used, sizeof(narrow->returns[0]), sorted_compare_uint64);
@@ -81,8 +82,8 @@ static void find_returns(struct narrow *narrow)
             narrow->returns[narrow->return_count++] = narrow->returns[i];
 }
 
-/* The number of the first return by which it fails; return_count: it isn't known to fail. Most have
- * failed only once: just before, all was well. */
+/* Returns the index of the first return by which the history fails, or return_count if no failure
+ * is known. Most histories fail only once, so the preceding return is tried first. */
 static size_t find_first(struct narrow *narrow)
 {
     size_t high, low = 0, last;
@@ -97,8 +98,8 @@ static size_t find_first(struct narrow *narrow)
     return high;
 }
 
-/* Is there a cas among those shown that saw what nobody had begun to make by then, but later? To
- * leave that out would be to show nothing. */
+/* Returns true if the evidence has a cas but omits a possible writer of its expected value. Such
+ * evidence would prove nothing. */
 static bool lacks_maker(const struct narrow *narrow)
 {
     for (size_t i = 0; i < narrow->known_count; i++) {

@@ -13,7 +13,7 @@ bool register_operation_of(const struct history_operation *operation, size_t ind
     static const enum register_kind kinds[] = {REGISTER_READ, REGISTER_WRITE, REGISTER_CAS};
     bool unknown = operation->outcome == HISTORY_UNKNOWN;
     if (operation->outcome == HISTORY_FAIL || operation->function > HISTORY_CAS)
-        return false; /* what is done to sets, queues and the like is no register's */
+        return false; /* It failed, or is not a register operation. */
     if (operation->outcome == HISTORY_MISMATCH && operation->function != HISTORY_CAS)
         return false;
     if (unknown && operation->function == HISTORY_READ)
@@ -30,7 +30,7 @@ bool register_operation_of(const struct history_operation *operation, size_t ind
     if (operation->outcome == HISTORY_MISMATCH)
         out->kind = REGISTER_MISMATCH;
     else if (out->kind == REGISTER_CAS && out->expected == out->value)
-        out->kind = REGISTER_READ; /* it saw the value and left it */
+        out->kind = REGISTER_READ; /* It saw the value without changing it. */
     return true;
 }
 

@@ -121,7 +121,7 @@ static uint32_t first_entry(const struct search *search)
     return search->entries[0].next;
 }
 
-/* May the operation come next? *after: the value that it leaves. */
+/* Returns true if the operation is valid in this state, and sets *after to the next state. */
 static bool applies(const struct candidate *candidate, uint32_t state, uint32_t *after)
 {
     *after = candidate_changes(candidate) ? candidate->value : state;
@@ -176,7 +176,7 @@ static struct frame untake(struct search *search)
     return frame;
 }
 
-/* Takes all that changes nothing. */
+/* Takes every available operation that leaves the value unchanged. */
 static void take_forced(struct search *search)
 {
     for (uint32_t at = first_entry(search); at != NO_ENTRY && !search->entries[at].is_return;) {
@@ -192,8 +192,8 @@ static void take_forced(struct search *search)
     }
 }
 
-/* Would the operation leave a value that another must see, and that nobody can make once more
- * before that one returns? */
+/* Returns true if the operation would overwrite a value that another must still see, and that
+ * cannot be written again in time. */
 static bool strands(struct search *search, uint32_t operation, uint32_t after)
 {
     const struct candidate *all = search->candidates;
@@ -220,7 +220,7 @@ static bool enter(struct search *search, uint32_t operation, uint32_t after, uin
     return true;
 }
 
-/* The next of a group, when it was called by then; else NULL. */
+/* Returns the group's next operation if it was called by blocked_ns, or NULL. */
 static const struct candidate *next_of(const struct search *search, uint32_t group,
                                        uint64_t blocked_ns)
 {
@@ -239,8 +239,8 @@ static void seek(struct search *search, uint32_t value, uint32_t *count)
     search->sought[(*count)++] = value;
 }
 
-/* Finds the values that a call before the first return waits for, be it by way of optional cas.
- * Returns how many; *any: a mismatch waits for whatever is not the present value. */
+/* Collects the values that available operations need, directly or through optional cas operations,
+ * and returns their number. Sets *any if a mismatch needs any value but the current one. */
 static uint32_t seek_values(struct search *search, uint64_t blocked_ns, bool *any)
 {
     uint32_t count = 0;
@@ -275,8 +275,7 @@ static bool is_worth_taking(const struct search *search, uint32_t group, uint64_
     return next && applies(next, search->state, &after) && after != search->state;
 }
 
-/* The first group from `cursor` on of which one may be taken for somebody who waits for its value.
- * NO_ENTRY: none. */
+/* Returns the first group from `cursor` on that can write a needed value, or NO_ENTRY. */
 static uint32_t find_optional(struct search *search, uint32_t cursor, uint64_t blocked_ns)
 {
     bool any;
@@ -298,8 +297,8 @@ static uint32_t find_optional(struct search *search, uint32_t cursor, uint64_t b
     return found;
 }
 
-/* When it is too late for the operation, or for one that waits for the value that it makes. Later
- * attempts take it less seriously, each in its way. */
+/* Returns the operation's deadline: its own return, or an earlier return of an observer of its
+ * value. Later attempts add random jitter. */
 static uint64_t due(const struct search *search, uint32_t operation)
 {
     const struct candidate *candidate = &search->candidates[operation];
@@ -319,8 +318,8 @@ static int compare_urgency(const void *left, const void *right)
     return COMPARE(a->due_ns, b->due_ns) ?: COMPARE(a->operation, b->operation);
 }
 
-/* Finds the calls before the first return that may come next, the most urgent first, of those after
- * `last`; NO_ENTRY: of all. Returns how many. */
+/* Collects the operations that may come next, most urgent first, and returns their number. It skips
+ * those up to `last`, unless that is NO_ENTRY. */
 static uint32_t find_calls(struct search *search, uint32_t last)
 {
     struct call from = {.operation = last, .due_ns = last == NO_ENTRY ? 0 : due(search, last)};

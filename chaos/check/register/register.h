@@ -11,8 +11,8 @@
 
 enum register_kind {
     REGISTER_READ,     /* saw `value` */
-    REGISTER_WRITE,    /* made it `value` */
-    REGISTER_CAS,      /* saw `expected` and made it `value` */
+    REGISTER_WRITE,    /* wrote `value` */
+    REGISTER_CAS,      /* saw `expected` and wrote `value` */
     REGISTER_MISMATCH, /* saw anything but `expected` */
 };
 
@@ -21,7 +21,7 @@ struct register_operation {
     bool optional; /* may have happened at any time from its call on, or not at all */
     int64_t value, expected;
     uint64_t invoke_ns, return_ns; /* HISTORY_NEVER when optional */
-    size_t index;                  /* in the history */
+    size_t index;                  /* its position in the history */
 };
 
 static inline bool register_is_change(const struct register_operation *operation)
@@ -32,22 +32,22 @@ static inline bool register_is_change(const struct register_operation *operation
 struct register_result {
     enum check_verdict verdict;
     uint64_t steps;
-    size_t reached;      /* most operations that were in order at once */
-    bool out_of_memory;  /* unknown: of memory, */
-    bool out_of_time;    /* of time, else of steps */
-    uint64_t blocked_ns; /* fail: what returned up to here can't be ordered, before it can */
+    size_t reached;      /* the length of the longest valid partial order */
+    bool out_of_memory;  /* An unknown verdict is due to the memory limit. */
+    bool out_of_time;    /* It is due to the time limit. With neither flag, the steps ran out. */
+    uint64_t blocked_ns; /* on failure, the first return by which no valid order exists */
 };
 
-/* What an operation of the history demands of the search. False: nothing (it did not happen, or is
- * a read without result). */
+/* Converts an operation for the search. Returns false if it imposes no constraint, as with a failed
+ * operation or a read without a result. */
 bool register_operation_of(const struct history_operation *operation, size_t index,
                            struct register_operation *out);
 
-/* operations: in invocation order. */
+/* Decides whether the operations, given in invocation order, are linearizable. */
 void register_solve(const struct register_operation *operations, size_t count,
                     const struct check_linearizable_limits *limits, struct register_result *result);
 
-/* The same by search alone. attempt: each number tries what may come next in another order. */
+/* Decides by search alone. Each value of `attempt` tries the candidates in a different order. */
 void register_search(const struct register_operation *operations, size_t count,
                      const struct check_linearizable_limits *limits, unsigned attempt,
                      struct register_result *result);

@@ -12,13 +12,13 @@ struct fingerprint {
     uint64_t high, low;
 };
 
-/* Of each value, what is not taken yet: */
+/* Each value has two lists of operations that are not taken yet. */
 enum list {
-    LIST_LOOK, /* those that must happen and see it, by return */
-    LIST_MAKE, /* those that can make it so, by call */
+    LIST_LOOK, /* its required observers, sorted by return */
+    LIST_MAKE, /* its possible writers, sorted by call */
     LISTS
 };
-struct link { /* neighbours in a list of candidates; NO_ENTRY: none */
+struct link { /* the neighbours in a list of candidates, or NO_ENTRY */
     uint32_t previous, next;
 };
 
@@ -26,9 +26,9 @@ struct candidate { /* an operation with its values as small numbers */
     enum register_kind kind;
     uint32_t value, expected;
     uint64_t invoke_ns, return_ns;
-    uint32_t call, ret; /* entries */
-    uint32_t group;     /* of an optional one */
-    uint32_t origin;    /* in the operations */
+    uint32_t call, ret; /* indexes into search.entries */
+    uint32_t group;     /* its group, if it is optional */
+    uint32_t origin;    /* its index in the input operations */
     struct link links[LISTS];
 };
 
@@ -40,45 +40,45 @@ struct entry {
 
 struct frame {
     uint32_t operation;
-    uint32_t state;  /* before */
-    uint32_t cursor; /* optional: its group; else NO_ENTRY */
+    uint32_t state;  /* the value before the operation */
+    uint32_t cursor; /* the group of an optional operation, or NO_ENTRY */
     bool forced;     /* nothing else needs to be tried in its place */
 };
 
-struct group {             /* optional operations that do the same, taken in invocation order */
-    uint32_t first, count; /* in search.members */
+struct group {             /* optional operations with the same effect, taken in invocation order */
+    uint32_t first, count; /* its range in search.members */
     uint32_t taken;
-    uint32_t next; /* group that makes the same value; NO_ENTRY: none */
+    uint32_t next; /* the next group that writes the same value, or NO_ENTRY */
 };
 
-struct stock { /* of a value; NO_ENTRY: nothing */
+struct stock { /* the list heads of one value; an empty list has NO_ENTRY */
     uint32_t first[LISTS];
-    uint32_t groups; /* the first group that makes it */
-    uint32_t sought; /* the round that it was sought in */
+    uint32_t groups; /* the first group that writes it */
+    uint32_t sought; /* the last round of seek_values that collected it */
 };
 
-struct call { /* that may come next */
+struct call { /* an operation that may come next */
     uint64_t due_ns;
     uint32_t operation, after;
 };
 
 struct search {
-    struct candidate *candidates; /* must happen first, then optional, each in invocation order */
+    struct candidate *candidates; /* required, then optional ones, each in invocation order */
     uint32_t count, must;
-    struct entry *entries; /* of those that must; 0 is the head */
+    struct entry *entries; /* calls and returns of required operations; 0 is the list head */
     uint32_t entry_count;
     struct frame *frames;
     size_t depth, most;
-    uint32_t left; /* of those that must */
+    uint32_t left; /* the number of required operations not yet taken */
     uint32_t state;
     struct stock *stock; /* by value */
-    uint32_t other; /* the number of all values that nobody sees; the next is the mismatches' */
+    uint32_t other;      /* the number that stands for all unobserved values */
     struct group *groups;
     uint32_t group_count;
     uint32_t *members;  /* operations, group by group */
-    struct call *calls; /* room for all that must happen */
-    uint32_t *sought;   /* values that somebody wants to see next */
-    uint32_t rounds;    /* of seeking */
+    struct call *calls; /* scratch space for find_calls */
+    uint32_t *sought;   /* the values that available operations need */
+    uint32_t rounds;    /* the number of calls of seek_values */
     struct fingerprint taken;
     struct fingerprint *memo;
     size_t memo_count, memo_capacity;
@@ -89,12 +89,12 @@ struct search {
     uint64_t blocked_ns;
 };
 
-/* Fills in all that the search begins with. The rest of *search: zeroed. operations: in invocation
- * order. */
+/* Initializes the search from operations in invocation order. Apart from its limits and attempt,
+ * *search must be zeroed. */
 void search_prepare(struct search *search, const struct register_operation *operations,
                     size_t count);
 void search_free(struct search *search);
-/* What search_prepare allocates, at most. */
+/* Returns an upper bound on the memory that search_prepare allocates. */
 uint64_t search_bytes(size_t count);
 
 static inline bool candidate_changes(const struct candidate *candidate)
@@ -104,7 +104,7 @@ static inline bool candidate_changes(const struct candidate *candidate)
 
 /* Sets up the lists. */
 void search_fill_stock(struct search *search);
-/* Takes the operation out of its lists, and puts it back: the last taken first. */
+/* These unlink an operation from its lists and relink it. Relinking must be in reverse order. */
 void search_draw(struct search *search, uint32_t operation);
 void search_give_back(struct search *search, uint32_t operation);
 

@@ -35,14 +35,14 @@ struct shrink {
     size_t optional_count;
     size_t *makers; /* the changes, by value, then in invocation order */
     size_t maker_count;
-    uint64_t *between_ns;  /* of each change: the earliest return of a change surely after it */
-    uint64_t *returned_ns; /* latest return of those up to here that must have happened */
+    uint64_t *between_ns;  /* for each change, the earliest return of a certainly later one */
+    uint64_t *returned_ns; /* the running maximum of the required operations' returns */
     bool *removed;
     size_t *queue; /* removed changes whose dependents are still to be found */
     struct register_operation *kept;
     const struct check_linearizable_limits *limits;
     uint64_t *steps;
-    uint64_t looks; /* for dependents, since the last removal */
+    uint64_t looks; /* the operations examined since the last removal */
     uint64_t blocked_ns;
 };
 
@@ -81,7 +81,7 @@ static void find_makers(struct shrink *shrink)
                 shrink->operations);
 }
 
-/* True when the operation saw a value that others made before, and all of these are removed. */
+/* Returns true if the operation's observed value had possible writers, and all are removed. */
 static bool is_orphan(const struct shrink *shrink, size_t at)
 {
     const struct register_operation *here = &shrink->operations[at];
@@ -104,7 +104,6 @@ static bool is_orphan(const struct shrink *shrink, size_t at)
     return any;
 }
 
-/* First operation called after time_ns. */
 static size_t first_called_after(const struct shrink *shrink, uint64_t time_ns)
 {
     return SORTED_SEARCH(at, 0, shrink->count, shrink->operations[at].invoke_ns <= time_ns);
@@ -132,7 +131,7 @@ static void find_between(struct shrink *shrink)
     }
 }
 
-/* First operation up to which something that must have happened returned at time_ns or later. */
+/* Returns the first required operation that returned at time_ns or later. */
 static size_t first_returned_at(const struct shrink *shrink, uint64_t time_ns)
 {
     return SORTED_SEARCH(middle, 0, shrink->count, shrink->returned_ns[middle] < time_ns);
@@ -151,7 +150,7 @@ static void remove_dependent(struct shrink *shrink, const struct register_operat
         shrink->queue[(*waiting)++] = at;
 }
 
-/* Only those near in time are looked at, and the optional ones, which never return. */
+/* Examines only operations that are close in time, and optional ones, which never return. */
 static void remove_dependents(struct shrink *shrink, size_t at, size_t *waiting)
 {
     const struct register_operation *gone = &shrink->operations[at];
@@ -164,7 +163,7 @@ static void remove_dependents(struct shrink *shrink, size_t at, size_t *waiting)
         remove_dependent(shrink, gone, i, waiting);
 }
 
-/* Removes what may depend on what is removed, until nothing does. False: given up. */
+/* Removes all transitive dependents of the removed operations. Returns false if it gives up. */
 static bool close_removal(struct shrink *shrink)
 {
     size_t waiting = 0;
@@ -218,7 +217,7 @@ static bool try_removal(struct shrink *shrink)
     return true;
 }
 
-/* What comes after the moment at which no order goes on. */
+/* Tries to remove everything after the time of the first failure. */
 static void try_tail(struct shrink *shrink)
 {
     for (size_t i = 0; i < shrink->count; i++) {
@@ -229,7 +228,7 @@ static void try_tail(struct shrink *shrink)
     try_removal(shrink);
 }
 
-/* One pass over all pieces of `size` operations, from the front. */
+/* Tries to remove each consecutive range of `size` operations. */
 static bool try_pieces(struct shrink *shrink, size_t size)
 {
     bool any = false;

@@ -5,7 +5,7 @@
 #include "chaos/check/register/register.h"
 #include "proxy/base/text.h"
 
-enum { FIRST_STEPS = 200 }; /* for an operation */
+enum { FIRST_STEPS = 200 }; /* per operation */
 
 /* A search that takes a wrong turn early may never come back, while another that tries things in
  * another order is done at once. So there are several attempts, each with more steps than the one

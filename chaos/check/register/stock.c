@@ -54,7 +54,7 @@ void search_give_back(struct search *search, uint32_t operation)
 /* ---- setting up --------------------------------------------------------------------------------
  */
 
-struct place { /* of a candidate in a list */
+struct place { /* a candidate's sort key in a list */
     uint32_t value, operation;
     uint64_t time_ns;
 };

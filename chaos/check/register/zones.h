@@ -11,37 +11,37 @@
 
 #define ZONE_NONE UINT32_MAX
 
-/* What is known of a change and the value that it made. Those joined by cas are a block, named by
- * its first change, the root. */
+/* Describes a change and the value that it wrote. Changes linked by cas form a block, which is
+ * identified by its first change, the root. */
 struct zone {
-    uint32_t from;  /* it takes effect at this call or later, */
-    uint32_t by;    /* and before this one */
-    uint32_t until; /* the latest call that saw the value; of a root: that belongs to its block */
+    uint32_t from;  /* It takes effect at this call or later. */
+    uint32_t by;    /* It takes effect before this call. */
+    uint32_t until; /* the latest call that saw the value or, for a root, that is in its block */
     uint32_t root;
-    uint32_t next;  /* the cas that took the value away */
-    uint32_t depth; /* in its block */
+    uint32_t next;  /* the cas that replaced the value */
+    uint32_t depth; /* its position in its block */
 };
 
 struct zones {
     const struct register_operation *operations;
-    uint32_t count;   /* also the name of the change that was there at first: to nil */
-    uint32_t *makers; /* hash table: who made a value first */
+    uint32_t count;   /* This is also the index of the initial write of nil. */
+    uint32_t *makers; /* a hash table from each value to its first writer */
     size_t slots;     /* a power of two */
-    uint32_t *seen;   /* by operation: who made what it saw or expected; ZONE_NONE: nobody */
+    uint32_t *seen;   /* for each operation, the writer of what it saw or expected, or ZONE_NONE */
     uint8_t *flags;   /* by change */
     struct zone *zones;
-    uint32_t *least;   /* by call: the block with the least `by` of those until then or later, */
-    uint32_t *other;   /* and the next to it */
-    uint8_t *shows;    /* by operation: part of what can't be ordered; or NULL */
-    uint32_t *reasons; /* with it, by unknown cas: who shows that it happened */
+    uint32_t *least; /* for each call, the block with the least `by` whose `until` is no earlier */
+    uint32_t *other; /* likewise, the block with the second least `by` */
+    uint8_t *shows;  /* marks the operations of the counterexample; may be NULL */
+    uint32_t *reasons; /* for each unknown cas, the operation that proves it; only with `shows` */
     const struct check_linearizable_limits *limits;
     uint64_t steps, bytes;
     bool out_of_memory;
 };
 enum {
-    ZONE_TAKES_PART = 1, /* happened, or may as well have */
-    ZONE_TWICE = 2,      /* others made the same value */
-    ZONE_EXPECTED = 4,   /* a cas failed that expected its value */
+    ZONE_TAKES_PART = 1, /* It happened, or can be assumed to have happened. */
+    ZONE_TWICE = 2,      /* Another operation wrote the same value. */
+    ZONE_EXPECTED = 4,   /* A failed cas expected its value. */
 };
 
 static inline bool zones_takes_part(const struct zones *zones, uint32_t change)
@@ -49,27 +49,27 @@ static inline bool zones_takes_part(const struct zones *zones, uint32_t change)
     return zones->flags[change] & ZONE_TAKES_PART;
 }
 
-/* The block other than `except` with the least `by` of those that are there at `call` or later. */
+/* Returns the block with the least `by` whose `until` is at least `call`, ignoring `except`. */
 uint32_t zones_least(const struct zones *zones, uint32_t call, uint32_t except);
 /* The first call after the operation's return. */
 uint32_t zones_return(const struct zones *zones, uint32_t operation);
 
-/* Is the time over? */
+/* Returns true if the check has been told to stop. */
 bool zones_are_over(const struct zones *zones);
-/* Is there memory for so many bytes more? They are counted then. */
+/* Charges the bytes to the memory budget. Returns false if they exceed it. */
 bool zones_afford(struct zones *zones, uint64_t bytes);
 
-/* These mark in zones->shows, if it is there: an operation, why it must have happened, and what
- * both rest on; */
+/* Marks an operation, the proof that it happened, and their dependencies in zones->shows. This and
+ * the next two functions do nothing if that is NULL. */
 void zones_show(struct zones *zones, uint32_t operation);
-/* the operation of a block that has this call, and one that has this return and stands no further
- * to the front than `depth`; */
+/* Marks the block's operation with this call, and one with this return at `depth` or deeper. */
 void zones_show_both(struct zones *zones, uint32_t root, uint32_t call, uint32_t returned,
                      uint32_t depth);
-/* the last of a block and a change that lies between it and the first. False: there is none. */
+/* Marks a block's last operation and a change that interrupts the block. Returns false if there is
+ * no such change. */
 bool zones_show_between(struct zones *zones, uint32_t root);
 
-/* Given that all but the failed comparisons can be ordered: can these too? */
+/* Decides whether the failed cas operations fit, given that all others have a valid order. */
 enum check_verdict zones_place_mismatches(struct zones *zones);
 
 #endif

@@ -39,8 +39,7 @@
 #include "proxy/base/random.h"
 #include "proxy/base/text.h"
 
-/* ---- who made what -----------------------------------------------------------------------------
- */
+/* ---- writers of values ---- */
 
 static int64_t value_of(const struct zones *zones, uint32_t change)
 {
@@ -83,8 +82,8 @@ static void find_makers(struct zones *zones)
     }
 }
 
-/* An unknown cas happened if somebody who surely was there saw its value. False: it isn't certain
- * who made what was seen. */
+/* Marks each unknown cas whose value a required operation saw. Returns false if an observed value
+ * has several writers. */
 static bool find_needed(struct zones *zones)
 {
     for (uint32_t i = 0; i < zones->count; i++) {
@@ -104,8 +103,8 @@ static bool find_needed(struct zones *zones)
     return true;
 }
 
-/* A value that nobody made was seen. */
-static bool find_strange(struct zones *zones)
+/* Returns true if an operation saw a value that was never written. */
+static bool find_unwritten(struct zones *zones)
 {
     for (uint32_t i = 0; i < zones->count; i++) {
         const struct register_operation *operation = &zones->operations[i];
@@ -121,7 +120,7 @@ static bool find_strange(struct zones *zones)
 /* ---- blocks ------------------------------------------------------------------------------------
  */
 
-/* False: two cas took away what was there once. */
+/* Links the changes into blocks. Returns false if two cas operations replaced the same value. */
 static bool join(struct zones *zones)
 {
     for (uint32_t i = 0; i <= zones->count; i++)
@@ -154,7 +153,8 @@ static bool join(struct zones *zones)
     return true;
 }
 
-/* Each change of a block comes after all before it, and what saw them. False: it can't. */
+/* Orders each change of a block after the earlier ones and their observers. Returns false if their
+ * times forbid that. */
 static bool line_up(struct zones *zones, uint32_t root)
 {
     uint32_t until = 0, last = root, depth = 0;
@@ -193,7 +193,7 @@ static bool line_up_all(struct zones *zones)
         if (operation->optional || operation->kind == REGISTER_MISMATCH ||
             zones->zones[change].root != ZONE_NONE)
             continue;
-        zones_show(zones, i); /* cas saw each other's values, in a ring */
+        zones_show(zones, i); /* Some cas operations form a cycle. */
         return false;
     }
     return true;
@@ -222,7 +222,7 @@ static void find_least(struct zones *zones)
     }
 }
 
-/* Must each of two blocks come before the other? */
+/* Returns false if two blocks must each precede the other. */
 static bool blocks_fit(struct zones *zones)
 {
     find_least(zones);
@@ -248,11 +248,11 @@ static bool blocks_fit(struct zones *zones)
 static enum check_verdict decide(struct zones *zones)
 {
     find_makers(zones);
-    if (find_strange(zones))
+    if (find_unwritten(zones))
         return CHECK_FAIL;
     if (!find_needed(zones) || zones_are_over(zones))
         return CHECK_UNKNOWN;
-    if (find_strange(zones) || !join(zones) || !line_up_all(zones) || !blocks_fit(zones))
+    if (find_unwritten(zones) || !join(zones) || !line_up_all(zones) || !blocks_fit(zones))
         return CHECK_FAIL;
     return zones_are_over(zones) ? CHECK_UNKNOWN : zones_place_mismatches(zones);
 }

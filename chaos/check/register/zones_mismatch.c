@@ -23,7 +23,7 @@
 #include "chaos/check/register/zones_place.h"
 #include "proxy/base/text.h"
 
-/* Steps for each operation, and in all, before it is left to the search. */
+/* These give the step budget, per operation and as a base, before the search takes over. */
 enum { STEPS_EACH = 100, STEPS_LEAST = 100000 };
 
 struct list {
@@ -41,7 +41,7 @@ static void append(struct list *list, uint32_t mismatch, struct zones *zones)
     list->items[list->count++] = (struct zones_open){.mismatch = mismatch};
 }
 
-/* Has the mismatch a place in whatever order the others have? */
+/* Returns true if the mismatch fits into every valid order of the other operations. */
 static bool is_free(const struct zones *zones, uint32_t mismatch)
 {
     uint32_t change = zones->seen[mismatch], call = mismatch + 1;
@@ -61,7 +61,7 @@ static bool is_free(const struct zones *zones, uint32_t mismatch)
     return other != ZONE_NONE && zones->zones[other].by <= returned;
 }
 
-/* Was the expected value there all the time? */
+/* Returns true if the expected value was present throughout the mismatch. */
 static bool is_covered(const struct zones *zones, uint32_t mismatch)
 {
     const struct zone *zone = &zones->zones[zones->seen[mismatch]];
@@ -70,7 +70,7 @@ static bool is_covered(const struct zones *zones, uint32_t mismatch)
     return zone->by <= mismatch + 1 && zones_return(zones, mismatch) <= until;
 }
 
-/* May an unknown cas have taken the expected value away that was not tried for it? */
+/* Returns true if an unknown cas that was not tried may have replaced the expected value. */
 static bool is_untried(const struct zones_place *place, uint32_t mismatch)
 {
     const struct zones *zones = place->zones;
@@ -83,7 +83,7 @@ static bool is_untried(const struct zones_place *place, uint32_t mismatch)
     return false;
 }
 
-/* The first `hard` of them have no place together. */
+/* Returns the verdict when the first `hard` mismatches could not be placed together. */
 static enum check_verdict exhausted(const struct zones_place *place, const struct list *open,
                                     uint32_t hard)
 {
@@ -95,7 +95,7 @@ static enum check_verdict exhausted(const struct zones_place *place, const struc
     return CHECK_FAIL;
 }
 
-/* Makes the one that found no place the first, and begins anew. */
+/* Moves the mismatch that could not be placed to the front, and restarts. */
 static void begin_with(struct list *open, uint32_t at, struct zones_place *place)
 {
     struct zones_open last = open->items[at];

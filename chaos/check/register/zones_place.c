@@ -29,7 +29,7 @@ static void put_least(struct zones_place *place, uint32_t call, uint32_t by)
     }
 }
 
-/* The least `by` of the blocks that are there at `call` or later, but for one. */
+/* Returns the least `by` of the blocks whose `until` is at least `call`, ignoring `except`. */
 static uint32_t least_from(struct zones_place *place, uint32_t call, uint32_t except)
 {
     const struct zone *zone = &place->zones->zones[except];
@@ -54,7 +54,7 @@ static void put_idle(struct zones_place *place, uint32_t call, bool idle)
     }
 }
 
-/* The last idle one called before `end`; 0: none. */
+/* Returns the last call of an unused unknown write before `end`, or 0. */
 static uint32_t last_idle(const struct zones_place *place, uint32_t end)
 {
     const uint8_t *tree = place->idle;
@@ -68,8 +68,8 @@ static uint32_t last_idle(const struct zones_place *place, uint32_t end)
     return at - place->width;
 }
 
-/* Blocks called before `end` whose `by` is above `passed`. node: of the tree, over `width` calls
- * from `first` on. */
+/* Collects the blocks called before `end` whose `by` exceeds `passed`. The tree node `node` covers
+ * `width` calls from `first` on. */
 static void gather(const struct zones_place *place, uint32_t node, uint32_t first, uint32_t width,
                    uint32_t end, uint32_t passed, struct candidate *found, uint32_t *count)
 {
@@ -118,14 +118,14 @@ void zones_place_undo(struct zones_place *place, size_t count)
     }
 }
 
-/* Would the block still fit between the others? */
+/* Returns true if the block still fits among the others with these bounds. */
 static bool fits(struct zones_place *place, uint32_t root, uint32_t by, uint32_t until)
 {
     return by > place->zones->count || least_from(place, by, root) > until;
 }
 
-/* ---- the ways ----------------------------------------------------------------------------------
- * Each for a mismatch from `call` to `returned` that expected what `change` made. */
+/* The following functions place a mismatch that lasts from `call` to `returned` and expected the
+ * value of `change`. */
 
 static bool is_placed(struct zones_place *place, uint32_t change, uint32_t call, uint32_t returned)
 {
@@ -134,7 +134,7 @@ static bool is_placed(struct zones_place *place, uint32_t change, uint32_t call,
            least_from(place, call, zone->root) <= returned;
 }
 
-/* Makes the mismatch one that saw the block. */
+/* Places the mismatch as an observer of the block. */
 static bool place_in(struct zones_place *place, uint32_t root, uint32_t call, uint32_t returned)
 {
     struct zone zone = place->zones->zones[root];
@@ -147,7 +147,8 @@ static bool place_in(struct zones_place *place, uint32_t root, uint32_t call, ui
     return true;
 }
 
-/* Those called before the mismatch are all alike. */
+/* Places the mismatch after an unused unknown write. Writes called before the mismatch are
+ * interchangeable, so only one of them is tried. */
 static bool place_in_idle(struct zones_place *place, uint32_t change, uint32_t call,
                           uint32_t returned)
 {
@@ -184,7 +185,7 @@ static bool place_before(struct zones_place *place, uint32_t change, uint32_t ca
     return true;
 }
 
-/* Sees to it that `change` and those before it in its block take effect before `returned`. */
+/* Constrains `change` and its predecessors in the block to take effect before `returned`. */
 static bool hasten(struct zones_place *place, uint32_t change, uint32_t returned)
 {
     const struct zone *zones = place->zones->zones;
@@ -224,8 +225,8 @@ static void append_spare(struct zones_place *place, uint32_t change, uint32_t sp
     set_zone(place, root, first);
 }
 
-/* After an unknown cas took the value away that nobody else needs. The mismatches that expected
- * what it makes had nothing to fear before. */
+/* Places the mismatch after an unused unknown cas. Mismatches that expected the new value of that
+ * cas were unconstrained so far, and must be checked now. */
 static bool place_after_spare(struct zones_place *place, uint32_t change, uint32_t returned)
 {
     uint32_t spare = place->spare[change];
@@ -256,8 +257,8 @@ static int compare_candidates(const void *left, const void *right)
     return COMPARE(a->rank, b->rank) ?: COMPARE(a->root, b->root);
 }
 
-/* In the first block that will do but for `skip`. First come those of which it asks no more than to
- * be there at one time. */
+/* Places the mismatch in the first block that fits, skipping *skip candidates. It prefers blocks
+ * that can still take effect at a single instant. */
 static bool place_elsewhere(struct zones_place *place, uint32_t change, uint32_t call,
                             uint32_t returned, uint32_t *skip)
 {
@@ -286,7 +287,7 @@ bool zones_place_next(struct zones_place *place, struct zones_open *open)
     open->undo = place->undo_count;
     place->zones->steps++;
     if (open->way == ZONES_AS_IT_IS && is_placed(place, change, call, returned)) {
-        open->way = ZONES_NO_WAY; /* no other asks less of the rest */
+        open->way = ZONES_NO_WAY; /* Every alternative would add constraints. */
         return true;
     }
     while (open->way < ZONES_ELSEWHERE) {
@@ -307,7 +308,7 @@ bool zones_place_next(struct zones_place *place, struct zones_open *open)
 /* ---- setting up --------------------------------------------------------------------------------
  */
 
-static void plant(struct zones_place *place)
+static void build_trees(struct zones_place *place)
 {
     const struct zones *zones = place->zones;
     for (uint32_t i = 0; i <= zones->count; i++) {
@@ -327,9 +328,9 @@ static void plant(struct zones_place *place)
     }
 }
 
-/* A block that is there at a call, or later, comes after each that must end before: whose `by` is
- * up to that call. So its own `by` is above their `until`: all but one's at the least, as it may be
- * one of them. */
+/* A block that is present at a call or later follows every block whose `by` is at most that call,
+ * so its own `by` exceeds their `until`. It may be one of them itself, so the bound is the second
+ * greatest `until`. */
 static void find_passed(struct zones_place *place)
 {
     const struct zones *zones = place->zones;
@@ -356,7 +357,8 @@ static void find_passed(struct zones_place *place)
     free(most);
 }
 
-/* Of several spare cas, one whose value no mismatch expected, if there is any. */
+/* Chooses an unused unknown cas for each value, preferably one whose result no mismatch
+ * expected. */
 static void find_spare(struct zones_place *place)
 {
     const struct zones *zones = place->zones;
@@ -399,7 +401,7 @@ bool zones_place_create(struct zones_place *place, struct zones *zones)
     place->spare = allocate(calls, 0xff);
     place->expects = allocate(calls, 0xff);
     place->another = allocate(calls, 0xff);
-    plant(place);
+    build_trees(place);
     find_passed(place);
     find_spare(place);
     return true;

@@ -8,17 +8,17 @@
 /* How a mismatch may be placed; from ZONES_ELSEWHERE on each way is another block. */
 enum zones_way {
     ZONES_AS_IT_IS,  /* it has a place already */
-    ZONES_IDLE,      /* while the value of an unknown write is there that nobody needs */
-    ZONES_BEFORE,    /* before the expected value came */
-    ZONES_AFTER,     /* after a cas took it away */
-    ZONES_ELSEWHERE, /* while another block is there */
+    ZONES_IDLE,      /* after an unused unknown write */
+    ZONES_BEFORE,    /* before the expected value was written */
+    ZONES_AFTER,     /* after a cas replaced that value */
+    ZONES_ELSEWHERE, /* inside another block */
 };
 #define ZONES_NO_WAY UINT32_MAX
 
-struct zones_open { /* a mismatch that doesn't have a place in whatever order */
+struct zones_open { /* a mismatch that fits only some orders */
     uint32_t mismatch;
-    uint32_t way; /* to be tried next */
-    size_t undo;  /* takes it back */
+    uint32_t way; /* the next placement to try */
+    size_t undo;  /* the length of the undo log before it was placed */
 };
 
 struct zones_undo {
@@ -26,30 +26,29 @@ struct zones_undo {
     struct zone was;
 };
 
-/* Three trees over the calls, each node with what is best below it, and what undoes each step. */
+/* Holds three segment trees over the calls, and an undo log. */
 struct zones_place {
     struct zones *zones;
-    uint32_t width;   /* leaves: a power of two */
-    uint32_t *least;  /* by `until` of a block: the least `by` */
-    uint32_t *widest; /* by the call of a block: the greatest `by`, as it was at first; 0: idle */
-    uint8_t *idle;    /* the same: is it an unknown write that nobody saw or needs yet? */
-    uint32_t
-        *passed;     /* by call: a block that is there then, or later, has more than this in `by` */
-    uint32_t *spare; /* by change: an unknown cas from its value that nobody needs */
+    uint32_t width;    /* the number of leaves, a power of two */
+    uint32_t *least;   /* the least `by`, indexed by each block's `until` */
+    uint32_t *widest;  /* the greatest initial `by`, indexed by each block's call; 0 if idle */
+    uint8_t *idle;     /* marks the calls of unknown writes that are still unused */
+    uint32_t *passed;  /* for each call, a lower bound on `by` (see find_passed) */
+    uint32_t *spare;   /* for each change, an unused unknown cas from its value */
     uint32_t *expects; /* by change: the first mismatch that expected its value */
     uint32_t *another; /* by mismatch: the next that expected the same */
     struct zones_undo *undo;
     size_t undo_count, undo_capacity;
-    bool incomplete; /* some way wasn't tried */
+    bool incomplete; /* Some placement was not tried. */
 };
 
-/* False: there is no memory for it. */
+/* Returns false if the memory budget is exceeded. */
 bool zones_place_create(struct zones_place *place, struct zones *zones);
 void zones_place_free(struct zones_place *place);
-/* Places it in the next way that is possible, so that all that is placed still fits; false: there
- * is none left. */
+/* Applies the mismatch's next placement that fits the earlier ones. Returns false if none is
+ * left. */
 bool zones_place_next(struct zones_place *place, struct zones_open *open);
-/* Takes back what was done since there were `count` steps to undo. */
+/* Rolls the undo log back to `count` entries. */
 void zones_place_undo(struct zones_place *place, size_t count);
 
 #endif

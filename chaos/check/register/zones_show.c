@@ -32,8 +32,8 @@ void zones_show_both(struct zones *zones, uint32_t root, uint32_t call, uint32_t
     }
 }
 
-/* How well one change between two operations of a block shows that the block can't stand together:
- * best a write, then the latest. 0: it isn't between them. */
+/* Scores a change as evidence that a block is interrupted. Writes score highest, and then later
+ * changes. Returns 0 if the change does not lie between the two times. */
 static uint64_t worth(const struct zones *zones, uint32_t change, uint32_t root, uint32_t from,
                       uint32_t until)
 {
@@ -45,7 +45,7 @@ static uint64_t worth(const struct zones *zones, uint32_t change, uint32_t root,
     return ((uint64_t)(operation->kind == REGISTER_WRITE) << 32) + change + 1;
 }
 
-/* The earliest return of the changes that an operation rests on. */
+/* Returns the earliest return time of the changes that an operation depends on. */
 static uint32_t first_return(const struct zones *zones, uint32_t operation)
 {
     bool change = register_is_change(&zones->operations[operation]);

@@ -51,7 +51,7 @@ enum order { ORDER_NONE, ORDER_PROCESS, ORDER_REALTIME, ORDERS };
  * node. */
 struct subgraph {
     struct work *work;
-    uint32_t count;    /* of transactions; the nodes after them are relays */
+    uint32_t count;    /* the number of transactions; the nodes after them are relays */
     uint32_t *numbers; /* by node: its number in the whole graph */
     struct edge *edges;
     struct graph graph;

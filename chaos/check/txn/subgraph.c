@@ -126,7 +126,8 @@ bool subgraph_make(struct work *work, const bool *left, struct subgraph *subgrap
 
 void subgraph_mark(const struct subgraph *subgraph, bool *left)
 {
-    uint32_t numbered = subgraph->graph.node_count - subgraph->count; /* without those of time */
+    /* excludes real-time relays */
+    uint32_t numbered = subgraph->graph.node_count - subgraph->count;
     memset(left, 0, subgraph->work->node_count * sizeof(left[0]));
     for (uint32_t i = 0; i < 2 * numbered; i++)
         if (subgraph->size[subgraph->component[i]] > 1)

@@ -113,7 +113,7 @@ struct txn_step {
 /* An instance of an acyclic anomaly. */
 struct txn_evidence {
     uint32_t txn, other; /* `other` is UINT32_MAX if only one transaction is involved. */
-    uint32_t operation;  /* of `txn` */
+    uint32_t operation;  /* the operation of `txn` that shows the anomaly */
     int64_t value;       /* the element or value concerned; HISTORY_NIL stands for nil */
     /* A weaker model than usual forbids this instance. Read committed forbids an internal anomaly
      * in which a transaction misses its own write. Read uncommitted forbids an incompatible order
