@@ -35,7 +35,7 @@ void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns)
 void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
                    const char *format, ...)
 {
-    struct text said = {0}, line = {0};
+    struct text message = {0}, line = {0};
     va_list args;
     va_start(args, format);
     pthread_mutex_lock(&event_log->lock);
@@ -45,8 +45,8 @@ void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_k
     } else {
         text_append(&line, "%11s", "");
     }
-    text_append_va(&said, format, args);
-    plain_append(&line, text_get(&said), said.length, PLAIN_LINE);
+    text_append_va(&message, format, args);
+    plain_append(&line, text_get(&message), message.length, PLAIN_LINE);
     text_append(&event_log->told, "%s\n", text_get(&line));
     if (event_log->out) {
         bool colour = event_log->colour && colours[kind][0];
@@ -56,6 +56,6 @@ void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_k
     }
     pthread_mutex_unlock(&event_log->lock);
     va_end(args);
-    text_free(&said);
+    text_free(&message);
     text_free(&line);
 }

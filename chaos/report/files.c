@@ -48,7 +48,7 @@ int report_write_file(const struct report *report, const char *name, const struc
     return write_into(report->directory_fd, report->directory, name, content, error);
 }
 
-/* Takes the value. flags: of json_dumps. */
+/* Consumes the reference to `value`. The flags are those of json_dumps. */
 static void append_json(json_t *value, size_t flags, struct text *out)
 {
     char *json = json_dumps(value, flags);

@@ -17,7 +17,7 @@ static json_t *clean_string(const char *text)
     return json;
 }
 
-/* null for what never happened. */
+/* Returns JSON null for an event that never happened. */
 static json_t *since_start(const struct report *report, uint64_t at_ns)
 {
     if (at_ns == 0)
@@ -93,7 +93,7 @@ static json_t *encode_roles(const struct report *report)
     for (size_t i = 0; i < report->observed.role_count; i++) {
         const struct report_role_change *change = &report->observed.roles[i];
         json_t *item = json_object();
-        /* The first roles were seen before the workload began: below zero. */
+        /* Roles seen before the workload began have negative times. */
         json_object_set_new(
             item, "time_ns",
             json_integer((json_int_t)change->at_ns - (json_int_t)report->observed.start_ns));
@@ -295,7 +295,7 @@ json_t *report_journal_json(const struct report *report)
     json_object_set_new(journal, "seed", json_integer((json_int_t)report->options.seed));
     json_object_set_new(journal, "versions", versions);
     json_object_set_new(journal, "started_at_ns", json_integer(report->observed.started_wall_ns));
-    /* What history.jsonl calls the time of 0 here. */
+    /* This is the timestamp in history.jsonl that corresponds to 0 in the journal. */
     json_object_set_new(journal, "history_origin_ns",
                         json_integer((json_int_t)report->observed.start_ns));
     json_object_set_new(journal, "mechanisms",

@@ -322,7 +322,7 @@ static uint64_t milliseconds(const struct report *report)
                : 0;
 }
 
-/* What comes of one run takes its time together: each case has its share, and their sum is all. */
+/* The run's duration is divided evenly among its test cases. */
 struct cases {
     const struct report *report;
     size_t count, written, failures, errors;
@@ -408,7 +408,8 @@ static struct cases append_cases(const struct report *report, struct text *out)
     report_append_command(report, &again);
     append_unproved(report, &unproved);
     bool stopped =
-        report->verdicts.run_error[0] && report->verdicts.results; /* or each case has it */
+        /* Without results, every case reports the error. */
+        report->verdicts.run_error[0] && report->verdicts.results;
     size_t count = report->experiment->expectation_count;
     struct cases cases = {
         .report = report, .count = count + (unproved.length > 0) + stopped, .out = out};

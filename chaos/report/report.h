@@ -74,7 +74,7 @@ struct report {
 };
 void report_free(struct report *report);
 
-/* The first reason stays. */
+/* Records the run error, unless there already is one. */
 void report_set_run_error(struct report *report, const struct error *error);
 /* Sets a run error that also keeps the failures of the run from counting as findings. */
 void report_set_broken_test(struct report *report, const struct error *error);
@@ -86,18 +86,18 @@ enum report_outcome report_decide(const struct report *report);
 size_t report_count_unproved(const struct report *report);
 /* Returns whether the step prevents a pass, because it failed or had no effect. */
 bool report_step_obstructs(const struct report *report, const struct nemesis_record *record);
-/* The command that runs it again, quoted for a shell; and of a simulated one, for real. */
+/* These append the shell command that repeats the run. The second always uses `sever run`. */
 void report_append_command(const struct report *report, struct text *out);
 void report_append_real_command(const struct report *report, struct text *out);
 /* Appends the options --set and --duration that reproduce the experiment, each after a space. */
 void report_append_overrides(const struct experiment *experiment, struct text *out);
 
-/* What `--json` prints: name, seed, outcome, expectations, faults, files. New reference. */
+/* Returns a new reference to the object that --json prints. */
 json_t *report_verdict_json(const struct report *report);
-/* journal.json. New reference. */
+/* Returns a new reference to the contents of journal.json. */
 json_t *report_journal_json(const struct report *report);
-/* logs.json: how long the log of each node was when, {"n1": [[0, 434], [3401000000, 512]]}. New
- * reference. */
+/* Returns a new reference to the contents of logs.json, which has each log's length over time:
+ * {"n1": [[0, 434], [3401000000, 512]]}. */
 json_t *report_logs_json(const struct report *report);
 void report_append_junit(const struct report *report, struct text *out);
 /* Appends the verdict of each expectation, the explanation and the location of the files. */
@@ -109,7 +109,7 @@ int report_write_file(const struct report *report, const char *name, const struc
 /* Writes junit.xml, journal.json and report.txt, which begins with the event log. It tries each
  * file, and returns the first error. */
 int report_write_files(const struct report *report, const char *event_log, struct error *error);
-/* Writes what no check changes: history.jsonl and logs.json, where there are any. */
+/* Writes history.jsonl, probes.jsonl and logs.json, if the run has data for them. */
 int report_write_history(const struct report *report, struct error *error);
 /* Reads the journal of an open run directory, whose name is used in messages. */
 int report_read_journal(int directory_fd, const char *directory, json_t **journal,
@@ -127,8 +127,9 @@ int report_make_html(int directory_fd, const char *directory, const json_t *jour
 /* Appends text as one shell word, on one line and in printable characters. */
 void report_append_shell_word(struct text *out, const char *word);
 
-/* "minority n1,n4: 0 ok, 38 refused (NOQUORUM); majority n2,n3,n5: 120 ok": what each side
- * answered between two readings of the counters. When no node is on a side: "all nodes: 400 ok". */
+/* Summarizes each side's responses between two readings of the counters, as in "minority n1,n4: 0
+ * ok, 38 refused (NOQUORUM); majority n2,n3,n5: 120 ok". Without sides, it prints "all nodes: 400
+ * ok". */
 void report_append_sides(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                          const struct workload_counts *before, const struct workload_counts *now,
                          struct text *out);

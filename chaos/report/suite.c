@@ -86,7 +86,7 @@ static size_t count_result(const struct suite *suite, enum suite_result result)
 }
 
 /* Returns what keeps the suite from passing even if no test went wrong, or NULL. */
-static const char *find_obstacle(const struct suite *suite)
+static const char *find_run_error(const struct suite *suite)
 {
     size_t skipped = count_result(suite, SUITE_SKIPPED);
     if (suite->error[0])
@@ -98,7 +98,7 @@ static const char *find_obstacle(const struct suite *suite)
 
 enum report_outcome suite_decide(const struct suite *suite)
 {
-    enum suite_result worst = find_obstacle(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
+    enum suite_result worst = find_run_error(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
     for (size_t i = 0; i < suite->count; i++)
         if (test_result(&suite->tests[i]) > worst)
             worst = test_result(&suite->tests[i]);
@@ -169,8 +169,8 @@ static double seconds_of(const struct suite_test *test)
 static void append_summary(const struct suite *suite, struct text *out)
 {
     size_t listed = 0;
-    if (find_obstacle(suite))
-        plain_append_line(out, "CANNOT RUN  %s", find_obstacle(suite));
+    if (find_run_error(suite))
+        plain_append_line(out, "CANNOT RUN  %s", find_run_error(suite));
     text_append(out, "verdict: %s", report_outcome_name(suite_decide(suite)));
     for (enum suite_result result = SUITE_RESULTS; result-- > 0;)
         if (count_result(suite, result))
@@ -225,7 +225,7 @@ void suite_append_json(const struct suite *suite, struct text *out)
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", report_outcome_name(suite_decide(suite)),
-                  "obstacle", encode_text(find_obstacle(suite)), "directory",
+                  "obstacle", encode_text(find_run_error(suite)), "directory",
                   encode_text(suite->directory), "tests", tests);
     char *json = memory_must(json_dumps(all, JSON_INDENT(2)));
     text_append(out, "%s\n", json);
@@ -249,7 +249,7 @@ static void append_case(const char *name, double seconds, enum suite_result resu
 
 void suite_append_junit(const struct suite *suite, struct text *out)
 {
-    const char *obstacle = find_obstacle(suite);
+    const char *obstacle = find_run_error(suite);
     text_append(out,
                 "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"sever\" "
                 "tests=\"%zu\" failures=\"%zu\" errors=\"%zu\" skipped=\"%zu\">\n",

@@ -6,7 +6,7 @@
 #include "chaos/report/report.h"
 #include "proxy/base/plain.h"
 
-enum { MEMBERS_REPORTED = 8 }; /* of a side, by name, in a line of the event log */
+enum { MEMBERS_REPORTED = 8 }; /* The event log names at most this many nodes per side. */
 
 /* Spells out a word that has characters which can't be printed on one line. Every shell understands
  * printf, but $(...) drops a final line break. Only that case needs $'...', which dash lacks. */
@@ -48,7 +48,7 @@ void report_append_shell_word(struct text *out, const char *word)
     text_append(out, "'");
 }
 
-/* " n1,n2,n3", of long lists the beginning. */
+/* Lists the nodes of a side, and abbreviates a long list. */
 static void append_members(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                            uint8_t which, struct text *out)
 {
@@ -63,7 +63,7 @@ static void append_members(const char (*nodes)[RULESET_NAME_MAX], size_t count, 
         text_append(out, " and %zu more", members - named);
 }
 
-/* What the nodes on this side answered; NONE: all nodes. */
+/* Summarizes the responses of one side, or of all nodes for CHECK_SIDE_NONE. */
 static void append_side(const char (*nodes)[RULESET_NAME_MAX], size_t count, const uint8_t *side,
                         uint8_t which, const struct workload_counts *before,
                         const struct workload_counts *now, struct text *out)

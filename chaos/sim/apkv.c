@@ -24,7 +24,7 @@ struct disk {
     uint64_t digest; /* The state that the journal holds, or 0 if that is not known. */
 };
 
-struct answer { /* that waits for the end of the turn */
+struct answer { /* a response that waits for the end of the turn */
     unsigned client;
     size_t length;
 };
@@ -38,14 +38,14 @@ struct apkv {
     struct replica *replica;
     struct replica_output output;
     struct replica_turn turn;
-    size_t places[REPLICA_PEERS_MAX]; /* of its peers, in the experiment */
+    size_t places[REPLICA_PEERS_MAX]; /* each peer's index in the experiment */
     bool reached[REPLICA_PEERS_MAX];
     struct bytes unsynced; /* changes that are lost in a crash */
     bool has_written;      /* A client has changed something in this turn. */
-    struct bytes texts;    /* of the answers, one behind the other */
+    struct bytes texts;    /* the pending responses, concatenated */
     struct answer *answers;
     size_t response_count, response_capacity;
-    struct resp_command command; /* too much for a stack */
+    struct resp_command command; /* This is too large for the stack. */
 };
 
 static void *disk_create(void)
@@ -111,7 +111,7 @@ static void finish(struct sim_invariants *invariants, void *const *disks, size_t
                     "and its peers hold changes whose result depends on their order or repetition");
 }
 
-/* ---- what a turn asks for -------------------------------------------------------------------- */
+/* ---- callbacks of a turn ---- */
 
 static void send_message(void *context, const struct replica_message *message)
 {
@@ -216,7 +216,7 @@ static int start(const struct sim_node_setup *setup, void *disk, struct sim_time
     return code;
 }
 
-/* ---- what comes ------------------------------------------------------------------------------ */
+/* ---- input ---- */
 
 static void receive(void *context, size_t from, const void *bytes, size_t length,
                     struct sim_time time)
@@ -226,7 +226,7 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     while (peer < apkv->options.peer_count && apkv->places[peer] != from)
         peer++;
     if (peer == apkv->options.peer_count)
-        return; /* it has other peers */
+        return; /* The sender is not one of its peers. */
     if (length == 0) {
         replica_meet(apkv->replica, peer);
         return;
@@ -266,7 +266,7 @@ static void ask(void *context, unsigned client, const void *bytes, size_t length
 static void leave(void *context, unsigned client)
 {
     (void)context;
-    (void)client; /* an answer to nobody is lost on its way */
+    (void)client; /* The session discards responses for a closed connection. */
 }
 
 /* ---- its turns ------------------------------------------------------------------------------- */

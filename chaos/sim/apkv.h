@@ -5,8 +5,8 @@
 #include "examples/apkv/core/replica.h"
 
 struct replica *sim_apkv_replica(void *node);
-struct replica_output *sim_apkv_output(void *node); /* what its next turn sends and writes */
-bool sim_apkv_is_synced(const void *node);          /* a crash now would lose nothing */
+struct replica_output *sim_apkv_output(void *node); /* Returns the pending output. */
+bool sim_apkv_is_synced(const void *node); /* Returns true if a crash would lose nothing. */
 struct bytes *sim_apkv_journal(void *disk);
 
 #endif

@@ -5,7 +5,7 @@
 #include "chaos/experiment/system.h"
 #include "chaos/sim/system.h"
 
-/* NULL: it is none of ours. */
+/* Returns NULL if the system cannot be simulated. */
 const struct sim_system *sim_system_of(enum experiment_system system);
 
 #endif

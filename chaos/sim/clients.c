@@ -16,23 +16,24 @@ struct sim_client {
     struct sim_session *session;
     struct workload_client choice;
     struct history history;
-    struct history_operation operation; /* in flight, or the last one */
+    struct history_operation operation; /* the current or last operation */
     struct workload_attempt attempt;
     unsigned key;
     uint32_t process;
-    uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
-    bool has_failed;                          /* Its last operation was not answered. */
-    bool pauses;                              /* before it tries again */
-    uint64_t busy_since_ns, latency_ns;       /* as watchdog_view_add takes them */
-    struct watchdog watchdog;                 /* of a watchdog */
+    /* the span of its last operation, including retries */
+    uint64_t waited_from_ns, waited_until_ns;
+    bool has_failed;                    /* Its last operation was not answered. */
+    bool pauses;                        /* It is waiting to retry. */
+    uint64_t busy_since_ns, latency_ns; /* inputs for watchdog_view_add */
+    struct watchdog watchdog;           /* This is used only by watchdog clients. */
 };
 
 struct sim_clients {
-    struct sim_client *items; /* followed by the watchdogs */
-    size_t count, flying;
+    struct sim_client *items; /* the workload's clients, followed by the watchdogs */
+    size_t count, in_flight;
     uint32_t next_process;
-    uint64_t stopped_ns; /* UINT64_MAX until then */
-    bool idle;           /* stopped, and nothing flies */
+    uint64_t stopped_ns; /* UINT64_MAX while the clients run */
+    bool idle;           /* The clients have stopped, and no operation is in flight. */
 };
 
 static uint64_t slot_due(const struct sim_client *client, uint64_t slot)
@@ -66,7 +67,7 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
     memcpy(operation->node, node_name(client),
            strnlen(node_name(client), sizeof(operation->node) - 1));
     client->attempt.begun_ns = operation->invoke_ns;
-    world->clients->flying++;
+    world->clients->in_flight++;
     sim_session_operate(client->session, operation, client->history.txns,
                         operation->invoke_ns + timeout_ns);
 }
@@ -83,7 +84,7 @@ static void record(struct sim_client *client)
                             client->history.txns);
 }
 
-/* Writes down what came of it, and returns whether it was answered. */
+/* Records the operation's outcome, and returns whether it completed. */
 static bool note(struct sim_client *client)
 {
     struct sim_world *world = client->world;
@@ -97,7 +98,7 @@ static bool note(struct sim_client *client)
     free(exchange->elements);
     exchange->elements = NULL;
     if (exchange->code == -ECANCELED && operation->outcome == HISTORY_FAIL)
-        return false; /* given up by us before it did anything: tells nothing about the cluster */
+        return false; /* It was cancelled without effect, so it is not evidence. */
     workload_learn(&client->choice, &world->experiment->workload, client->key, &client->history,
                    operation);
     record(client);
@@ -109,7 +110,7 @@ static bool note(struct sim_client *client)
 
 /* ---- slots ----------------------------------------------------------------------------------- */
 
-/* The slot went by while it waited. */
+/* Records a slot that passed while the client was waiting for a response. */
 static void miss(struct sim_client *client, uint64_t due_ns)
 {
     struct history_missed missed = {.due_ns = due_ns};
@@ -132,7 +133,7 @@ static void on_slot(void *object, uint64_t slot)
 }
 
 /* Waits for the next slot that is not over. */
-static void go_on(struct sim_client *client, uint64_t slot)
+static void schedule_slot(struct sim_client *client, uint64_t slot)
 {
     uint64_t now_ns = sim_now(client->world), due_ns = slot_due(client, slot), next_ns;
     while (now_ns >= (next_ns = slot_due(client, slot + 1))) {
@@ -142,7 +143,7 @@ static void go_on(struct sim_client *client, uint64_t slot)
     }
     if (client->world->stopped)
         miss(client, due_ns);
-    else /* later than the last answer: at one time they would count as overlapping */
+    else /* Start strictly after the last response, because equal times count as overlapping. */
         sim_events_add(&client->world->events, due_ns > now_ns ? due_ns : now_ns + 1, on_slot,
                        client, slot);
 }
@@ -153,7 +154,7 @@ static void end_slot(struct sim_client *client)
         record(client);
     client->waited_until_ns = sim_now(client->world);
     client->busy_since_ns = 0;
-    go_on(client, client->attempt.slot + 1);
+    schedule_slot(client, client->attempt.slot + 1);
 }
 
 static void on_retry(void *object, uint64_t number)
@@ -161,7 +162,7 @@ static void on_retry(void *object, uint64_t number)
     struct sim_client *client = object;
     (void)number;
     if (!client->pauses)
-        return; /* the end came first */
+        return; /* The workload has stopped. */
     client->pauses = false;
     client->attempt.number++;
     begin(client, client->world->experiment->workload.timeout_ns);
@@ -175,7 +176,7 @@ static void on_done(struct sim_session *session)
     const struct experiment_retry *retry = &world->experiment->workload.retry;
     bool answered = note(client);
     client->has_failed = !answered;
-    clients->flying--;
+    clients->in_flight--;
     if (answered || !retry->first_ns || world->stopped) {
         end_slot(client);
     } else {
@@ -185,7 +186,7 @@ static void on_done(struct sim_session *session)
             workload_retry_due(&client->choice, retry, world->setup->seed, &client->attempt),
             on_retry, client, 0);
     }
-    clients->idle = world->stopped && clients->flying == 0;
+    clients->idle = world->stopped && clients->in_flight == 0;
 }
 
 /* ---- watchdogs ------------------------------------------------------------------------------- */
@@ -229,12 +230,12 @@ static void on_watchdog_done(struct sim_session *session)
     struct sim_clients *clients = session->world->clients;
     struct sim_client *watchdog = &clients->items[session->index];
     watchdog_note(&watchdog->watchdog, &watchdog->choice, note(watchdog), sim_now(session->world));
-    clients->flying--;
-    clients->idle = session->world->stopped && clients->flying == 0;
+    clients->in_flight--;
+    clients->idle = session->world->stopped && clients->in_flight == 0;
     schedule_watchdog(watchdog);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- starting and stopping ---- */
 
 static void create(struct sim_world *world, struct sim_client *client, unsigned index)
 {
@@ -265,7 +266,7 @@ void sim_clients_start(struct sim_world *world)
     for (unsigned i = 0; i < count; i++) {
         create(world, &clients->items[i], i);
         if (i < workload->clients)
-            go_on(&clients->items[i], 0);
+            schedule_slot(&clients->items[i], 0);
         else
             schedule_watchdog(&clients->items[i]);
     }
@@ -285,7 +286,7 @@ const bool *sim_clients_stop(struct sim_world *world, bool abandon)
         client->pauses = false;
         end_slot(client);
     }
-    clients->idle = clients->flying == 0;
+    clients->idle = clients->in_flight == 0;
     return &clients->idle;
 }
 

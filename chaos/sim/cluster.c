@@ -7,7 +7,7 @@
 #include "chaos/sim/rules.h"
 #include "chaos/sim/world.h"
 
-enum { STOP_CHECK_EVENTS = 1024 }; /* so many are played between two checks of setup->stop */
+enum { STOP_CHECK_EVENTS = 1024 }; /* the number of events between checks of setup->stop */
 
 int sim_play(struct sim_world *world, uint64_t until_ns, const bool *done, struct error *error)
 {
@@ -49,12 +49,12 @@ static enum cluster_node_state state(void *context, size_t node)
 static bool leads(void *context, size_t node, uint64_t *term)
 {
     struct sim_world *world = context;
-    const struct sim_node *asked = &world->nodes[node];
+    const struct sim_node *target = &world->nodes[node];
     const char *line = world->experiment->cluster.leader_line;
-    if (asked->state != SIM_RUNNING || asked->turns == 0)
+    if (target->state != SIM_RUNNING || target->turns == 0)
         return false;
     if (line && strcmp(line, "role:leader") == 0) /* This is much faster than INFO. */
-        return world->system->leads && world->system->leads(asked->system, term);
+        return world->system->leads && world->system->leads(target->system, term);
     struct text info = {0};
     bool result = sim_node_report(&world->nodes[node], &info) &&
                   cluster_info_leads(&world->experiment->cluster, &info, term);
@@ -149,20 +149,20 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
                                            [SIM_RUNNING] = "the node is running again",
                                            [SIM_PAUSED] = "the simulated node is paused"};
     const struct sim_world *world = context;
-    const struct sim_node *asked = &world->nodes[node];
+    const struct sim_node *target = &world->nodes[node];
     (void)error;
     if (step->action == EXPERIMENT_STOP)
-        return confirm_stop(asked, outcome);
+        return confirm_stop(target, outcome);
     if (step->action != EXPERIMENT_POWER_OFF) {
-        text_append(&outcome->evidence, "%s", evidence[asked->state]);
+        text_append(&outcome->evidence, "%s", evidence[target->state]);
         return 0;
     }
-    if (asked->files->power != SIM_POWER_ON)
+    if (target->files->power != SIM_POWER_ON)
         return -EAGAIN;
-    outcome->effect_ns = asked->power_lost_ns;
-    outcome->failed = asked->lost.missed;
+    outcome->effect_ns = target->power_lost_ns;
+    outcome->failed = target->lost.missed;
     text_append(&outcome->evidence, "%s ", world->experiment->cluster.nodes[node]);
-    disk_effect_format(&asked->lost, DISK_POWER_OFF, &outcome->evidence);
+    disk_effect_format(&target->lost, DISK_POWER_OFF, &outcome->evidence);
     return 0;
 }
 

@@ -104,7 +104,7 @@ static void on_timer(void *object, uint64_t number)
 {
     struct sim_timer *timer = object;
     if (timer->armed_ns != number)
-        return; /* an earlier one has come in between */
+        return; /* An earlier deadline has superseded this event. */
     timer->armed_ns = SIM_NEVER;
     if (timer->due_ns > timer->events->now_ns) {
         sim_timer_set(timer, timer->due_ns);

@@ -13,7 +13,7 @@ typedef void sim_event_fn(void *object, uint64_t number);
 struct sim_event {
     uint64_t at_ns, order;
     sim_event_fn *run;
-    void *object; /* has to live until then */
+    void *object; /* It must stay valid until the event runs. */
     uint64_t number;
 };
 
@@ -26,20 +26,20 @@ struct sim_events {
     struct sim_event soon[SIM_EVENTS_SOON]; /* the next one is last */
 };
 
-/* at_ns: now, when it is over. */
+/* Schedules an event. A time in the past is treated as now. */
 void sim_events_add(struct sim_events *events, uint64_t at_ns, sim_event_fn *run, void *object,
                     uint64_t number);
-/* Runs the next event that is due until then. False: there is none, and it is then. */
+/* Runs the next event due by until_ns. If there is none, advances to that time and returns
+ * false. */
 bool sim_events_step(struct sim_events *events, uint64_t until_ns);
-/* The next event, or NULL; it can be removed without running it. */
+/* Returns the next event without running it, or NULL. */
 const struct sim_event *sim_events_first(const struct sim_events *events);
 void sim_events_free(struct sim_events *events);
 
-/* Something that is to happen once, at a time that may change: that costs an event only when it
- * comes nearer. */
+/* A one-shot timer that can be rescheduled. It needs a new event only when moved earlier. */
 struct sim_timer {
     struct sim_events *events;
-    uint64_t due_ns, armed_ns; /* SIM_NEVER: not; when its next event comes */
+    uint64_t due_ns, armed_ns; /* its deadline and its next event's time, or SIM_NEVER */
     void (*run)(void *object);
     void *object;
 };

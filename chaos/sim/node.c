@@ -194,7 +194,7 @@ void sim_node_wake(struct sim_node *node)
     sim_timer_set(&node->soon, turn_ns);
 }
 
-/* ---- what comes for it ----------------------------------------------------------------------- */
+/* ---- input ---- */
 
 static void keep(struct sim_node *node, enum sim_mail_kind kind, size_t from, const void *bytes,
                  size_t length)
@@ -237,7 +237,7 @@ static void drop_mail(struct sim_node *node)
     }
 }
 
-/* ---- what it gives out ----------------------------------------------------------------------- */
+/* ---- output ---- */
 
 static bool has_power(const struct sim_node *node)
 {
@@ -272,7 +272,7 @@ static bool outlet_reaches(void *context, size_t to)
     return sim_reaches(&node->world->network, node->index, to);
 }
 
-/* ---- its life -------------------------------------------------------------------------------- */
+/* ---- lifecycle ---- */
 
 int sim_node_start(struct sim_node *node, struct error *error)
 {
@@ -398,7 +398,7 @@ void sim_node_resume(struct sim_node *node)
         free(mail);
     }
     sim_acknowledge_all(&node->world->network, node->index);
-    sim_node_wake(node); /* a turn may have been due meanwhile */
+    sim_node_wake(node); /* A turn may have become due during the pause. */
 }
 
 void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule)
@@ -409,7 +409,7 @@ void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule)
     show(node);
 }
 
-/* At work: as the driver of a real run says it. */
+/* Readiness is determined as in a real run. */
 bool sim_node_report(struct sim_node *node, struct text *out)
 {
     struct sim_world *world = node->world;
@@ -423,7 +423,7 @@ bool sim_node_report(struct sim_node *node, struct text *out)
     return true;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- setup ---- */
 
 void sim_make_places(const struct sim_world *world, struct template_place *places)
 {

@@ -11,7 +11,7 @@
 
 static void observe(struct sim_node *node)
 {
-    /* As INFO names them. */
+    /* These are the role names that INFO uses. */
     static const char *const roles[] = {[SIM_FOLLOWER] = "follower",
                                         [SIM_PRE_CANDIDATE] = "candidate",
                                         [SIM_CANDIDATE] = "candidate",

@@ -14,7 +14,7 @@
 #include "examples/raftkv/node/storage.h"
 #include "proxy/base/random.h"
 
-/* ------------------------------------------------------------------ what the node asks for --- */
+/* ---- callbacks of the node ---- */
 
 enum { ROUNDS_MAX = 100000 };          /* A turn with more rounds than this would never end. */
 enum { FILE_OPERATION_NS = 10000000 }; /* An operation in the background takes up to this long. */
@@ -34,7 +34,7 @@ struct raftkv {
     bool disk_failed; /* An injected fault has made the store fail, so the node is right to exit. */
     struct raft_monitor monitor;
     struct connection *connections;
-    struct bytes frame; /* the one that is being sent */
+    struct bytes frame; /* the frame being sent */
     int64_t wall_ns;
     bool synced; /* This round of the turn has persisted its changes. */
     struct random_stream random;
@@ -73,7 +73,7 @@ static enum node_link get_link(void *context, uint8_t node)
     return reaches ? NODE_LINK_UP : NODE_LINK_DOWN;
 }
 
-/* Nothing queues here: the network does. */
+/* The network does all queueing, so an open link always has room. */
 static size_t get_room(void *context, uint8_t node)
 {
     return get_link(context, node) == NODE_LINK_UP ? TURN_PROPOSALS_MAX : 0;
@@ -151,7 +151,8 @@ static int parse_options(const struct sim_node_setup *setup, struct raftkv_optio
     int count = (int)setup->argument_count + 1;
     char **argv = sim_make_arguments(setup, program);
     int code = raftkv_options_parse(count, argv, options, &action, error);
-    options->common.data_directory = NULL; /* may be gone soon; the disk is another one here */
+    /* The simulated disk needs no path, and this one may be freed. */
+    options->common.data_directory = NULL;
     free(argv);
     if (!code && action == OPTIONS_SHOWED)
         return error_set(error, -EINVAL,
@@ -302,7 +303,7 @@ static void receive(void *context, size_t from, const void *bytes, size_t length
     }
 }
 
-/* The link to that client's connection, or to NULL where it belongs. */
+/* Returns the list pointer to the client's connection, or the final NULL pointer. */
 static struct connection **find_connection(struct raftkv *raftkv, unsigned number)
 {
     struct connection **link = &raftkv->connections;
@@ -341,7 +342,7 @@ static void leave(void *context, unsigned client)
         drop_connection(link);
 }
 
-/* True when there is more to do at once. */
+/* Sends the client's pending responses. Returns true if it has more work to do now. */
 static bool advance(const struct raftkv *raftkv, struct connection *connection)
 {
     struct client *client = &connection->client;
@@ -354,7 +355,7 @@ static bool advance(const struct raftkv *raftkv, struct connection *connection)
     return client_has_work(client, was_full);
 }
 
-/* True when that made new requests, or more can be answered. */
+/* Serves all clients. Returns true if that created requests or left work to do. */
 static bool respond_clients(struct raftkv *raftkv)
 {
     uint32_t waiting = raftkv->node.waiting_count;
@@ -365,7 +366,7 @@ static bool respond_clients(struct raftkv *raftkv)
             client->session.dirty = advance(raftkv, *link);
         again = again || client->session.dirty;
         if (client->session.closing && !client->first)
-            drop_connection(link); /* it said QUIT, or nonsense */
+            drop_connection(link); /* The client sent QUIT or a malformed request. */
         else
             link = &(*link)->next;
     }

@@ -45,9 +45,9 @@ static bool same_stretches(const struct sim_view *a, const struct sim_view *b)
             memcmp(a->stretches, b->stretches, a->stretch_count * sizeof(*a->stretches)) == 0);
 }
 
-/* frame: a copy of the last one, so far. */
-static void look_into(const struct recording *recording, const struct sim_node *node,
-                      const struct recording_frame *last, struct recording_frame *frame)
+/* Updates `frame`, which starts as a copy of the last one, from the running node. */
+static void capture_node(const struct recording *recording, const struct sim_node *node,
+                         const struct recording_frame *last, struct recording_frame *frame)
 {
     const struct sim_system *system = node->world->system;
     struct sim_view *view = &frame->view;
@@ -77,7 +77,7 @@ static void on_node(void *context, const struct sim_node *node)
     frame.clock = node->clock;
     frame.own = NULL;
     if (node->state == SIM_RUNNING)
-        look_into(recording, node, last, &frame);
+        capture_node(recording, node, last, &frame);
     frame.notable = !same_standing(&frame, last);
     if (frame.notable || frame.own || !same_progress(&frame.view, &last->view))
         add(recording, track, &frame, sizeof(frame));
@@ -92,7 +92,6 @@ static void on_step(void *context, const struct sim_world *world)
     add(recording, &recording->faults, &faults, sizeof(faults));
 }
 
-/* Of TCP's own packets only those that dial are shown: a link that stays cut has no others. */
 static void on_log(void *context, size_t node, uint64_t at_ns, const char *line)
 {
     struct recording *recording = context;
@@ -100,6 +99,7 @@ static void on_log(void *context, size_t node, uint64_t at_ns, const char *line)
     text_append(&recording->logs[node], "%s\n", line);
 }
 
+/* The only TCP control packets shown are connection attempts, since a cut link has no others. */
 static void on_packet(void *context, const struct sim_packet *packet, enum sim_fate fate)
 {
     struct recording *recording = context;
@@ -118,9 +118,9 @@ static void on_packet(void *context, const struct sim_packet *packet, enum sim_f
     add(recording, &recording->messages, &message, sizeof(message));
 }
 
-/* ---- all of it ------------------------------------------------------------------------------- */
+/* ---- setup ---- */
 
-/* Of the workloads whose keys hold a number. */
+/* Chooses the keys to display, for workloads whose state can be shown as numbers. */
 static void choose_keys(struct recording *recording)
 {
     const struct experiment_workload *workload = &recording->experiment->workload;
@@ -180,45 +180,45 @@ void recording_free(struct recording *recording)
 
 /* ---- single steps ---------------------------------------------------------------------------- */
 
-struct around {
+struct neighbors {
     uint64_t before_ns, at_ns, after_ns;
 };
 
-static void narrow(struct around *around, uint64_t ns)
+static void narrow(struct neighbors *neighbors, uint64_t ns)
 {
-    if (ns > around->before_ns && ns < around->at_ns)
-        around->before_ns = ns;
-    if (ns > around->at_ns && ns < around->after_ns)
-        around->after_ns = ns;
+    if (ns > neighbors->before_ns && ns < neighbors->at_ns)
+        neighbors->before_ns = ns;
+    if (ns > neighbors->at_ns && ns < neighbors->after_ns)
+        neighbors->after_ns = ns;
 }
 
-static void narrow_by_messages(const struct recording *recording, struct around *around)
+static void narrow_by_messages(const struct recording *recording, struct neighbors *neighbors)
 {
     const struct recording_message *messages = recording->messages.items;
     const struct history *history = &recording->result.history;
     for (size_t i = 0; i < recording->messages.count; i++) {
-        narrow(around, messages[i].sent_ns);
-        narrow(around, messages[i].ended_ns);
+        narrow(neighbors, messages[i].sent_ns);
+        narrow(neighbors, messages[i].ended_ns);
     }
     for (size_t i = 0; i < history->count; i++) {
-        narrow(around, history->operations[i].invoke_ns);
-        narrow(around, history->operations[i].settled_ns);
+        narrow(neighbors, history->operations[i].invoke_ns);
+        narrow(neighbors, history->operations[i].settled_ns);
     }
 }
 
 uint64_t recording_seek(const struct recording *recording, uint64_t at_ns, bool forward,
                         bool messages)
 {
-    struct around around = {SIM_BEGIN_NS, at_ns, recording->end_ns};
+    struct neighbors neighbors = {SIM_BEGIN_NS, at_ns, recording->end_ns};
     for (size_t i = 0; i < recording->result.record_count; i++)
-        narrow(&around, recording->result.records[i].done_ns);
+        narrow(&neighbors, recording->result.records[i].done_ns);
     for (size_t node = 0; node < recording->experiment->cluster.node_count; node++) {
         const struct recording_frame *frames = recording->frames[node].items;
         for (size_t i = 0; i < recording->frames[node].count; i++)
             if (frames[i].notable)
-                narrow(&around, frames[i].at_ns);
+                narrow(&neighbors, frames[i].at_ns);
     }
     if (messages)
-        narrow_by_messages(recording, &around);
-    return forward ? around.after_ns : around.before_ns;
+        narrow_by_messages(recording, &neighbors);
+    return forward ? neighbors.after_ns : neighbors.before_ns;
 }

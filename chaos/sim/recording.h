@@ -9,26 +9,26 @@
 struct experiment;
 
 enum {
-    RECORDING_KEYS_MAX = 5, /* whose values are noted */
-    /* Of frames and messages together, and of operations: some hundred MiB. */
+    RECORDING_KEYS_MAX = 5, /* the number of keys whose values are recorded */
+    /* These limit frames plus messages, and operations, to a few hundred MiB. */
     RECORDING_NOTES_MAX = 2000000,
     RECORDING_OPERATIONS_MAX = 200000,
 };
 
-/* Items that begin with their time, in its order. */
+/* A track is an array sorted by time. Each item begins with its timestamp. */
 struct recording_track {
     void *items;
     size_t size, count, capacity;
 };
 
-struct recording_frame { /* a node from this moment on */
+struct recording_frame { /* a node's state from at_ns on */
     uint64_t at_ns;
     enum sim_node_state state;
     struct clock_shift clock;
-    struct sim_view view; /* its stretches are shared with the frame before, or else its own */
+    struct sim_view view; /* Its stretches are in `own`, or shared with the previous frame. */
     int64_t values[RECORDING_KEYS_MAX];
     struct sim_stretch *own;
-    bool notable; /* more has changed than log and values */
+    bool notable; /* More than the log and the values has changed. */
 };
 
 struct recording_message {
@@ -37,7 +37,7 @@ struct recording_message {
     uint8_t from, to, fate;
 };
 
-struct recording_faults { /* in force from this moment on */
+struct recording_faults { /* the faults that are active from at_ns on */
     uint64_t at_ns;
     char *json;
 };
@@ -45,24 +45,24 @@ struct recording_faults { /* in force from this moment on */
 struct recording {
     const struct experiment *experiment;
     struct sim_result result;
-    struct error run_error; /* why it ended early; else its code is 0 */
+    struct error run_error; /* why the run ended early; the code is 0 if it did not */
     uint64_t end_ns;
     char keys[RECORDING_KEYS_MAX][HISTORY_KEY_MAX];
     size_t key_count;
     struct recording_track frames[EXPERIMENT_NODES_MAX], messages, faults;
-    uint64_t longest_ns;                    /* that a message was under way */
+    uint64_t longest_ns;                    /* the longest time that a message was in flight */
     struct text logs[EXPERIMENT_NODES_MAX]; /* They are kept only if an expectation needs them. */
     size_t notes;
     atomic_bool full;
 };
 
-/* The setup's `stop`, `log` and `watch` are not used. Fails when the clients never began, and with
- * -E2BIG at the limits above. Free it in any case. */
+/* Simulates and records a run, ignoring the setup's `stop`, `log` and `watch`. It fails if the
+ * clients never started, and with -E2BIG at the limits above. Free the recording even then. */
 int recording_make(struct recording *recording, const struct sim_setup *setup, struct error *error);
 void recording_free(struct recording *recording);
 
-/* The nearest moment after (or before) this at which something happens, else the end (or the
- * start). Without `messages` only steps and notable frames count. */
+/* Returns the time of the next or previous event, or else the end or start of the run. Without
+ * `messages`, only steps and notable frames count. */
 uint64_t recording_seek(const struct recording *recording, uint64_t at_ns, bool forward,
                         bool messages);
 
@@ -70,15 +70,15 @@ uint64_t recording_seek(const struct recording *recording, uint64_t at_ns, bool 
 
 void recording_write_summary(const struct recording *recording, struct text *out);
 void recording_write_state(const struct recording *recording, uint64_t at_ns, struct text *out);
-/* Those that are under way at some moment of this span. */
+/* These write the messages or operations that are in flight during the interval. */
 void recording_write_messages(const struct recording *recording, uint64_t from_ns,
                               uint64_t until_ns, struct text *out);
 void recording_write_operations(const struct recording *recording, uint64_t from_ns,
                                 uint64_t until_ns, struct text *out);
-/* Each expectation, judged by what clients knew at that moment. */
+/* Writes each expectation's verdict, based on what the clients had observed by at_ns. */
 void recording_write_verdict(const struct recording *recording, uint64_t at_ns, struct text *out);
 
-/* Inside. */
+/* These are internal to the recording's files. */
 void recording_write_faults(const struct sim_world *world, struct text *out);
 void recording_write_operation(const struct recording *recording, size_t index, struct text *out);
 

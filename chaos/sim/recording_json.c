@@ -9,7 +9,7 @@
 #include "chaos/sim/recording.h"
 #include "chaos/sim/world.h"
 
-/* How many items are not later than this. */
+/* Counts the items up to and including at_ns. */
 static size_t count_until(const struct recording_track *track, uint64_t at_ns)
 {
     size_t low = 0, high = track->count;

@@ -42,7 +42,7 @@ static void hang_up(struct sim_session *session)
     session->connection = 0;
 }
 
-static void ask(struct sim_session *session);
+static void send_request(struct sim_session *session);
 
 static void take(struct sim_session *session, const struct exchange_response *answer)
 {
@@ -51,7 +51,7 @@ static void take(struct sim_session *session, const struct exchange_response *an
     if (answer->code < 0)
         hang_up(session);
     if (exchange_take(&session->exchange, answer)) {
-        ask(session);
+        send_request(session);
         return;
     }
     if (session->exchange.spoiled)
@@ -117,7 +117,7 @@ static void on_connected(void *object, uint64_t number)
     later(session, on_request);
 }
 
-/* Whoever is paused is connected to all the same: by its kernel. */
+/* A paused node still accepts connections, because its kernel does that. */
 static void on_dialled(void *object, uint64_t number)
 {
     struct sim_session *session = object;
@@ -140,13 +140,13 @@ static void on_deadline(void *object)
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
-static void ask(struct sim_session *session)
+static void send_request(struct sim_session *session)
 {
     session->waits = true;
     session->answered = false;
     session->sent = session->connection != 0;
     if (session->exchange.bound && !session->connection)
-        later(session, on_end); /* with what was begun on it */
+        later(session, on_end); /* The exchange needed the connection that was lost. */
     else
         later(session, session->connection ? on_request : on_dialled);
 }
@@ -159,7 +159,7 @@ void sim_session_operate(struct sim_session *session, struct history_operation *
     exchange_begin(&session->exchange, world->experiment->cluster.system, "", operation, txns);
     exchange_use_session(&session->exchange, session->client_session);
     sim_timer_set(&session->timer, deadline_ns);
-    ask(session);
+    send_request(session);
 }
 
 void sim_session_move(struct sim_session *session, size_t node)
@@ -193,7 +193,8 @@ void sim_sessions_lose(struct sim_world *world, size_t node)
         if (session->node != node || !session->connection)
             continue;
         session->connection = 0;
-        if (session->waits && !session->answered) /* else the answer comes before the end */
+        /* A response in flight arrives before the close. */
+        if (session->waits && !session->answered)
             later(session, on_end);
     }
 }

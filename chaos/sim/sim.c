@@ -17,7 +17,7 @@
 
 #define READY_PAUSE_NS (10 * NS_PER_MS)
 
-/* ---- what the network asks of nodes ---------------------------------------------------------- */
+/* ---- network hooks ---- */
 
 static bool node_listens(void *context, size_t node)
 {
@@ -38,7 +38,7 @@ static void node_changed(void *context, size_t node)
     sim_node_wake(&world->nodes[node]);
 }
 
-/* ---- before ---------------------------------------------------------------------------------- */
+/* ---- setup ---- */
 
 static void create_sessions(struct sim_world *world)
 {
@@ -88,8 +88,8 @@ static int refuse_exits(const struct sim_world *world, struct error *error)
     return 0;
 }
 
-/* Whether it answers; and, when it was asked for, says that it is ready, or that it leads. */
-static bool says(struct sim_world *world, size_t node, const char *line)
+/* Returns true if the node responds and, unless `line` is NULL, its status has that line. */
+static bool reports_line(struct sim_world *world, size_t node, const char *line)
 {
     struct text status = {0};
     bool result = sim_node_report(&world->nodes[node], &status) &&
@@ -106,7 +106,7 @@ static int await(struct sim_world *world, size_t first, size_t last, const char 
     int code = 0;
     while (code == 0) {
         for (size_t i = first; i <= last; i++)
-            if (says(world, i, line))
+            if (reports_line(world, i, line))
                 return 0;
         code = refuse_exits(world, error);
         if (code == 0 && sim_now(world) < deadline_ns)
@@ -119,7 +119,7 @@ static int await(struct sim_world *world, size_t first, size_t last, const char 
     return code;
 }
 
-/* first: who is started before all others; else those. */
+/* Starts the node named by cluster.first if `first` is set, and otherwise all other nodes. */
 static int start_some(struct sim_world *world, bool first, uint64_t deadline_ns,
                       struct error *error)
 {

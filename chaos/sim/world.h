@@ -36,13 +36,14 @@ struct sim_node {
     uint64_t stop_began_ns; /* It is 0 unless this process was asked to stop. */
     char **arguments;       /* its command line */
     size_t argument_count;
-    uint64_t starts, turns;     /* so far; since it was started last */
-    struct sim_timer soon, due; /* for its next turn: something has come; it wants one */
-    struct sim_mail *first_mail, **mail_end; /* that came while it was paused */
+    uint64_t starts, turns; /* its total starts, and its turns since the last start */
+    /* They trigger a turn after input, and at the node's own deadline. */
+    struct sim_timer soon, due;
+    struct sim_mail *first_mail, **mail_end; /* the input that arrived while it was paused */
     struct clock_shift clock;
-    const char *reported_role; /* to the observer, last; NULL: nothing since it was started */
+    const char *reported_role; /* the role last observed since its start, or NULL */
     uint64_t reported_term;
-    bool exited; /* by itself, and nobody has looked yet */
+    bool exited; /* It exited by itself, and the nemesis has not noticed yet. */
     int exit_status;
     uint64_t exited_ns;
     char failure[SIM_ASSERTION_MAX]; /* Why its process has crashed, or "". */
@@ -51,21 +52,21 @@ struct sim_node {
     unsigned turns_at_once;          /* The number of its turns at that instant. */
 };
 
-/* Somebody with a connection to a node, and one operation at a time. */
+/* A session is a client's connection to a node. It runs one operation at a time. */
 struct sim_session {
     struct sim_world *world;
     size_t index, node;
-    unsigned connection;    /* by which the node knows it; 0: there is none */
-    uint64_t connections;   /* so far */
-    uint64_t request;       /* the number of the one that is under way */
-    struct sim_timer timer; /* for the end of its patience */
-    bool waits, answered;   /* for an answer; it is on its way */
-    bool sent;              /* the node may have seen the question */
+    unsigned connection;    /* the connection's number at the node, or 0 if it is closed */
+    uint64_t connections;   /* the number of connections opened so far */
+    uint64_t request;       /* the number of the current request */
+    struct sim_timer timer; /* the operation's timeout */
+    bool waits, answered;   /* whether a response is awaited, and whether it has been sent */
+    bool sent;              /* The node may have received the request. */
     struct text answer;
     struct exchange exchange;
     struct exchange_session *client_session;   /* Its writes use this, unless it is NULL. */
-    bool over;                                 /* the operation is judged */
-    void (*done)(struct sim_session *session); /* then; may be NULL */
+    bool over;                                 /* The operation has its outcome. */
+    void (*done)(struct sim_session *session); /* the completion callback, or NULL */
 };
 
 /* This is an administrative request of the nemesis. */
@@ -85,9 +86,10 @@ struct sim_world {
     struct sim_network network;
     struct sim_node *nodes;
     size_t node_count;
-    struct sim_session *sessions; /* the workload's clients, then who reads at the end */
+    struct sim_session *sessions; /* one per client and watchdog, and a last one for the audit */
     size_t session_count;
-    /* How nodes reach them: sim_session_response and sim_sessions_lose. */
+    /* Nodes reach their clients through these, normally sim_session_response and
+     * sim_sessions_lose. */
     void (*answer)(struct sim_world *world, unsigned connection, const void *bytes, size_t length);
     void (*lose)(struct sim_world *world, size_t node);
     struct sim_clients *clients;
@@ -96,8 +98,8 @@ struct sim_world {
     unsigned request_count;
     struct sim_invariants invariants;
     bool has_news; /* A node has changed its term or has been elected since the nemesis looked. */
-    struct random_stream turns; /* how long they take */
-    bool stopped;               /* no new operations */
+    struct random_stream turns; /* the random source for turn durations and client latencies */
+    bool stopped;               /* The clients start no more operations. */
 };
 
 static inline uint64_t sim_now(const struct sim_world *world)
@@ -108,19 +110,19 @@ static inline uint64_t sim_now(const struct sim_world *world)
 /* Creates the network and the nodes, which are down, in a world that has its setup, experiment,
  * system and result. sim_run begins with this, and so do tests that supply their own system. */
 int sim_world_create(struct sim_world *world, struct error *error);
-void sim_world_free(struct sim_world *world); /* also after a failure */
+void sim_world_free(struct sim_world *world); /* Call this even if creation failed. */
 
 /* Creates the nemesis, which the result owns. Its timeline begins at result->start_ns. */
 struct nemesis *sim_create_nemesis(struct sim_world *world);
 
-/* Plays until then, or until *done. 0, or -ECANCELED. */
+/* Runs events until until_ns, or until *done is true. Returns 0 or -ECANCELED. */
 int sim_play(struct sim_world *world, uint64_t until_ns, const bool *done, struct error *error);
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-int sim_nodes_create(struct sim_world *world, struct error *error); /* command lines and disks */
+int sim_nodes_create(struct sim_world *world, struct error *error);
 void sim_nodes_free(struct sim_world *world);
-/* With what is on its disk. */
+/* Starts the node from the state on its disk. */
 int sim_node_start(struct sim_node *node, struct error *error);
 /* Sets the command for the next starts of a node that is down. The program's name is ignored. */
 int sim_node_set_command(struct sim_node *node, const struct experiment_words *command,
@@ -136,41 +138,42 @@ void sim_make_places(const struct sim_world *world, struct template_place *place
 void sim_node_power_off(struct sim_node *node, const struct disk_fault *fault);
 void sim_node_pause(struct sim_node *node);
 void sim_node_resume(struct sim_node *node);
-/* At true time: offset and drift 0. */
+/* A rule with zero offset and drift restores the true time. */
 void sim_node_set_clock(struct sim_node *node, const struct clock_rule *rule);
-/* Its turn comes soon: something has changed for it. */
+/* Schedules a turn, because something has changed for the node. */
 void sim_node_wake(struct sim_node *node);
-/* Appends what it says of itself, with a line ready:0 or ready:1. False: it does not answer. */
+/* Appends the node's status, including ready:0 or ready:1. Returns false if it cannot respond. */
 bool sim_node_report(struct sim_node *node, struct text *out);
 
-/* What has come for it, now or when it goes on. */
+/* These are the kinds of input. A paused node receives its input when it resumes. */
 enum sim_mail_kind { SIM_MESSAGE, SIM_REQUEST, SIM_FAREWELL };
-/* from: a node, or a client's connection. */
+/* Delivers input. `from` is a node's index or a client's connection number. */
 void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, const void *bytes,
                    size_t length);
 
 /* ---- sessions -------------------------------------------------------------------------------- */
 
-/* Of a client, with its node. */
+/* Initializes a session. Sessions are assigned to nodes round-robin by index. */
 void sim_session_init(struct sim_session *session, struct sim_world *world, size_t index);
 void sim_session_free(struct sim_session *session);
-/* Does an operation on its node. operation, txns: as exchange_begin's; elements are then in
- * `exchange`. */
+/* Starts an operation; see exchange_begin for the arguments. Any elements that it reads are left in
+ * session->exchange. */
 void sim_session_operate(struct sim_session *session, struct history_operation *operation,
                          struct txn_history *txns, uint64_t deadline_ns);
 /* Closes the connection between two operations. The next one goes to `node`. */
 void sim_session_move(struct sim_session *session, size_t node);
-void sim_session_give_up(struct sim_session *session); /* the one that is under way */
-/* A node's answer has left it. */
+void sim_session_give_up(struct sim_session *session); /* Cancels the pending operation. */
+/* Sends a node's response to the client. */
 void sim_session_response(struct sim_world *world, unsigned connection, const void *bytes,
                           size_t length);
-/* All connections to a node end with it. */
+/* Closes all client connections to a node that has gone down. */
 void sim_sessions_lose(struct sim_world *world, size_t node);
 
 /* ---- the workload's clients ------------------------------------------------------------------ */
 
 void sim_clients_start(struct sim_world *world);
-/* No new operations. Becomes true when none is in flight any more. abandon: they are given up. */
+/* Stops new operations and, with `abandon`, cancels pending ones. Returns a flag that becomes true
+ * when none is in flight. */
 const bool *sim_clients_stop(struct sim_world *world, bool abandon);
 void sim_clients_collect(struct sim_world *world);
 void sim_clients_free(struct sim_world *world);
@@ -180,7 +183,7 @@ int sim_audit(struct sim_world *world, struct error *error);
 
 /* ---- what happens to nodes ------------------------------------------------------------------- */
 
-/* Asks all nodes in turn who they are, from now on. */
+/* Starts polling the roles of all nodes. */
 void sim_observer_start(struct sim_world *world);
 
 /* These are send_request and poll_request of the cluster's operations. */

@@ -6,7 +6,7 @@
 #include "chaos/report/html/series.h"
 
 enum { BUCKETS = 100, HEIGHT = 118, TOP = 6, BOTTOM = 96, STRETCH = 1000 };
-enum { FINE_OPERATIONS = 8 /* in a bucket, on average: fewer would show only chance */ };
+enum { FINE_OPERATIONS = 8 /* With fewer operations per bucket, a chart shows only noise. */ };
 
 static const struct {
     const char *name, *colour;
@@ -69,7 +69,7 @@ static void append_marks(const struct chart *chart)
                                    : chart->least + (chart->most - chart->least) * (double)i / 2);
 }
 
-/* Up to the next of 1, 2, 5, 10, ... */
+/* Rounds up to the next number in the series 1, 2, 5, 10, 20 and so on. */
 static double round_up(double value)
 {
     double power = pow(10, floor(log10(value)));
@@ -95,7 +95,7 @@ static bool find_scale(struct chart *chart)
     return isfinite(least);
 }
 
-/* An attribute with JSON: `Line[]` of script/charts.ts. */
+/* Appends a data attribute with the series as JSON, for the report's script. */
 static void append_numbers(struct text *out, const char *name, const struct series *series)
 {
     text_append(out, " data-%s='[", name);
@@ -180,7 +180,7 @@ void html_append_charts(const struct html_report *html)
     html_append_strip(html);
     const json_t *experiment = json_object_get(html->journal, "experiment");
     for (size_t i = 0; i < series_kind_count; i++) {
-        if (series_kinds[i].asked && !json_is_true(json_object_get(experiment, "retries")))
+        if (series_kinds[i].counts_starts && !json_is_true(json_object_get(experiment, "retries")))
             continue;
         struct chart chart = {html, &series_kinds[i],
                               .series = series_make(html, &series_kinds[i], BUCKETS)};

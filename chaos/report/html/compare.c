@@ -7,18 +7,18 @@
 #include "chaos/report/html/data.h"
 #include "proxy/base/sorted.h"
 
-enum { BEFORE, DURING, AFTER, PHASES }; /* the faults */
+enum { BEFORE, DURING, AFTER, PHASES }; /* the phases relative to the faults */
 
 struct figures {
     size_t count[HTML_OUTCOMES];
-    /* NAN: there was no such time. */
-    double rate[PHASES];       /* answers a second */
-    double recovery;           /* seconds from the last fault on; INFINITY: never */
-    double median_ms, slow_ms; /* of what was answered; slow: 99 of 100 are faster */
-    double silent;             /* longest time without an answer to anybody, in seconds */
+    /* The rates and the recovery time are NAN if the run had no such phase. */
+    double rate[PHASES];       /* completed requests per second */
+    double recovery;           /* seconds after the last fault, or INFINITY if it never recovered */
+    double median_ms, slow_ms; /* the median and p99 latency of completed requests */
+    double silent;             /* the longest time without a completed request, in seconds */
 };
 
-/* How many of these are before that moment. */
+/* Counts the sorted times that precede `at`. */
 static size_t count_before(const double *ends, size_t count, double at)
 {
     return SORTED_SEARCH(i, 0, count, ends[i] < at);
@@ -34,8 +34,8 @@ static double divide(double count, double seconds)
     return seconds > 0 ? count / seconds : NAN;
 }
 
-/* The first answer from which on there was no second with less than half of what was answered in
- * one before the faults. */
+/* Returns how long after the heal the throughput returned, for good, to half of its earlier
+ * rate. */
 static double find_recovery(const double *ends, size_t count, double healed, double end,
                             double before)
 {
@@ -48,7 +48,7 @@ static double find_recovery(const double *ends, size_t count, double healed, dou
     return begin < end - 1 ? ends[count_before(ends, count, begin + step)] - healed : INFINITY;
 }
 
-/* ends: of what was answered, in order. */
+/* `ends` holds the sorted end times of the completed requests. */
 static void measure_phases(const struct html_report *html, const double *ends, size_t count,
                            struct figures *figures)
 {
@@ -140,10 +140,10 @@ static const char *verdict_of(const struct html_report *html, const char *expect
         if (strcmp(json_text_at(item, "expectation"), expectation) == 0)
             return json_text_at(item, "verdict");
     }
-    return "-"; /* was not expected there */
+    return "-"; /* This run lacks the expectation. */
 }
 
-/* Those of the first run, then what only the second has. */
+/* Lists the expectations of the first run, and then those that only the second has. */
 static void append_expectations(const struct html_report *one, const struct html_report *other,
                                 struct text *out)
 {

@@ -22,7 +22,7 @@ static size_t count_verdict(const struct html_report *html, const char *verdict,
     return count;
 }
 
-/* "2 of 3 expectations failed. First: linearizable: no order." */
+/* Appends a summary such as "2 of 3 expectations failed. First: linearizable: no order." */
 static void append_first_with(const struct html_report *html, const char *verdict, const char *what)
 {
     const json_t *first = NULL;

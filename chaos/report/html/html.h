@@ -12,13 +12,13 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-struct html_part { /* of a log: the bytes from begin to before end */
+struct html_part { /* a byte range of a log, excluding `end` */
     uint64_t begin, end;
     char *text; /* The caller reads these bytes. */
 };
-struct html_log { /* of a node */
+struct html_log {
     const char *node;
-    const json_t *marks; /* of logs.json: [[time_ns, length], ...]; or NULL */
+    const json_t *marks; /* the node's [time_ns, length] pairs from logs.json, or NULL */
     const struct html_part *parts;
     size_t part_count;
 };

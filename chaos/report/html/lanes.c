@@ -12,10 +12,10 @@
 #include "chaos/report/html/data.h"
 
 enum { BARS_MAX = 4000, STRETCH = 100000, ROW_MAX = 14, LABEL_MAX = 160 /* bytes */ };
-enum { HEIGHT_MAX = 500, NAME_HEIGHT = 12, ASKERS_MAX = 20, STROKES_MAX = 50000 };
+enum { HEIGHT_MAX = 500, NAME_HEIGHT = 12, LISTED_CLIENTS_MAX = 20, STROKES_MAX = 50000 };
 enum { ELEMENTS_MAX = 6 }; /* A label shows only the newest elements of a set. */
 /* A bar has its true length, so that it can be zoomed; its outline lets the shortest be seen. */
-#define BAR_MIN 1e-4 /* of a hundred: one of no length has no outline */
+#define BAR_MIN 1e-4 /* in percent; a bar of zero width would have no outline */
 
 static const char *const colours[HTML_OUTCOMES] = {"#7fb2d6", "#858585", "#e69f00"};
 const char *const html_outcome_names[HTML_OUTCOMES] = {"completed", "refused", "unknown outcome"};
@@ -133,11 +133,11 @@ static void append_legend(const struct html_report *html, bool evidence)
 }
 
 /* Finds each client's node, or NULL if it was idle. Returns false if a client used several. */
-static bool find_asked(const struct html_report *html, const char **asked)
+static bool find_client_nodes(const struct html_report *html, const char **nodes)
 {
     for (size_t i = 0; i < html->count; i++) {
         const struct html_operation *operation = &html->operations[i];
-        const char **node = &asked[operation->client];
+        const char **node = &nodes[operation->client];
         if (!operation->source->node[0] || (*node && strcmp(*node, operation->source->node) != 0))
             return false;
         *node = operation->source->node;
@@ -146,16 +146,16 @@ static bool find_asked(const struct html_report *html, const char **asked)
 }
 
 /* Lists each client's node ("c0 uses n1"), which explains why only some rows have refusals. */
-static void append_asked(const struct html_report *html)
+static void append_client_nodes(const struct html_report *html)
 {
-    const char *asked[ASKERS_MAX] = {0}, *before = "<p class=\"legend\">";
-    if (html->clients > ASKERS_MAX || !find_asked(html, asked))
+    const char *nodes[LISTED_CLIENTS_MAX] = {0}, *before = "<p class=\"legend\">";
+    if (html->clients > LISTED_CLIENTS_MAX || !find_client_nodes(html, nodes))
         return;
     for (uint32_t client = 0; client < html->clients; client++) {
-        if (!asked[client])
+        if (!nodes[client])
             continue;
         text_append(html->out, "%sc%u&#160;uses&#160;", before, client);
-        html_append_text(html->out, asked[client]);
+        html_append_text(html->out, nodes[client]);
         before = ", ";
     }
     text_append(html->out, ".</p>\n");
@@ -242,7 +242,7 @@ static void append_operations(const struct html_report *html, double row)
     } else {
         append_bars(html, row, false);
     }
-    append_bars(html, row, true); /* on top */
+    append_bars(html, row, true); /* The evidence is drawn on top. */
 }
 
 void html_append_lanes(const struct html_report *html)
@@ -254,7 +254,7 @@ void html_append_lanes(const struct html_report *html)
     double bottom = row * html->clients + 4;
     text_append(html->out, "<section><h2>Operations by client</h2>\n");
     append_legend(html, html->proof != NULL);
-    append_asked(html);
+    append_client_nodes(html);
     if (html->count > STROKES_MAX)
         text_append(html->out,
                     "<p class=\"legend\">Operations with the same outcome are drawn as one bar if "

@@ -4,14 +4,14 @@
 
 #include "chaos/report/html/data.h"
 
-enum { LOG_MAX = 64 * 1024, END_MAX = 16 * 1024 /* of these, always */, STAMP = 11 };
+enum { LOG_MAX = 64 * 1024, END_MAX = 16 * 1024 /* reserved for the log's end */, STAMP = 11 };
 
-struct mark { /* the log had this length when it was looked at */
+struct mark { /* the length of a log at one time */
     double at;
     uint64_t length;
 };
 
-/* marks: [[time_ns, length], ...]; what is no such pair is a mark of nothing. */
+/* Reads one [time_ns, length] pair. A malformed pair reads as zeros. */
 static struct mark mark_at(const json_t *marks, size_t i)
 {
     const json_t *pair = json_array_get(marks, i);
@@ -20,9 +20,9 @@ static struct mark mark_at(const json_t *marks, size_t i)
                          length > 0 ? (uint64_t)length : 0};
 }
 
-/* ---- which parts ----------------------------------------------------------------------------- */
+/* ---- choosing the parts ---- */
 
-/* Where each hundredth of the run ends in the log; the first is what was there before. */
+/* Finds the log offset at the end of each hundredth of the run. bounds[0] is that of its start. */
 static void find_bounds(const json_t *marks, uint64_t length, uint64_t *bounds)
 {
     size_t count = json_array_size(marks), next = 1;
@@ -36,7 +36,8 @@ static void find_bounds(const json_t *marks, uint64_t length, uint64_t *bounds)
     }
 }
 
-/* How much of each stretch there is room for: who says little is heard whole. */
+/* Returns a byte limit per interval with which all fit into `room`. Shorter intervals stay
+ * whole. */
 static uint64_t find_share(const uint64_t *bounds, uint64_t room)
 {
     for (uint64_t share = room;; share -= share / 8) {
@@ -71,14 +72,14 @@ size_t html_choose_parts(const json_t *marks, uint64_t length, struct html_part 
     return count;
 }
 
-/* ---- how they look --------------------------------------------------------------------------- */
+/* ---- formatting ---- */
 
 struct writer {
     const struct html_report *html;
     const json_t *marks;
-    size_t mark;     /* the first that can have the next line */
-    double at;       /* of the line before; NAN: there was none */
-    uint64_t offset; /* in the log, of what comes next */
+    size_t mark;     /* the first mark that can cover the next line */
+    double at;       /* the time of the previous line, or NAN */
+    uint64_t offset; /* the current position in the log */
 };
 
 /* When the line that ends at the offset was first seen: 0 before the run, INFINITY after it. */
@@ -92,7 +93,7 @@ static double find_time(struct writer *writer)
                                    : mark_at(writer->marks, writer->mark).at;
 }
 
-/* The script finds the lines of a moment by the elements that this begins. */
+/* Appends a timestamp, in a span by which the script finds the lines of a given time. */
 static void append_stamp(struct writer *writer)
 {
     struct text *out = writer->html->out;
@@ -118,7 +119,7 @@ static void append_line(struct writer *writer, const char *line, size_t length)
         text_append(writer->html->out, "\n");
 }
 
-/* Of a part that begins or ends within a line, what is whole: lines, or at least characters. */
+/* Trims a partial first line and incomplete UTF-8 characters from a part. */
 static void trim(const struct html_part *part, size_t *begin, size_t *end)
 {
     size_t length = (size_t)(part->end - part->begin);
@@ -154,7 +155,7 @@ static void append_log(const struct html_report *html, const struct html_log *lo
     text_append(html->out, "<details class=\"log\" data-node=\"");
     html_append_text(html->out, log->node);
     text_append(html->out, "\"%s><summary>Log of ",
-                html->count ? "" : " open"); /* without a load the reason is there */
+                html->count ? "" : " open"); /* If no operation ran, the log shows why. */
     html_append_text(html->out, log->node);
     text_append(html->out, "</summary><pre>");
     for (size_t i = 0; i < log->part_count; i++)

@@ -41,7 +41,7 @@ void html_end_picture(const struct html_report *html)
     text_append(html->out, "</svg>\n");
 }
 
-/* A round number of seconds, of which three to seven fit: on a phone, too. */
+/* Returns a round tick interval in seconds. It gives three to seven ticks, which fit on a phone. */
 static double find_step(double duration)
 {
     double power = pow(10, floor(log10(duration / 3)));

@@ -5,7 +5,7 @@
 
 enum { EXPLAINED_MAX = 16, ALIKE_MAX = 6, BAR = 11, AXIS = 20 };
 
-/* With a scale of their own: from when the first was called to when the last had ended. */
+/* Returns a copy of the report whose time axis spans only the given operations. */
 static struct html_report zoom(const struct html_report *html,
                                const struct html_operation *const *shown, size_t count)
 {
@@ -17,7 +17,7 @@ static struct html_report zoom(const struct html_report *html,
     return zoomed;
 }
 
-/* A band is as high as a bar, and would be taken for one. */
+/* A fault's band is as high as a bar here, so the legend must distinguish them. */
 static void append_legend(const struct html_report *zoomed)
 {
     bool faulty = false;
@@ -33,7 +33,7 @@ static void append_legend(const struct html_report *zoomed)
     text_append(zoomed->out, "</p>\n");
 }
 
-/* The words stand over each bar, where they can be broken into lines. */
+/* Each label goes above its bar, where it can wrap. */
 static void append_operations(const struct html_report *html,
                               const struct html_operation *const *shown, size_t count)
 {
@@ -67,8 +67,8 @@ static const char *find_reason(const json_t *journal, const char *explanation)
     return length > 0 && length <= total ? explanation + total - length : NULL;
 }
 
-/* The reason, where a check ends with a sentence; before it is a picture for terminals, which the
- * operations replace. Other checks explain in text. */
+/* Prints the explanation. If it ends with a reason, the text before that is a terminal diagram,
+ * which is omitted when the operations are drawn. */
 static void append_explanation(const struct html_report *html, const char *explanation, bool drawn)
 {
     const char *why = find_reason(html->journal, explanation);
@@ -88,7 +88,7 @@ static void append_explanation(const struct html_report *html, const char *expla
     text_append(html->out, "</pre>\n");
 }
 
-/* What explains a failure belongs together; else a few examples are enough. */
+/* An explained counterexample needs its operations together. Other failures get a few examples. */
 void html_append_proof(const struct html_report *html)
 {
     const struct html_operation *shown[EXPLAINED_MAX];

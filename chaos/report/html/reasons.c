@@ -9,13 +9,13 @@
 enum { SHOWN_MAX = 8, REASONS_MAX = 200 };
 
 struct reason {
-    const char *text; /* as the first of them says it */
-    uint64_t differ;  /* which of its numbers are others elsewhere: bits, the first is the lowest */
+    const char *text; /* the message of the first occurrence */
+    uint64_t differ;  /* Bit i is set if the message's i-th number varies. */
     size_t count, minority;
 };
 #define DIGITS "0123456789"
 
-/* Whether they differ in nothing but numbers, and in which. */
+/* Returns true if two messages differ only in numbers, and marks those numbers in *differ. */
 static bool are_alike(const char *a, const char *b, uint64_t *differ)
 {
     uint64_t bit = 1;
@@ -34,7 +34,7 @@ static bool are_alike(const char *a, const char *b, uint64_t *differ)
     return *a == *b;
 }
 
-/* With dots for the numbers that differ. */
+/* Prints the message with an ellipsis for each number that varies. */
 static void append_reason(const struct html_report *html, const struct reason *reason)
 {
     uint64_t bit = 1;
@@ -48,7 +48,7 @@ static void append_reason(const struct html_report *html, const struct reason *r
     }
 }
 
-/* The last one stands for all for which there is no room. */
+/* Finds or adds the message's entry. When the table is full, its last entry collects the rest. */
 static struct reason *find_reason(struct reason *reasons, size_t *count, const char *text)
 {
     for (size_t i = 0; i < *count; i++) {

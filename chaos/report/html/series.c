@@ -48,7 +48,7 @@ const struct series_kind series_kinds[] = {
     {"Set size read", elements, {{"largest", 100}, {"smallest", 0}}, .optional = true},
     {"Total balance", sum_of_accounts, {{"highest", 100}, {"lowest", 0}}, .optional = true},
     {"Lowest balance", lowest_account, {{"", 0}}, .optional = true},
-    {"Requests per second, including retries", any, .asked = true},
+    {"Requests per second, including retries", any, .counts_starts = true},
     {"Completed requests per second", .value = latency_ms},
     {"Latency in ms", latency_ms, {{"median", 50}, {"p99", 99}}, .logarithmic = true},
     {"Failed or unanswered requests per second", .value = unanswered},
@@ -82,7 +82,7 @@ static struct series_line *add_line(const struct maker *maker, const char *name,
     return line;
 }
 
-/* For how much of a bucket there was load on the side: both come and go within one. */
+/* Returns for how long within a bucket the workload ran and the side existed. */
 static double find_loaded(const struct maker *maker, double begin, double length)
 {
     const struct html_report *html = maker->html;
@@ -96,7 +96,7 @@ static double find_loaded(const struct maker *maker, double begin, double length
     return sum;
 }
 
-/* How many ended so in each second: who answers late has not answered before. */
+/* Adds the operations per second. Responses count when they arrive, so that a stall is visible. */
 static void add_rate(const struct maker *maker)
 {
     const struct html_report *html = maker->html;
@@ -104,10 +104,10 @@ static void add_rate(const struct maker *maker)
     double *values = add_line(maker, "", 2)->values;
     for (size_t i = 0; i < html->count; i++) {
         const struct html_operation *operation = &html->operations[i];
-        double at = maker->kind->asked ? operation->begin : operation->end;
+        double at = maker->kind->counts_starts ? operation->begin : operation->end;
         if (counts(maker, operation,
-                   maker->kind->asked ? operation->began_in_minority
-                                      : operation->ended_in_minority))
+                   maker->kind->counts_starts ? operation->began_in_minority
+                                              : operation->ended_in_minority))
             values[bucket_of(maker, at)]++;
     }
     for (size_t i = 0; i < maker->series->buckets; i++) {

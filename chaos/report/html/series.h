@@ -10,14 +10,14 @@ enum series_side { SERIES_ALL /* or the majority side */, SERIES_MINORITY, SERIE
 
 struct series_kind {
     const char *title;
-    double (*value)(const struct html_operation *operation); /* NAN: it does not count */
+    double (*value)(const struct html_operation *operation); /* Returns NAN to skip it. */
     struct {
-        const char *name; /* NULL: no such line. Without any, operations per second are counted. */
+        const char *name; /* NULL omits the line. A chart without percentiles shows a rate. */
         size_t of_hundred;
     } percentiles[SERIES_PERCENTILES]; /* a thick line and a thin one */
     bool logarithmic;
-    bool asked;    /* counted when they began; left out unless clients ask again */
-    bool optional; /* left out where no operation has a value */
+    bool counts_starts; /* It counts invocations, and is shown only if clients retry. */
+    bool optional;      /* It is omitted if no operation has a value. */
 };
 extern const struct series_kind series_kinds[];
 extern const size_t series_kind_count;
@@ -26,13 +26,13 @@ struct series {
     size_t buckets, count;
     struct series_line {
         enum series_side side;
-        const char *name; /* of the percentile, or "" */
+        const char *name; /* the percentile's name, or "" */
         double stroke;
-        double values[SERIES_BUCKETS_MAX]; /* NAN: none */
+        double values[SERIES_BUCKETS_MAX]; /* An empty bucket has NAN. */
     } lines[SERIES_SIDES * SERIES_PERCENTILES];
 };
 
-/* To be freed. */
+/* The caller frees the result. */
 struct series *series_make(const struct html_report *html, const struct series_kind *kind,
                            size_t buckets);
 

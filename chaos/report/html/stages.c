@@ -7,30 +7,38 @@
 #include "chaos/report/html/data.h"
 #include "proxy/base/sorted.h"
 
-enum { SHOWN_MAX = 12, STAGES_MAX = 300, LINKED_MAX = 16 /* nodes: more lines are no picture */ };
+enum {
+    SHOWN_MAX = 12,
+    STAGES_MAX = 300,
+    LINKED_MAX = 16 /* Links are drawn for at most this many nodes. */
+};
 #define BLINK 0.06 /* seconds */
-enum { RADIUS = 15 /* of a node */, MARGIN = 18, PLACE = 33 /* of a node on the circle */ };
+enum {
+    RADIUS = 15 /* the arc length per node */,
+    MARGIN = 18,
+    PLACE = 33 /* of a node on the circle */
+};
 
 struct stage {
     double begin, end;
     const struct html_span *span;
-    const json_t *cuts; /* "n1->n2"; NULL: an older run did not note them */
+    const json_t *cuts; /* links such as "n1->n2", or NULL in an older journal */
     json_t *leaders;    /* {name: true}; owned */
 };
 
-struct lead { /* a node said that it leads, or no longer */
+struct lead { /* A node reported that it gained or lost leadership. */
     double at;
     const char *node;
     bool leads;
 };
 
-struct past { /* what is asked for at each moment */
+struct past { /* the leadership changes of a run */
     const struct html_report *html;
     struct lead *leads;
     size_t count;
 };
 
-/* ---- what was so at a moment ----------------------------------------------------------------- */
+/* ---- the state at a given time ---- */
 
 static bool is_alive(const json_t *node)
 {
@@ -71,7 +79,7 @@ static void collect_leads(struct past *past)
     json_decref(leaders);
 }
 
-/* Who said so last; one that is down says nothing. */
+/* Returns the live nodes whose latest report by that time claimed leadership. */
 static json_t *find_leaders(const struct past *past, const struct html_span *span, double at)
 {
     json_t *leaders = json_object();
@@ -110,7 +118,7 @@ static bool is_blink(const struct stage *stage, const struct stage *next)
     return next->begin - stage->begin < BLINK && has_same_links(stage, next);
 }
 
-/* When anything may have changed, in order; the caller frees them. */
+/* Returns the sorted times at which anything may have changed. The caller frees them. */
 static double *collect_times(const struct past *past, size_t *count)
 {
     const struct html_report *html = past->html;
@@ -140,7 +148,7 @@ static void add_stage(struct stage *stages, size_t *count, struct stage now)
         stages[(*count)++] = now;
 }
 
-/* The stages, whose leaders the caller frees. */
+/* Fills in the stages and returns their number. The caller releases their `leaders`. */
 static size_t collect_stages(const struct html_report *html, struct stage *stages)
 {
     struct past past = {.html = html};
@@ -167,7 +175,7 @@ static size_t collect_stages(const struct html_report *html, struct stage *stage
 
 /* ---- the picture ----------------------------------------------------------------------------- */
 
-struct scene { /* where the nodes are */
+struct scene { /* the layout of the nodes on a circle */
     const struct stage *stage;
     size_t count;
     double circle; /* its radius */
@@ -211,7 +219,7 @@ static bool is_open(const struct stage *stage, const char *from, const char *to)
     return true;
 }
 
-/* What is open one way only is half a line, from whom it is open. */
+/* A one-way link is drawn as half a line, at the node that can send. */
 static void append_link(const struct html_report *html, const struct scene *scene, size_t from,
                         size_t to, bool there, bool back)
 {
@@ -266,16 +274,16 @@ static void append_nodes(const struct html_report *html, const struct scene *sce
     }
 }
 
-/* "n1 and n2" of those that are so. */
+/* Lists the matching nodes, as in "n1 and n2", and returns their number. */
 static size_t append_names(struct text *out, const char *before, const struct stage *stage,
-                           bool (*is_so)(const struct stage *stage, const char *name))
+                           bool (*matches)(const struct stage *stage, const char *name))
 {
     json_t *nodes = (json_t *)(uintptr_t)stage->span->nodes, *node;
     const char *name;
     size_t count = 0;
     json_object_foreach(nodes, name, node)
     {
-        if (!is_so(stage, name))
+        if (!matches(stage, name))
             continue;
         text_append(out, "%s%s", count ? " and " : out->length ? "; " : "", count ? "" : before);
         text_append(out, "%s", name);
@@ -306,7 +314,7 @@ static bool is_leading(const struct stage *stage, const char *name)
     return json_object_get(stage->leaders, name) != NULL;
 }
 
-/* "partitioned; unavailable: n1; n3 leads" */
+/* Appends a caption such as "partitioned; unavailable: n1; n3 leads". */
 static void append_caption(const struct html_report *html, const struct stage *stage)
 {
     struct text what = {0};

@@ -6,16 +6,16 @@
 #include "chaos/report/html/data.h"
 
 enum { ROWS = 6, ROW = 15, NAME_MAX_BYTES = 26 };
-#define LETTER 1.75 /* of a hundred, where there is least room */
+#define LETTER 1.75 /* a letter's width on the narrowest screen, in percent */
 
 struct name {
     const char *text;
     size_t length, row;
     double x;
-    bool before; /* it ends there, because there is no room behind */
+    bool before; /* The label is left of x, because there is no room on the right. */
 };
 
-/* The first row in which it runs into none; ROWS: there is none. ends: of each row. */
+/* Returns the first row with room for the label, or ROWS. `ends` tracks each row's right edge. */
 static size_t find_row(const struct name *name, double *ends)
 {
     double width = LETTER * (double)name->length + 1;
@@ -52,7 +52,7 @@ void html_append_strip(const struct html_report *html)
         const char *text = json_text_at(step, "became");
         size_t length = strlen(text);
         if (length == 0)
-            continue; /* it did not come to that */
+            continue; /* The step never ran. */
         struct name name = {
             .text = text,
             .length =
