@@ -15,21 +15,22 @@
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 
-/* ---- linearizability ------------------------------------------------------------------------
- * One register at a time (P-compositionality: a history is linearizable when each key's is). Where
- * each value that was seen was written once, by the times at which it must have been there, for any
- * number of clients; else by Wing & Gong's search with Lowe's memoisation, which concurrency makes
- * costly. Operations that share an instant overlap.
+/* ---- linearizability ----
+ * Each register is checked separately, because a history is linearizable if each key's is. If every
+ * observed value was written once, time intervals decide it for any number of clients. Otherwise
+ * Wing and Gong's search with Lowe's memoization does, which is costly under high concurrency.
+ * Operations that share an instant overlap.
+ *
  * References: Lowe, "Testing for linearizability" (2017); Horn & Kroening, "Faster linearizability
  * checking via P-compositionality" (2015); Gibbons & Korach, "Testing shared memories" (1997). */
-#define CHECK_MEMORY_BYTES (UINT64_C(512) << 20) /* where a limit is 0 */
+#define CHECK_MEMORY_BYTES (UINT64_C(512) << 20) /* These are the defaults for a limit of 0. */
 #define CHECK_STEPS UINT64_C(200000000)
 struct check_linearizable_limits {
-    uint64_t memory_bytes; /* of all that the check allocates; 0: 512 MiB. Above: unknown */
-    uint64_t steps;        /* of the search, a stand-in for time; 0: 200 million. Above: unknown */
-    const atomic_bool *stop; /* becomes true when the time is over: unknown; may be NULL */
-    /* Calls piece(argument, i) for each i below count, in any order, `lanes` of them at once at
-     * most: they share the memory. NULL: here, one after the other. The result is the same. */
+    uint64_t memory_bytes;   /* The verdict is unknown if the check needs more memory. */
+    uint64_t steps;          /* The verdict is unknown if the search needs more steps. */
+    const atomic_bool *stop; /* Setting it ends the check as unknown. It may be NULL. */
+    /* Calls piece(argument, i) for each i below count, in any order, on up to `lanes` threads that
+     * share the memory budget. If it is NULL, the check runs sequentially, with the same result. */
     void (*each)(void *context, size_t count, void (*piece)(void *argument, size_t i),
                  void *argument);
     void *each_context;
@@ -38,7 +39,7 @@ struct check_linearizable_limits {
 
 struct check_linearizable {
     enum check_verdict verdict;
-    char key[HISTORY_KEY_MAX]; /* the key that failed or ran out; else "" */
+    char key[HISTORY_KEY_MAX]; /* the key that failed or exceeded a limit, or "" */
     char reason[256];          /* "ran out of 512 MiB after 12345 of 20000 operations", ... */
     size_t checked;            /* operations that took part */
     /* Some key has an acknowledged change and an answered read or cas that could have seen it. */
@@ -53,7 +54,7 @@ struct check_linearizable {
     bool smallest;
 };
 
-/* limits: NULL for the defaults. *result is overwritten; free it with check_linearizable_free. */
+/* NULL limits select the defaults. Overwrites *result, which check_linearizable_free frees. */
 void check_linearizable(const struct history *history,
                         const struct check_linearizable_limits *limits,
                         struct check_linearizable *result);
@@ -67,8 +68,8 @@ size_t check_linearizable_explain(const struct history *history,
                                   const struct check_linearizable *result, uint64_t origin_ns,
                                   unsigned width, struct text *out);
 
-/* ---- availability, minority, recovery ---------------------------------------------------------
- * They need to know what was in force when: */
+/* ---- availability, minority, recovery ----
+ * These checkers need to know which faults were active at each time. */
 enum { CHECK_SIDE_NONE = 0, CHECK_SIDE_MAJORITY = 1, CHECK_SIDE_MINORITY = 2 };
 enum check_exit {
     CHECK_EXIT_NONE,       /* the node is running, or the timeline has stopped it */
@@ -77,14 +78,15 @@ enum check_exit {
     CHECK_EXIT_DISK, /* it exited after a disk fault, and counts like a node that a step killed */
 };
 /* A member is a voter. While a change is under way, the membership is any set that has all nodes
- * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only certain members owe anything. */
+ * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only definite members are required to
+ * serve. */
 enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NO_MEMBER };
-struct check_period { /* between two changes of the ruleset or of the set of live nodes */
+struct check_period { /* an interval in which neither the rules nor the live nodes change */
     uint64_t begin_ns, end_ns;
-    bool faulty; /* a partition, fault or clock offset is in force, or a node is down or paused */
+    bool faulty; /* A partition, fault or clock offset is active, or a node is down or paused. */
     bool partitioned;
-    /* per node of the experiment, in order: its side when partitioned (a side is a set of live
-     * nodes that can all reach each other both ways), CHECK_SIDE_NONE when not, or node is down */
+    /* Each node's side of the partition (see check_sides). It is CHECK_SIDE_NONE if there is no
+     * partition or the node is down. */
     uint8_t side[RULESET_NODES_MAX];
     node_set alive;
     uint8_t membership[RULESET_NODES_MAX]; /* an enum check_membership */
@@ -93,21 +95,22 @@ struct check_period { /* between two changes of the ruleset or of the set of liv
     /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
      * never restarted does not make a period faulty, because Sever injected nothing there. */
     uint8_t exit[RULESET_NODES_MAX];
-    /* faulty for no other reason than that nodes which were started again do not answer yet */
+    /* The period is faulty only because restarted nodes do not respond yet. */
     bool only_restarting;
     node_set restarting; /* those nodes; they are not alive */
     bool degraded;       /* a link fault or a clock offset is active, or a node is being stopped */
     /* Nothing is degraded, and a majority of the nodes is alive and fully connected. Every link
      * between them and another live node is cut in both directions. */
     bool undisturbed;
-    bool changing; /* an engine is stopping a node: what the next period has begins somewhen here */
+    /* A container is being stopped, so the next period's state may begin in this one. */
+    bool changing;
 };
 /* The role that a node reported from this moment on. */
 struct check_role {
     uint64_t at_ns;
     size_t node;
     bool leads;
-    uint64_t term; /* 0: it has none */
+    uint64_t term; /* 0 if the node reports no term */
 };
 /* A node, or one of its processes, has exited although it was not allowed to. */
 struct check_crash {
@@ -137,9 +140,9 @@ struct check_fault {
 struct check_command {
     bool succeeded;
     char ending[96];        /* For example, "ended after 2.31 s with exit status 1". */
-    size_t faults;          /* that were active and had an effect while it ran */
+    size_t faults;          /* the number of faults that had an effect while it ran */
     bool had_traffic;       /* It sent something to a node while a fault was active. */
-    unsigned unplayed_line; /* of the timeline's first fault that was due after its end, or 0 */
+    unsigned unplayed_line; /* the line of the first fault that was due after it ended, or 0 */
     uint64_t *
         traffic_ns; /* It sent something between each of these times and the next change of the faults. */
     size_t traffic_count;
@@ -172,10 +175,10 @@ struct check_set {
     size_t acknowledged; /* must be present, or must be absent after a removal */
     size_t refused;
     size_t unknown;   /* may be present or absent */
-    size_t lost;      /* of the acknowledged */
-    size_t back;      /* of the lost: removed, but present */
-    size_t recovered; /* of the unknown: present or delivered */
-    size_t vanished;  /* of the unknown: read earlier, never removed, but absent */
+    size_t lost;      /* acknowledged changes that were lost */
+    size_t back;      /* lost removals: the element is still present */
+    size_t recovered; /* unknown writes that are present or were delivered */
+    size_t vanished;  /* unknown writes that were read and never removed, but are absent */
     size_t
         unexpected;  /* present or delivered although nobody added it; in a set, also duplicates */
     size_t there;    /* distinct elements that are present or were delivered */
@@ -199,9 +202,9 @@ struct check_counter {
     size_t added; /* additions that were acknowledged */
     size_t reads, wrong;
     size_t tested; /* reads that could have missed an acknowledged addition */
-    size_t first;  /* is the first wrong read, which should have been between these: */
+    size_t first;  /* the first wrong read; `least` and `most` are its valid range */
     int64_t least, most;
-    size_t furthest; /* is the read that was furthest below its range, by this much: */
+    size_t furthest; /* the read furthest below its range; `lacked` is the distance */
     int64_t lacked;
     uint64_t late_ns; /* the longest time that an addition was missing, counted from from_ns */
 };

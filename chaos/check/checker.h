@@ -16,11 +16,11 @@ struct checker {
     const struct experiment_workload *workload;
     const struct check_settings *settings;
     struct check_result *result;
-    bool faults; /* one was in force at some time, first at begin_ns, last until end_ns */
+    bool faults; /* The run had faults, the first from begin_ns and the last until end_ns. */
     uint64_t begin_ns, end_ns;
     bool excuses_stalls; /* It ignores violations that a stall of the machine may explain. */
-    size_t examples;     /* that were offered, */
-    unsigned halved;     /* and how often every second one was dropped */
+    size_t examples;     /* the number of calls of checker_add_example */
+    unsigned halved;     /* how often the kept examples were halved */
 };
 
 static inline double checker_seconds(uint64_t ns)
@@ -61,9 +61,9 @@ size_t checker_count_lost_leaders(const struct checker *checker);
 bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation);
 /* Changes the result according to the audit and to any garbage in the history. */
 void checker_apply_audit(const struct checker *checker, struct check_result *result);
-/* How long before its beginning what a period has may have been so. */
+/* Returns how long before its recorded start a period's state may have begun. */
 uint64_t checker_doubt_ns(const struct checker *checker, size_t period);
-/* The verdict where a time was kept or not, depending on when in such a doubt it began. */
+/* Concludes as unknown, because that uncertainty decides whether the deadline was met. */
 void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns);
 void checker_add_evidence(struct checker *checker, size_t operation);
 /* For a failure that many operations show, each by itself: keeps up to six, spread evenly over all
@@ -76,7 +76,7 @@ void checker_conclude(struct checker *checker, enum check_cause cause, const cha
 #define checker_untested(checker, cause, ...)                                                      \
     checker_conclude(checker, cause, "not tested: " __VA_ARGS__)
 
-/* One for each kind of expectation. */
+/* Declares the checker of each kind of expectation. */
 #define CHECKER(NAME, name) checker_##name(struct checker *checker)
 void EXPERIMENT_EXPECTATION_LIST(CHECKER);
 #undef CHECKER

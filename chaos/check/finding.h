@@ -21,7 +21,7 @@ struct check_settings {
     /* The rest is for check_history. */
     const char *model; /* A valid model's name, or NULL for linearizability. */
     bool has_initial;
-    int64_t initial; /* of each register, counter or account */
+    int64_t initial; /* the initial value of each register, counter or account */
     bool negative_balances;
 };
 

@@ -37,8 +37,8 @@ static bool blame_silence(struct checker *checker, size_t node)
     uint64_t within_ns = checker->expectation->within_ns, silent_ns = 0;
     for (size_t i = 0; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
-        bool is_owed = period->only_restarting && node_set_has(period->restarting, node);
-        silent_ns = is_owed ? silent_ns + period->end_ns - period->begin_ns : 0;
+        bool must_respond = period->only_restarting && node_set_has(period->restarting, node);
+        silent_ns = must_respond ? silent_ns + period->end_ns - period->begin_ns : 0;
         if (within_ns ? silent_ns <= within_ns
                       : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
             continue;

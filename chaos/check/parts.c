@@ -9,7 +9,7 @@
 
 #define NO_PART UINT32_MAX
 
-/* False: there is no memory for more parts, and for another array of them when they are sorted. */
+/* Returns false if the budget lacks room for more parts and for the copy that sorting needs. */
 static bool add_key(struct parts *parts, const char *key, size_t *capacity, uint64_t memory_bytes)
 {
     if (parts->count == *capacity) {

@@ -20,12 +20,12 @@ struct experiment;
 struct sim_node;
 struct sim_world;
 
-/* For who looks on (world.h): each may be NULL. */
+/* These callbacks let a caller watch the run (see world.h). Each may be NULL. */
 struct sim_watch {
     void *context;
-    /* After each turn, and when it was started, killed, paused, resumed or its clock set. */
+    /* This is called after each turn, start, kill, pause, resume and clock change of a node. */
     void (*node)(void *context, const struct sim_node *node);
-    /* After each step of the timeline, and when all is healed at its end. */
+    /* This is called after each step, and after the final heal. */
     void (*step)(void *context, const struct sim_world *world);
     sim_fate_fn *packet;
 };
@@ -33,21 +33,20 @@ struct sim_watch {
 struct sim_setup {
     const struct experiment *experiment; /* must outlive the result */
     uint64_t seed;
-    char *const *arguments; /* behind each node's command, as `sever run FILE -- ARGUMENTS` */
+    char *const *arguments; /* appended to each node's command, as by `-- ARGUMENTS` */
     size_t argument_count;
-    const atomic_bool *stop; /* becomes true: the run ends with -ECANCELED; may be NULL */
-    /* Lines of the nodes' logs, as they come; may be NULL. */
+    const atomic_bool *stop; /* Setting it ends the run with -ECANCELED. It may be NULL. */
+    /* This receives each line that a node logs. It may be NULL. */
     void (*log)(void *context, size_t node, uint64_t at_ns, const char *line);
     void *context;
     struct sim_watch watch;
     bool datagrams; /* This replaces TCP between the nodes: see struct sim_network. */
 };
 
-/* As a real run leaves it: chaos/run tells, judges and reports both alike. Times are virtual, and
- * 0 is before all of them: what has this time never happened. The first roles are those of before
- * the workload; records have their proofs. */
+/* Holds the same observations as a real run, so chaos/run checks and reports both alike. Times are
+ * virtual, and 0 means that something never happened. The first roles predate the workload. */
 struct sim_result {
-    uint64_t start_ns, end_ns; /* of the workload */
+    uint64_t start_ns, end_ns; /* when the workload started and ended */
     struct check_audit audit;
     struct history history;
     struct nemesis *nemesis; /* It owns the periods, the records and the exits. */
@@ -61,13 +60,13 @@ struct sim_result {
     struct check_invariants invariants; /* They are checked only if the experiment expects them. */
 };
 
-/* Whether this experiment can be played: what can't is refused with what to do instead. */
+/* Returns 0 if the experiment can be simulated, and otherwise an error that says what to do. */
 int sim_check(const struct sim_setup *setup, struct error *error);
 /* Adds power losses to the default faults of a random nemesis if the system has simulated files.
  * They cost nothing here, whereas real nodes would need FUSE. */
 void sim_add_default_faults(struct experiment *experiment);
-/* 0; -ECANCELED; another negative errno when a step could not be played, or the cluster did not get
- * ready: what is known by then is in *result. */
+/* Returns 0, -ECANCELED, or another negative errno if a step failed or the cluster did not become
+ * ready. After an error, *result holds the observations so far. */
 int sim_run(const struct sim_setup *setup, struct sim_result *result, struct error *error);
 /* Lets *observed borrow what the result has. `code` is what sim_run has returned. */
 void sim_result_observe(const struct sim_result *result, int code, struct observations *observed);

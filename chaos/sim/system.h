@@ -23,16 +23,16 @@ struct sim_time {
     int64_t wall_ns; /* what the node's clock says, offset and drift included */
 };
 
-/* Where a node's output goes. Bytes are the callee's to copy. */
+/* These callbacks take a node's output. They must copy any bytes that they keep. */
 struct sim_outlet {
     void *context;
     /* The label is a constant that tells people what kind of message it is. A system that has
      * files decides what may still leave while their power fails. */
     void (*send)(void *context, size_t to, const char *label, const void *bytes, size_t length);
-    /* RESP, in the order in which the client asked: one whole answer, or several. */
+    /* Sends one or more complete RESP responses, in the order of the client's requests. */
     void (*answer)(void *context, unsigned client, const void *bytes, size_t length);
     void (*log)(void *context, const char *line);
-    /* Whether messages to this node can leave now: a connection to it stands. */
+    /* Returns true if a connection to the node is open. */
     bool (*reaches)(void *context, size_t to);
 };
 
@@ -43,7 +43,7 @@ struct sim_node_setup {
     /* The node's command line without the program, variables expanded: "--id", "n1", ... */
     char *const *arguments;
     size_t argument_count;
-    uint64_t seed; /* of this start: identities, election timeouts */
+    uint64_t seed; /* the seed of this start, for identities and election timeouts */
     struct sim_outlet outlet;
     struct sim_invariants *invariants;
 };
@@ -60,8 +60,8 @@ struct sim_stretch {
 /* What a node knows. Nodes are numbered as in the experiment. */
 struct sim_view {
     enum sim_role role;
-    int leader, vote; /* or SIM_NOBODY */
-    bool serves;      /* else it hears fewer nodes than it needs */
+    int leader, vote; /* node indexes, or SIM_NOBODY */
+    bool serves;      /* It hears enough nodes to serve requests. */
     uint8_t hears, needs;
     uint64_t term, last_index, commit_index;
     uint64_t snapshot_index;             /* Its snapshot covers the entries up to here. */
@@ -78,25 +78,25 @@ struct sim_system {
     /* Checks the command line and makes a node with this disk, which it keeps up to date. */
     int (*start)(const struct sim_node_setup *setup, void *disk, struct sim_time time, void **node,
                  struct error *error);
-    void (*stop)(void *node); /* at once: a crash */
+    void (*stop)(void *node); /* Stops the node at once, like a crash. */
     /* Begins an orderly shutdown, which a later turn ends. If it is NULL, SIGTERM acts at once. */
     void (*begin_stop)(void *node, struct sim_time time);
     void (*receive)(void *node, size_t from, const void *bytes, size_t length,
                     struct sim_time time);
-    /* One command of a client, whole, as RESP. */
+    /* Delivers one complete RESP command from a client. */
     void (*ask)(void *node, unsigned client, const void *bytes, size_t length,
                 struct sim_time time);
-    void (*leave)(void *node, unsigned client); /* its connection is gone */
-    /* Ends the turn. False: the node ends by itself, with this exit status. */
+    void (*leave)(void *node, unsigned client); /* The client has disconnected. */
+    /* Ends the turn. Returns false and sets *status if the node exits. */
     bool (*turn)(void *node, struct sim_time time, int *status);
     uint64_t (*next_due_ns)(const void *node); /* when it wants a turn without input */
-    /* What it says of itself, as lines "name:value" of INFO. */
+    /* Appends the node's status, as the "name:value" lines of INFO. */
     void (*read_status)(void *node, struct sim_time time, struct text *out);
     /* The next three change nothing, so a run is the same whether it is watched or not. The first
      * is a cheap part of the view, and is NULL for a system without leaders. */
     bool (*leads)(const void *node, uint64_t *term);
     struct sim_view (*view)(const void *node, uint64_t now_ns);
-    /* The number under a workload's key in its own copy; of a set, its size. HISTORY_NIL: none. */
+    /* Returns a key's value or a set's size in the node's own state, or HISTORY_NIL. */
     int64_t (*peek)(void *node, enum experiment_workload_kind kind, const char *key);
     void *(*disk_create)(void);
     void (*disk_free)(void *disk);
@@ -108,14 +108,15 @@ struct sim_system {
 
 extern const struct sim_system sim_raftkv, sim_apkv;
 
-/* ---- for them ---- */
+/* ---- helpers for the systems ---- */
 
-/* The command line as main would have it, which getopt may sort; the caller frees the array. */
+/* Builds an argv that getopt may permute. The caller frees the array. */
 char **sim_make_arguments(const struct sim_node_setup *setup, char *program);
-/* Which node of the experiment has this name. option: by which it was given. -EINVAL. */
+/* Finds a node's index by name. Returns -EINVAL, with `option` as the location, if it is
+ * unknown. */
 int sim_find_place(const struct sim_node_setup *setup, const char *name, const char *option,
                    size_t *place, struct error *error);
-/* The number in a RESP reply, be it an integer or a string; else `otherwise`. */
+/* Returns the number in a RESP integer or bulk string, or else `otherwise`. */
 int64_t sim_reply_number(const void *bytes, size_t length, int64_t otherwise);
 
 #endif

@@ -6,7 +6,7 @@
 #include "chaos/experiment/workload.h"
 
 struct coverage {
-    struct checker checker; /* without a result */
+    struct checker checker; /* Its `result` is NULL. */
     const struct experiment_workload *workload;
     struct text evidence;   /* clauses that each begin with "; " */
     struct text missing;    /* what the run lacks, followed by advice */

@@ -110,7 +110,7 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
     const struct checker *checker = &coverage->checker;
     struct sent sent[EXPERIMENT_NODES_MAX];
     const char *unsent[EXPERIMENT_NODES_MAX] = {0};
-    uint64_t shortest_ns = 1; /* that is not ignored */
+    uint64_t shortest_ns = 1; /* Shorter windows are ignored. */
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         sent[node] = count_windows(checker, demand, node, &unsent[node]);
         if (sent[node].window_ns >= INSTANT_NS)

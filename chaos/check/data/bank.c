@@ -13,11 +13,11 @@
 #include "proxy/base/text.h"
 
 struct account {
-    bool named;               /* by a transfer, whatever its outcome */
-    __int128 credits, debits; /* of the transfers that did not fail */
-    __int128 largest;         /* absolute balance that a read found */
-    size_t reads;             /* of the whole bank that have it */
-    size_t last_txn;          /* that read it, counted from 1 */
+    bool named;               /* Some transfer names it, whatever its outcome. */
+    __int128 credits, debits; /* sums over the transfers that did not fail */
+    __int128 largest;         /* the largest absolute balance that was read */
+    size_t reads;             /* the number of full reads that include it */
+    size_t last_txn;          /* the last transaction that read it, counted from 1 */
     size_t largest_read;
     uint64_t first_change; /* when a transfer was first acknowledged, or 0 */
 };
@@ -27,13 +27,13 @@ struct bank {
     const struct check_bank_rules *rules;
     struct account *accounts;
     __int128 total;
-    size_t transfers;           /* that were acknowledged */
+    size_t transfers;           /* the number of acknowledged transfers */
     uint64_t first_transfer;    /* when the first of them began */
     uint64_t last_read;         /* when the last read of the whole bank began */
-    size_t reads, tested;       /* of the whole bank; those that could have seen a transfer */
+    size_t reads, tested;       /* all full reads, and those that could have seen a transfer */
     size_t partial, unbalanced; /* reads and transfers that prevent a pass */
-    size_t wrong, invalid;      /* reads with another total; with a negative or nil balance */
-    __int128 least, most, debt; /* totals; the negative balances of the worst read, summed up */
+    size_t wrong, invalid;      /* reads with a wrong total, and with a negative or nil balance */
+    __int128 least, most, debt; /* the extreme totals, and the worst read's overdraft */
     size_t least_read, most_read, invalid_read;
 };
 

@@ -20,29 +20,28 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-struct value { /* as it was written once */
+struct value { /* one write of a value */
     int64_t value;
     uint64_t begun_ns;
-    uint64_t
-        known_ns; /* that it was there by this or an earlier write; HISTORY_NEVER: nobody knows */
-    const struct register_operation *write; /* NULL: it was there before all */
+    uint64_t known_ns; /* when the value was known to be present, or HISTORY_NEVER */
+    const struct register_operation *write; /* NULL for the initial value */
 };
 
-#define ANYBODY UINT32_MAX
+#define ANY_CLIENT UINT32_MAX
 
-/* A write, as somebody has learnt of it. */
+/* Records that a client learned of a write. */
 struct replacement {
-    uint32_t client; /* or ANYBODY, who has it from its acknowledgement */
+    uint32_t client; /* ANY_CLIENT learns of each write at its acknowledgement. */
     uint64_t begun_ns;
-    uint64_t done_ns; /* when that one first learnt of a write that was begun then or later */
-    size_t write;     /* that one */
+    uint64_t done_ns; /* when the client first learned of a write from begun_ns or later */
+    size_t write;     /* the index of that write */
 };
 
 struct key {
     const struct history *history;
     const struct register_operation *operations; /* in invocation order */
     size_t count;
-    struct value *values; /* by value */
+    struct value *values; /* sorted by value */
     size_t value_count;
     struct replacement *replacements; /* by client, then by begun_ns */
     size_t replacement_count;
@@ -50,13 +49,13 @@ struct key {
 
 struct lag {
     size_t reads, behind;
-    size_t tested; /* reads that could have been */
+    size_t tested; /* the number of reads that could have been too stale */
     uint64_t longest_ns;
-    size_t operation;         /* of the read that is */
-    size_t written, replaced; /* the writes of its value (SIZE_MAX: none) and over it */
-    size_t strange;           /* reads of what nobody had written, and the first */
-    size_t first_strange;
-    uint64_t back_ns; /* the longest that a client read what it had itself seen replaced */
+    size_t operation;         /* the stalest read */
+    size_t written, replaced; /* the write of its value (or SIZE_MAX), and the overwrite */
+    size_t unwritten;         /* the number of reads of a value that was never written */
+    size_t first_unwritten;
+    uint64_t back_ns; /* the greatest staleness relative to a client's own observations */
     uint32_t back_client;
 };
 
@@ -66,7 +65,7 @@ static int compare_values(const void *left, const void *right)
     return COMPARE(a->value, b->value) ?: COMPARE(a->begun_ns, b->begun_ns);
 }
 
-/* The last time that its value was written before it returned; NULL: nobody had begun to. */
+/* Returns the last write of the read's value that began before it returned, or NULL. */
 static struct value *find_value(const struct key *key, const struct register_operation *read)
 {
     struct value wanted = {.value = read->value, .begun_ns = read->return_ns};
@@ -80,7 +79,7 @@ static bool is_written_once(const struct key *key, const struct value *value)
     return value && (value == key->values || value[-1].value != value->value);
 }
 
-/* The first one is what was there before all. */
+/* Collects the written values and the initial nil. */
 static void collect_values(struct key *key)
 {
     key->values = memory_allocate_zeroed(key->count + 1, sizeof(*key->values));
@@ -129,7 +128,7 @@ static void collect_replacements(struct key *key)
         const struct value *value =
             operation->kind == REGISTER_READ ? find_value(key, operation) : NULL;
         if (register_is_change(operation)) {
-            add_replacement(key, ANYBODY, operation, operation->return_ns);
+            add_replacement(key, ANY_CLIENT, operation, operation->return_ns);
             add_replacement(key, client, operation, operation->return_ns);
         } else if (is_written_once(key, value) && value->write) {
             add_replacement(key, client, value->write, operation->return_ns);
@@ -146,7 +145,7 @@ static void collect_replacements(struct key *key)
     }
 }
 
-/* Of the writes that were begun from from_ns on, the first that the client has learnt of. */
+/* Returns the first write that the client learned of, among those begun at from_ns or later. */
 static struct replacement find_replacement(const struct key *key, uint32_t client, uint64_t from_ns)
 {
     struct replacement wanted = {.client = client, .begun_ns = from_ns};
@@ -157,7 +156,7 @@ static struct replacement find_replacement(const struct key *key, uint32_t clien
                : (struct replacement){.done_ns = HISTORY_NEVER};
 }
 
-/* What had first taken its place for certain, as far as the client knows. */
+/* Returns the first write that the client knew to have replaced the value. */
 static struct replacement find_end(const struct key *key, uint32_t client,
                                    const struct value *value)
 {
@@ -173,7 +172,7 @@ static uint64_t time_since(struct replacement end, const struct register_operati
 
 static void look_at_reads(const struct key *key, uint64_t within_ns, struct lag *lag)
 {
-    struct replacement first = find_replacement(key, ANYBODY, 0);
+    struct replacement first = find_replacement(key, ANY_CLIENT, 0);
     for (size_t i = 0; i < key->count; i++) {
         const struct register_operation *read = &key->operations[i];
         if (read->kind != REGISTER_READ)
@@ -182,7 +181,7 @@ static void look_at_reads(const struct key *key, uint64_t within_ns, struct lag 
         lag->tested += time_since(first, read) > within_ns;
         const struct value *value = find_value(key, read);
         if (!value) {
-            lag->first_strange = lag->strange++ ? lag->first_strange : read->index;
+            lag->first_unwritten = lag->unwritten++ ? lag->first_unwritten : read->index;
             continue;
         }
         uint32_t client = key->history->operations[read->index].client;
@@ -191,7 +190,7 @@ static void look_at_reads(const struct key *key, uint64_t within_ns, struct lag 
             lag->back_ns = back_ns;
             lag->back_client = client;
         }
-        struct replacement end = find_end(key, ANYBODY, value);
+        struct replacement end = find_end(key, ANY_CLIENT, value);
         uint64_t behind_ns = time_since(end, read);
         lag->behind += behind_ns > within_ns;
         if (behind_ns > lag->longest_ns) {
@@ -216,7 +215,7 @@ static void look_at_key(const struct checker *checker, const struct parts *parts
     free(key.replacements);
 }
 
-/* As text: a number, or what came in place of one. */
+/* Formats a read's result: its number, or the unexpected reply. */
 static const char *value_of(const struct history_operation *read, char number[24])
 {
     if (read->value == HISTORY_NIL)
@@ -242,13 +241,13 @@ void checker_behind(struct checker *checker)
     if (lag.back_ns > 0)
         snprintf(back, sizeof(back), "; c%u read a value %.3g s after it had seen it overwritten",
                  lag.back_client, checker_seconds(lag.back_ns));
-    if (lag.strange > 0) {
-        const struct history_operation *read = &history->operations[lag.first_strange];
-        checker_add_evidence(checker, lag.first_strange);
+    if (lag.unwritten > 0) {
+        const struct history_operation *read = &history->operations[lag.first_unwritten];
+        checker_add_evidence(checker, lag.first_unwritten);
         checker_conclude(
             checker, CAUSE_VIOLATION,
             "%zu of %zu reads returned a value that nobody had written: c%u read %s from %s on %s",
-            lag.strange, lag.reads, read->client, value_of(read, number), read->key, read->node);
+            lag.unwritten, lag.reads, read->client, value_of(read, number), read->key, read->node);
     } else if (lag.behind > 0) {
         const struct history_operation *read = &history->operations[lag.operation];
         if (lag.written != SIZE_MAX)

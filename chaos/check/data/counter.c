@@ -10,7 +10,7 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-struct sum { /* of the additions up to a time */
+struct sum { /* the sum of the additions up to a time */
     uint64_t time_ns;
     __int128 total;
 };
@@ -26,7 +26,7 @@ struct counter {
     int64_t initial;
     struct sums done[2], begun[2]; /* absolute amounts of the increments and of the decrements */
     size_t added;                  /* acknowledged additions */
-    uint64_t first_begun_ns, first_done_ns; /* of those */
+    uint64_t first_begun_ns, first_done_ns; /* their earliest invocation and return */
 };
 
 static int compare_sums(const void *left, const void *right)

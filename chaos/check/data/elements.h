@@ -11,7 +11,7 @@
 
 #include "chaos/history/history.h"
 
-struct addition { /* a possible one */
+struct addition { /* an addition that did not fail */
     const struct history_operation *operation;
     uint64_t removable_ns; /* when the first removal began that may undo it, or HISTORY_NEVER */
     /* The acknowledged removal at whose end this addition and all earlier ones of the element were
@@ -29,7 +29,7 @@ struct element {
 struct elements {
     struct element *items; /* sorted by value */
     size_t count;
-    struct addition *additions; /* of all elements */
+    struct addition *additions; /* the storage for all elements' additions */
     size_t addition_count;
     bool removals_find; /* The last of the rules applies. */
 };

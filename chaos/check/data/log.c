@@ -21,8 +21,8 @@ typedef const struct history_operation *operation_ref;
 
 struct message {
     int64_t value;
-    size_t sends;           /* that did not fail */
-    operation_ref first;    /* of those to begin; NULL if there is none */
+    size_t sends;           /* the number of sends that did not fail */
+    operation_ref first;    /* the earliest of those sends, or NULL */
     operation_ref unplaced; /* the first to be acknowledged without an offset, or NULL */
     size_t acknowledged, entries;
     struct entry *entry; /* the one with the lowest offset */
@@ -37,7 +37,7 @@ struct entry {
     uint64_t done_ns;  /* and the earliest end of a report from this entry on. */
 };
 
-struct range { /* of offsets, with both ends */
+struct range { /* an inclusive range of offsets */
     int64_t first, last;
 };
 
@@ -48,7 +48,7 @@ struct log {
     size_t count;
     struct message *messages; /* sorted by value */
     struct entry *entries;    /* sorted by offset */
-    struct range *covered;    /* by reports; sorted, and not adjacent */
+    struct range *covered;    /* the reported offsets, as sorted and merged ranges */
     size_t message_count, entry_count, covered_count;
 };
 

@@ -15,27 +15,27 @@
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 
-struct place { /* of an element in the ledger */
+struct place { /* an element's position in the ledger */
     int64_t value;
-    size_t at;    /* from 1 */
-    size_t added; /* the operation; SIZE_MAX: nobody did */
+    size_t at;    /* counted from 1 */
+    size_t added; /* the operation that added it, or SIZE_MAX */
 };
 
 struct ledger {
     const struct history *history;
-    struct place *places; /* by value */
+    struct place *places; /* sorted by value */
     size_t count;
 };
 
-struct knowledge {            /* of a client */
-    const struct place *last; /* in the ledger, of what it knows; NULL: it knows of none */
+struct knowledge {            /* what one client has seen */
+    const struct place *last; /* its known element that is last in the ledger, or NULL */
     size_t source;            /* The client learned it from this operation. */
-    bool answers;             /* it has read what it hadn't added */
+    bool answers;             /* It has read an element that it did not add. */
 };
 
 struct reversal {
-    size_t answers, reversed; /* additions after a read; those that stand before what is known */
-    struct knowledge known;   /* of the first one that does */
+    size_t answers, reversed; /* the additions that followed a read, and those out of order */
+    struct knowledge known;   /* what the client knew at the first reversal */
     const struct place *place;
 };
 
@@ -51,7 +51,7 @@ static int compare_values(const void *left, const void *right)
     return COMPARE(a->value, b->value);
 }
 
-/* NULL: it is not there. */
+/* Returns NULL if the ledger lacks the value. */
 static struct place *find_place(const struct ledger *ledger, int64_t value)
 {
     struct place wanted = {.value = value};
@@ -60,7 +60,7 @@ static struct place *find_place(const struct ledger *ledger, int64_t value)
                : NULL;
 }
 
-/* What stands there twice counts where it comes first. */
+/* Keeps only the first position of each repeated element. */
 static void drop_repeated(struct ledger *ledger)
 {
     size_t count = ledger->count;
@@ -128,7 +128,7 @@ static void add_element(const struct ledger *ledger, size_t index, struct knowle
     const struct place *place = find_place(ledger, add->value);
     if (!place)
         return;
-    bool first = place->added == index; /* else it may have come by an earlier attempt */
+    bool first = place->added == index; /* Otherwise an earlier attempt may have added it. */
     bool reversed = first && known->last && place->at < known->last->at;
     found->answers += first && (known->answers || reversed);
     if (reversed && (found->reversed++ == 0 || place->added < found->place->added)) {

@@ -52,7 +52,7 @@ static size_t collect_events(const struct history *history, struct event *events
 
 static void count_message(const struct event *events, size_t count, struct check_set *result)
 {
-    size_t enqueued = 0, waiting = 0, owed = 0, delivered = 0, taken = 0, paid = 0;
+    size_t enqueued = 0, waiting = 0, required = 0, delivered = 0, taken = 0, fulfilled = 0;
     size_t last_acknowledged = SIZE_MAX, refused = SIZE_MAX;
     for (const struct event *event = events; event < events + count; event++) {
         if (event->kind == REFUSED) {
@@ -63,7 +63,7 @@ static void count_message(const struct event *events, size_t count, struct check
             result->acknowledged += acknowledged;
             result->unknown += !acknowledged;
             last_acknowledged = acknowledged ? event->operation : last_acknowledged;
-            enqueued++, waiting++, owed += acknowledged;
+            enqueued++, waiting++, required += acknowledged;
         } else if (enqueued == 0) {
             result->unexpected++;
             check_set_note(result, event->operation != SIZE_MAX ? event->operation : refused);
@@ -71,14 +71,14 @@ static void count_message(const struct event *events, size_t count, struct check
             delivered++;
             result->twice += waiting == 0;
             taken += waiting > 0, waiting -= waiting > 0;
-            paid += owed > 0, owed -= owed > 0;
+            fulfilled += required > 0, required -= required > 0;
         }
     }
     result->there += delivered > 0;
     result->repeated += delivered > 1 ? delivered - 1 : 0;
-    result->recovered += taken - paid;
-    result->lost += owed;
-    if (owed > 0 && result->read)
+    result->recovered += taken - fulfilled;
+    result->lost += required;
+    if (required > 0 && result->read)
         check_set_note(result, last_acknowledged);
 }
 

@@ -50,9 +50,9 @@ static void heap_pop(struct heap *heap)
 }
 
 struct violations {
-    size_t count;                          /* of reads */
-    size_t read;                           /* is the first of them, */
-    const struct history_operation *cause; /* and this is what it contradicts. */
+    size_t count;                          /* the number of violating reads */
+    size_t read;                           /* the first of those reads */
+    const struct history_operation *cause; /* the operation that it contradicts */
 };
 
 struct checking {
@@ -66,12 +66,12 @@ struct checking {
 
     struct reads_walk walk;
     const struct history_operation *read;
-    size_t cursor, binding; /* into `acknowledged`; no removal may have undone the latter */
+    size_t cursor, binding; /* indexes into `acknowledged`; see find_missing and is_tested */
     struct heap left, removed;
 
     size_t reads, tested;
-    struct violations unexpected, twice, lacking, lingering;
-    uint64_t longest_ns; /* that an addition was missing after its acknowledgement */
+    struct violations unexpected, twice, lacking, not_removed;
+    uint64_t longest_ns; /* the longest time that an acknowledged addition was missing */
 };
 
 static int by_acknowledgement(const void *left, const void *right)
@@ -168,7 +168,7 @@ static const struct history_operation *find_missing(struct checking *self)
 }
 
 /* Returns a removal that is due although the read has the element, or NULL. */
-static const struct history_operation *find_lingering(struct checking *self)
+static const struct history_operation *find_ignored_removal(struct checking *self)
 {
     while (self->removed.count > 0 && is_due(self, self->removed.entries[0].time_ns)) {
         const struct addition *top = self->removed.entries[0].addition;
@@ -204,7 +204,8 @@ static void note(struct checking *self, struct violations *violations,
     }
 }
 
-/* `all` asks for a look at every element, where otherwise those that just entered are enough. */
+/* Looks for an element that was never added: among all if `all` is set, or else among the new
+ * ones. */
 static bool has_unexpected(const struct checking *self, bool all)
 {
     const struct reads_walk *walk = &self->walk;
@@ -219,7 +220,8 @@ static bool has_unexpected(const struct checking *self, bool all)
 
 static void check_read(struct checking *self, bool first)
 {
-    const struct history_operation *missing = find_missing(self), *removal = find_lingering(self);
+    const struct history_operation *missing = find_missing(self),
+                                   *removal = find_ignored_removal(self);
     uint64_t missing_ns = missing ? age_of(self, missing->return_ns) : 0;
     self->reads++;
     self->tested += is_tested(self);
@@ -231,10 +233,10 @@ static void check_read(struct checking *self, bool first)
     if (missing && is_due(self, missing->return_ns))
         note(self, &self->lacking, missing);
     if (removal)
-        note(self, &self->lingering, removal);
+        note(self, &self->not_removed, removal);
 }
 
-struct span { /* in which the reads begin that are checked */
+struct span { /* Reads that begin in this interval are checked. */
     uint64_t from_ns, until_ns;
 };
 
@@ -256,7 +258,7 @@ static struct span span_of(const struct checker *checker)
 
 static void check_reads(struct checking *self, struct span span)
 {
-    bool first = true; /* of its run to be checked */
+    bool first = true; /* No read of the current run has been checked yet. */
     for (reads_walk_open(&self->walk, self->history); reads_walk_next(&self->walk);) {
         self->read = &self->history->operations[self->walk.index];
         first |= self->walk.starts_run;
@@ -294,12 +296,12 @@ static void conclude(struct checker *checker, const struct checking *self)
                          " on %s; one was missing for %.3g s",
                          self->lacking.count, self->reads, self->lacking.cause->value,
                          show(checker, &self->lacking), checker_seconds(self->longest_ns));
-    else if (self->lingering.count > 0)
+    else if (self->not_removed.count > 0)
         checker_conclude(checker, CAUSE_VIOLATION,
                          "%zu of %zu reads still returned a removed element, such as %" PRId64
                          " on %s",
-                         self->lingering.count, self->reads, self->lingering.cause->value,
-                         show(checker, &self->lingering));
+                         self->not_removed.count, self->reads, self->not_removed.cause->value,
+                         show(checker, &self->not_removed));
     else if (self->tested == 0)
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "no read began %.3g s after an addition was acknowledged",

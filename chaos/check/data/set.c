@@ -15,7 +15,7 @@ struct checking {
     struct elements elements;
     /* For each element, a read that returned it before the final read began, or NULL. */
     const struct history_operation **witnesses;
-    uint64_t invoke_ns, return_ns; /* of the final read */
+    uint64_t invoke_ns, return_ns; /* the times of the final read */
     struct check_set *result;
 };
 

@@ -13,8 +13,8 @@
 struct episode {
     size_t node;
     uint64_t begin_ns, end_ns;
-    uint64_t doubt_ns; /* it may have begun so much later */
-    bool minority;     /* else it is dead, or paused */
+    uint64_t doubt_ns; /* It may have begun up to this much later. */
+    bool minority;     /* If this is false, the node is down or paused. */
 };
 
 static const struct check_role *role_at(const struct checker *checker, size_t node, uint64_t at_ns)
@@ -38,7 +38,7 @@ static bool is_lost(const struct check_period *period, size_t node)
     return period->side[node] == CHECK_SIDE_MINORITY || !node_set_has(period->alive, node);
 }
 
-/* The next episode from period *at on, of this node; *at is then behind it. */
+/* Finds the node's next episode from period *at on, and moves *at past it. */
 static bool next_episode(const struct checker *checker, size_t node, size_t *at,
                          struct episode *episode)
 {
@@ -65,8 +65,7 @@ static bool next_episode(const struct checker *checker, size_t node, size_t *at,
     return false;
 }
 
-/* The first time in the episode that `wanted` says so of a role; HISTORY_NEVER when there is none.
- */
+/* Returns the time of the episode's first role change that matches, or HISTORY_NEVER. */
 static uint64_t find_role(const struct checker *checker, const struct episode *episode,
                           bool (*wanted)(const struct checker *checker,
                                          const struct episode *episode,
@@ -154,9 +153,9 @@ static bool is_election_due(const struct checker *checker, const struct episode 
 struct slowest {
     size_t episodes, excused; /* An episode is excused if no election was due. */
     size_t node;
-    uint64_t begin_ns, took_ns; /* of the longest */
-    uint64_t doubt_ns;          /* of an episode that it leaves undecided */
-    bool failed, early;         /* not within the time; the episode ended before that */
+    uint64_t begin_ns, took_ns; /* the start and duration of the longest episode */
+    uint64_t doubt_ns;          /* the timing uncertainty that leaves an episode undecided */
+    bool failed, early; /* whether one missed the deadline, and whether one ended before it */
 };
 
 static void look_at_episode(const struct checker *checker, const struct episode *episode,
@@ -332,7 +331,8 @@ void checker_one_leader(struct checker *checker)
 /* ---- terms ------------------------------------------------------------------------------------
  */
 
-/* The highest term of those that lead at a moment; of all, when nobody does or `all`. 0: none. */
+/* Returns the leaders' highest term at that time, or 0 if no term is known. If `all` is set or
+ * there is no leader, every node counts. */
 static uint64_t highest_term(const struct checker *checker, uint64_t at_ns, bool all)
 {
     uint64_t leaders = 0, anybody = 0;

@@ -1,4 +1,4 @@
-/* Finds the windows in which a cluster owes progress, and matches stalls to failures. */
+/* Finds the windows in which a cluster must make progress, and matches stalls to failures. */
 #include "chaos/check/liveness/owed.h"
 
 #include "chaos/experiment/limits.h"
@@ -49,13 +49,13 @@ static bool next_window(const struct check_timeline *timeline, size_t node,
     const struct check_period *first = NULL;
     for (; window->next < timeline->count; window->next++) {
         const struct check_period *period = &timeline->periods[window->next];
-        bool is_owed =
+        bool qualifies =
             node != CHECKER_NO_NODE
                 ? is_in_minority(period, node)
                 : period->undisturbed && (!first || have_same_majority(timeline, first, period));
-        if (!is_owed && first)
+        if (!qualifies && first)
             break;
-        if (!is_owed)
+        if (!qualifies)
             continue;
         first = first ? first : period;
         *window = (struct owed_window){first, first->begin_ns, period->end_ns, window->next};

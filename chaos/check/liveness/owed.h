@@ -1,5 +1,5 @@
-/* Decides when a cluster owes progress. Random faults overlap, and no system can be expected to
- * make progress under all of them. An overloaded machine can also prevent it. */
+/* Decides when a cluster must make progress. Random faults overlap, and no system can be expected
+ * to make progress under all of them. An overloaded machine can also prevent it. */
 #ifndef SEVER_CHAOS_CHECK_LIVENESS_OWED_H
 #define SEVER_CHAOS_CHECK_LIVENESS_OWED_H
 
@@ -7,10 +7,10 @@
 
 /* A real fault may take effect this long before its period begins. */
 #define OWED_MARGIN_NS (100 * NS_PER_MS)
-/* A share of the operations is owed only when the cluster has had this long to elect a leader. */
+/* Availability is required only after the cluster has had this long to elect a leader. */
 #define OWED_SETTLING_NS (2 * NS_PER_S)
 
-/* A window is a longest stretch of periods in which the same thing is owed. */
+/* A window is a maximal sequence of periods with the same requirement. */
 struct owed_window {
     const struct check_period *first;
     uint64_t begin_ns, end_ns;

@@ -24,8 +24,8 @@
 enum { REPLICA_REFUSALS_MIN = 3 };
 
 struct service {      /* what is expected to recover */
-    const char *node; /* NULL: any node */
-    bool writes;      /* otherwise any answer counts */
+    const char *node; /* NULL stands for any node. */
+    bool writes;      /* Only acknowledged writes count, rather than any response. */
 };
 
 struct calm { /* a time without faults that follows a heal */
@@ -261,7 +261,7 @@ static bool doubt(struct checker *checker, const struct recovery *recovery, uint
     return true;
 }
 
-/* Only live nodes are judged, so the summary names the others. */
+/* Only live nodes are checked, so the summary names the others. */
 static void name_absent_nodes(struct checker *checker)
 {
     const struct check_timeline *timeline = checker->timeline;

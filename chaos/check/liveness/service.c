@@ -15,8 +15,7 @@
 #include "proxy/base/random.h"
 #include "proxy/base/sorted.h"
 
-/* The period that a time falls in, NULL outside the run. The end belongs to the next period, the
- * last one's to itself. */
+/* Returns the period that contains a time, or NULL. Only the last period includes its end. */
 static const struct check_period *period_at(const struct check_timeline *timeline, uint64_t time_ns)
 {
     size_t count = timeline->count;
@@ -34,10 +33,10 @@ struct minority {
     size_t violations;   /* of these, the ones that succeeded before the heal */
     uint64_t stopped_ns; /* longest time from a split to the last success begun after it */
     const char *slowest; /* the node that did it */
-    uint64_t doubt_ns;   /* of a split that it leaves undecided */
+    uint64_t doubt_ns;   /* the timing uncertainty that leaves a split undecided */
 };
 
-/* One node's time without majority, from period `first` to end_ns. */
+/* Checks one node's time without a majority, from period `first` to end_ns. */
 static void check_episode(struct checker *checker, size_t node, size_t first, uint64_t end_ns,
                           struct minority *minority)
 {
@@ -138,8 +137,8 @@ static bool is_counted(const struct checker *checker, const char *name, uint64_t
 }
 
 /* Returns whether the result of an operation with these times is the cluster's responsibility. */
-static bool is_owed(const struct checker *checker, const char *name, uint64_t begun_ns,
-                    uint64_t settled_ns)
+static bool is_required(const struct checker *checker, const char *name, uint64_t begun_ns,
+                        uint64_t settled_ns)
 {
     const struct experiment_expectation *expectation = checker->expectation;
     bool minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
@@ -167,13 +166,13 @@ static size_t count_missed(const struct checker *checker)
          checker->expectation->part == EXPERIMENT_PART_ALL && i < history->missed_count; i++) {
         const char *node = history->missed[i].node;
         uint64_t due_ns = history->missed[i].due_ns;
-        count += is_counted(checker, node, due_ns) && is_owed(checker, node, due_ns, due_ns);
+        count += is_counted(checker, node, due_ns) && is_required(checker, node, due_ns, due_ns);
     }
     return count;
 }
 
-/* "At most" is about what a side gives while it is one: an answer that came only after the heal was
- * given by the whole cluster. */
+/* Returns true if the response counts. For an upper bound, a response after the heal does not,
+ * because it came from the whole cluster rather than from one side. */
 static bool is_given(const struct checker *checker, const struct history_operation *operation)
 {
     if (!history_is_answered(operation))
@@ -218,12 +217,12 @@ bool checker_is_in_share(const struct checker *checker, const struct history_ope
     bool watchdog = expectation->clients && operation->client >= expectation->clients;
     return (!watchdog || expectation->at_most) && is_part(checker, operation) &&
            is_counted(checker, operation->node, operation->invoke_ns) &&
-           is_owed(checker, operation->node, operation->invoke_ns, operation->settled_ns);
+           is_required(checker, operation->node, operation->invoke_ns, operation->settled_ns);
 }
 
-/* How long all who asked were sent away, from the first of them to the last, within a period. */
+/* Tracks the longest run of unanswered operations within one period. */
 struct silence {
-    const struct check_period *period; /* NULL: the last one was answered */
+    const struct check_period *period; /* NULL if the last operation was answered */
     uint64_t since_ns, longest_ns;
 };
 
@@ -261,7 +260,7 @@ void checker_availability(struct checker *checker)
         snprintf(never, sizeof(never),
                  " (%" PRIu64 " of them never started because their client was still waiting)",
                  missed);
-    if (silence.longest_ns >= NS_PER_S) /* less is an election, or chance */
+    if (silence.longest_ns >= NS_PER_S) /* A shorter gap may be an election or chance. */
         snprintf(none, sizeof(none), "; the longest time without an answer was %.2f s",
                  checker_seconds(silence.longest_ns));
     counted += missed;
@@ -284,7 +283,7 @@ void checker_availability(struct checker *checker)
 /* ---- latency ------------------------------------------------------------------------------------
  */
 
-/* How long each that is meant took, in order; HISTORY_NEVER: it was not answered. */
+/* Returns the sorted latencies of the counted operations. Unanswered ones have HISTORY_NEVER. */
 static uint64_t *collect_latencies(const struct checker *checker, size_t *count)
 {
     const struct history *history = checker->history;
@@ -312,7 +311,7 @@ void checker_latency(struct checker *checker)
     uint64_t *latencies = collect_latencies(checker, &count);
     while (fast < count && latencies[fast] <= expectation->within_ns)
         fast++;
-    /* The one that would have had to be fast enough. */
+    /* This is the rank of the requested percentile. */
     size_t needed =
         (size_t)(((unsigned __int128)count * expectation->share_ppb + RANDOM_PPB_ONE - 1) /
                  RANDOM_PPB_ONE);

@@ -23,8 +23,8 @@ struct findings {
     struct text exits; /* "n4 after 0.91 s, n5 after 0.93 s" */
     size_t exit_count;
     uint64_t slowest_ns;
-    uint64_t longest_ns; /* of the stays that ended before the deadline without an exit */
-    uint64_t doubt_ns;   /* of a stay that it leaves undecided */
+    uint64_t longest_ns; /* the longest stay that ended before the deadline without an exit */
+    uint64_t doubt_ns;   /* the timing uncertainty that leaves a stay undecided */
 };
 
 #define NOTE_FIRST(buffer, ...)                                                                    \

@@ -1,7 +1,7 @@
 /* Checks the expectation that writes wait while a link is cut. */
 #include "chaos/check/checker.h"
 
-struct stretch { /* of time with some link cut */
+struct stretch { /* an interval in which some link is cut */
     uint64_t begin_ns, end_ns;
 };
 

@@ -6,7 +6,7 @@
 
 /* The committed writes of a key are values[work->key_begin[key]] and the following ones. */
 struct cell {
-    uint32_t count;       /* of committed writes */
+    uint32_t count;       /* the number of committed writes */
     uint32_t commit_time; /* the position of the last commit + 1, or 0 */
     uint32_t pending;     /* The running transaction's own writes follow the committed ones. */
 };
@@ -65,7 +65,7 @@ static bool run_writes(const struct store *store, const struct txn *txn, uint32_
 static bool run_all(const struct store *store, const struct dag *dag, const struct model *model)
 {
     const struct work *work = store->work;
-    uint64_t latest_invoke = 0; /* of the transactions that have started */
+    uint64_t latest_invoke = 0; /* among the transactions started so far */
     for (uint32_t at = 0; at < dag->node_count; at++) {
         uint32_t node = dag->nodes[at], number = node / dag->width;
         if (node >= dag->event_count || !work->committed[number])
