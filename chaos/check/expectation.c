@@ -3,7 +3,7 @@
  * An overloaded machine delays the nodes and the clients as much as it delays Sever. If it has
  * stalled, a failed expectation is checked a second time, without the violations that the stalls
  * may explain. The failure stands if one remains, or if a node crashed. */
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 
 #define ROW(NAME, name) [EXPECT_##NAME] = checker_##name
 static void (*const checkers[EXPERIMENT_EXPECTATIONS])(struct checker *checker) = {
@@ -33,5 +33,5 @@ void checker_run(struct checker checker, struct check_result *result)
         checker_conclude(
             &checker, CAUSE_MACHINE_STALL,
             "the machine was overloaded and stalled the run for %.2f s, which may explain this: %s",
-            checker_seconds(owed_stalled_ns(timeline, 0, UINT64_MAX)), first.summary);
+            checker_seconds(progress_stalled_ns(timeline, 0, UINT64_MAX)), first.summary);
 }

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "chaos/check/data/collections.h"
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 
 /* Without "within", a node that is still silent at the end must have had this much time. */
 #define COME_BACK_NS (3 * NS_PER_S)
@@ -42,7 +42,7 @@ static bool blame_silence(struct checker *checker, size_t node)
         if (within_ns ? silent_ns <= within_ns
                       : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
             continue;
-        if (owed_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
+        if (progress_stalls_explain(checker, period->end_ns - silent_ns, period->end_ns))
             continue;
         checker_show_log(checker, node, period->end_ns);
         checker_conclude(checker, CAUSE_VIOLATION,

@@ -13,7 +13,7 @@
 #include <string.h>
 
 #include "chaos/check/coverage/conditions.h"
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/type.h"
 
 #define INSTANT_NS (100 * NS_PER_MS)
@@ -77,7 +77,7 @@ static struct sent count_windows(const struct checker *checker, const struct dem
 {
     uint64_t deadline_ns = demand->after_deadline ? checker->expectation->within_ns : 0;
     struct sent sum = {0};
-    for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);) {
+    for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);) {
         if (stay.end_ns - stay.begin_ns <= deadline_ns)
             continue;
         struct sent sent = count_sent(checker, node, stay.begin_ns + deadline_ns, stay.end_ns);
@@ -204,7 +204,8 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
         return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
         size_t stays = 0, current = 0;
-        for (struct owed_window stay = {0}; owed_next_stay(&coverage->checker, node, &stay);) {
+        for (struct progress_window stay = {0};
+             progress_next_stay(&coverage->checker, node, &stay);) {
             if (stay.end_ns - stay.begin_ns < INSTANT_NS)
                 continue;
             stays++;
@@ -226,7 +227,7 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
 static uint64_t last_stay_ns(const struct checker *checker, size_t node)
 {
     uint64_t begin_ns = HISTORY_NEVER;
-    for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);)
+    for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);)
         begin_ns = stay.begin_ns;
     return begin_ns;
 }

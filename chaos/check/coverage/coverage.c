@@ -101,7 +101,7 @@ bool coverage_missing(struct coverage *coverage, enum check_cause cause, const c
     return false;
 }
 
-/* The advice for a timeline does not help if random faults have left no window (owed.h). */
+/* The advice for a timeline does not help if random faults have left no window (progress.h). */
 static bool lacks_window(const struct experiment_expectation *expectation,
                          const struct check_run *run)
 {

@@ -4,11 +4,11 @@
  * A node's role at a given time is the last one that it reported. A leader is lost when it is on a
  * side without a majority or is not alive. The interval during which that lasts is an episode.
  *
- * Under random faults, the episodes are the windows of owed.h instead. A window that ends before
+ * Under random faults, the episodes are the windows of progress.h instead. A window that ends before
  * the deadline without a result is ignored. */
 #include <string.h>
 
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 
 struct episode {
     size_t node;
@@ -164,8 +164,8 @@ static void look_at_episode(const struct checker *checker, const struct episode 
     uint64_t within_ns = checker->expectation->within_ns;
     bool never = at_ns == HISTORY_NEVER;
     uint64_t took_ns = (never ? episode->end_ns : at_ns) - episode->begin_ns;
-    if (owed_stalls_explain(checker, episode->begin_ns, episode->begin_ns + took_ns) ||
-        (checker->expectation->random_faults && never && took_ns < within_ns + OWED_MARGIN_NS))
+    if (progress_stalls_explain(checker, episode->begin_ns, episode->begin_ns + took_ns) ||
+        (checker->expectation->random_faults && never && took_ns < within_ns + PROGRESS_MARGIN_NS))
         return;
     slowest->episodes++;
     slowest->early |= never && took_ns < within_ns;
@@ -182,16 +182,17 @@ static void look_at_episode(const struct checker *checker, const struct episode 
 
 /* Returns the first moment of the window at which a node of its majority leads, or
  * HISTORY_NEVER. */
-static uint64_t find_leader(const struct checker *checker, const struct owed_window *window)
+static uint64_t find_leader(const struct checker *checker, const struct progress_window *window)
 {
     const struct check_timeline *timeline = checker->timeline;
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (owed_is_in_majority(window->first, node) && leads_at(checker, node, window->begin_ns))
+        if (progress_is_in_majority(window->first, node) &&
+            leads_at(checker, node, window->begin_ns))
             return window->begin_ns;
     for (size_t i = 0; i < timeline->role_count; i++) {
         const struct check_role *role = &timeline->roles[i];
         if (role->leads && role->at_ns > window->begin_ns && role->at_ns < window->end_ns &&
-            owed_is_in_majority(window->first, role->node))
+            progress_is_in_majority(window->first, role->node))
             return role->at_ns;
     }
     return HISTORY_NEVER;
@@ -201,7 +202,8 @@ static struct slowest find_slowest_window(const struct checker *checker, bool el
 {
     const struct check_timeline *timeline = checker->timeline;
     struct slowest slowest = {0};
-    for (struct owed_window window = {0}; election && owed_next_majority(timeline, &window);) {
+    for (struct progress_window window = {0};
+         election && progress_next_majority(timeline, &window);) {
         struct episode episode = {.begin_ns = window.begin_ns, .end_ns = window.end_ns};
         uint64_t at_ns = find_leader(checker, &window);
         for (size_t i = 0; i < timeline->role_count && timeline->roles[i].at_ns <= window.begin_ns;
@@ -212,7 +214,7 @@ static struct slowest find_slowest_window(const struct checker *checker, bool el
             look_at_episode(checker, &episode, at_ns, &slowest);
     }
     for (size_t node = 0; !election && node < timeline->node_count; node++) {
-        for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);) {
+        for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);) {
             struct episode episode = {node, stay.begin_ns, stay.end_ns, .minority = true};
             if (leads_at(checker, node, stay.begin_ns))
                 look_at_episode(checker, &episode, find_role(checker, &episode, is_resignation),
@@ -356,13 +358,13 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
                              uint64_t end_ns)
 {
     struct rise rise = {.from = from, .to = highest_term(checker, begin_ns, true)};
-    if (rise.to > from && !owed_meets_stall(checker, begin_ns, begin_ns))
+    if (rise.to > from && !progress_meets_stall(checker, begin_ns, begin_ns))
         rise.by = rise.to - from;
     for (size_t i = 0; i < checker->timeline->role_count; i++) {
         const struct check_role *role = &checker->timeline->roles[i];
         if (role->at_ns <= begin_ns || role->at_ns > end_ns || role->term <= rise.to)
             continue;
-        if (role->term > from && !owed_meets_stall(checker, role->at_ns, role->at_ns))
+        if (role->term > from && !progress_meets_stall(checker, role->at_ns, role->at_ns))
             rise.by += role->term - (rise.to > from ? rise.to : from);
         rise.to = role->term;
     }
@@ -371,12 +373,12 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
 
 /* A node that was paused or cut off may still call itself the leader when a window begins. If it
  * resigns within a second, the majority has yet to elect one. */
-static uint64_t find_settled_leader(const struct checker *checker, struct owed_window window)
+static uint64_t find_settled_leader(const struct checker *checker, struct progress_window window)
 {
     uint64_t begin_ns = window.begin_ns;
     for (size_t node = 0; node < checker->timeline->node_count; node++) {
         struct episode first_second = {node, begin_ns, .end_ns = begin_ns + NS_PER_S};
-        if (!owed_is_in_majority(window.first, node) || !leads_at(checker, node, begin_ns))
+        if (!progress_is_in_majority(window.first, node) || !leads_at(checker, node, begin_ns))
             continue;
         uint64_t resigned_ns = find_role(checker, &first_second, is_resignation);
         if (resigned_ns != HISTORY_NEVER && resigned_ns > window.begin_ns)
@@ -393,7 +395,7 @@ static void check_terms_of_windows(struct checker *checker)
     struct rise worst = {0};
     uint64_t worst_ns = 0;
     size_t tested = 0;
-    for (struct owed_window window = {0}; owed_next_majority(checker->timeline, &window);) {
+    for (struct progress_window window = {0}; progress_next_majority(checker->timeline, &window);) {
         bool during = window.first->faulty && !window.first->only_restarting;
         uint64_t led_ns = find_settled_leader(checker, window);
         if (!checker->faults || window.begin_ns < checker->begin_ns || led_ns == HISTORY_NEVER ||

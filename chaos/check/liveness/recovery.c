@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "chaos/check/data/collections.h"
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/limits.h"
 
 enum { REPLICA_REFUSALS_MIN = 3 };
@@ -154,7 +154,7 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
     *live = 0;
     for (size_t node = 0; node < timeline->node_count; node++)
         if ((node_set_has(calm->last->alive, node) || node_set_has(calm->last->restarting, node)) &&
-            owed_is_member(timeline, node, calm->healed_ns, calm->end_ns))
+            progress_is_member(timeline, node, calm->healed_ns, calm->end_ns))
             services[(*live)++] = (struct service){.node = timeline->nodes[node],
                                                    .writes = !has_replica && nodes[node].sent > 0};
     services[*live] = (struct service){.writes = true};
@@ -201,8 +201,9 @@ static bool blame(struct checker *checker, const struct recovery *recovery, cons
     uint64_t within_ns = checker->expectation->within_ns;
     uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
     bool writes = recovery->service.writes, never = recovery->first_ns == HISTORY_NEVER;
-    bool overdue = recovery->overdue &&
-                   !owed_stalls_explain(checker, healed_ns, never ? end_ns : recovery->first_ns);
+    bool overdue =
+        recovery->overdue &&
+        !progress_stalls_explain(checker, healed_ns, never ? end_ns : recovery->first_ns);
     const char *served = writes ? "acknowledged writes" : "served";
     if (overdue && never) {
         add_failures(checker, recovery->service, healed_ns, end_ns - healed_ns);
@@ -215,8 +216,8 @@ static bool blame(struct checker *checker, const struct recovery *recovery, cons
                          name_of(recovery), served, checker_seconds(recovery->first_ns - healed_ns),
                          calm->name, checker_seconds(within_ns));
     } else if (recovery->gap_proven &&
-               !owed_stalls_explain(checker, recovery->gap_from_ns,
-                                    recovery->gap_from_ns + recovery->gap_ns)) {
+               !progress_stalls_explain(checker, recovery->gap_from_ns,
+                                        recovery->gap_from_ns + recovery->gap_ns)) {
         add_failures(checker, recovery->service, recovery->gap_from_ns, recovery->gap_ns);
         checker_conclude(
             checker, CAUSE_VIOLATION,
@@ -362,9 +363,9 @@ static size_t check_earlier_heals(struct checker *checker)
         if (is_calm(period) && !is_calm(before))
             healed_ns = period->begin_ns;
         if (is_calm(period) || !is_calm(before) || healed_ns <= served_ns ||
-            period->begin_ns <= healed_ns + checker->expectation->within_ns + OWED_MARGIN_NS)
+            period->begin_ns <= healed_ns + checker->expectation->within_ns + PROGRESS_MARGIN_NS)
             continue;
-        struct calm calm = {healed_ns, period->begin_ns - OWED_MARGIN_NS, .last = before};
+        struct calm calm = {healed_ns, period->begin_ns - PROGRESS_MARGIN_NS, .last = before};
         snprintf(calm.name, sizeof(calm.name), "the heal at %.2f s",
                  checker_time(checker, healed_ns));
         check_services(checker, &calm);

@@ -11,7 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "proxy/base/random.h"
 #include "proxy/base/sorted.h"
 
@@ -62,7 +62,7 @@ static void check_episode(struct checker *checker, size_t node, size_t first, ui
         }
         if (since_ns > within_ns)
             minority->doubt_ns = doubt_ns;
-        if (late && !owed_stalls_explain(checker, begin_ns, operation->invoke_ns)) {
+        if (late && !progress_stalls_explain(checker, begin_ns, operation->invoke_ns)) {
             minority->violations++;
             checker_add_example(checker, i);
         }
@@ -75,7 +75,7 @@ void checker_minority_stops(struct checker *checker)
     double allowed = checker_seconds(checker->expectation->within_ns);
     struct minority minority = {0};
     for (size_t node = 0; node < timeline->node_count; node++) {
-        for (struct owed_window stay = {0}; owed_next_stay(checker, node, &stay);)
+        for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);)
             check_episode(checker, node, (size_t)(stay.first - timeline->periods), stay.end_ns,
                           &minority);
     }
@@ -143,19 +143,21 @@ static bool is_required(const struct checker *checker, const char *name, uint64_
     const struct experiment_expectation *expectation = checker->expectation;
     bool minority = expectation->side == EXPERIMENT_SIDE_MINORITY;
     size_t node = checker_node_index(checker, name);
-    if (!expectation->at_most && (owed_meets_stall(checker, begun_ns, settled_ns) ||
-                                  (node != CHECKER_NO_NODE &&
-                                   !owed_is_member(checker->timeline, node, begun_ns, settled_ns))))
+    if (!expectation->at_most &&
+        (progress_meets_stall(checker, begun_ns, settled_ns) ||
+         (node != CHECKER_NO_NODE &&
+          !progress_is_member(checker->timeline, node, begun_ns, settled_ns))))
         return false;
     if (!expectation->random_faults || expectation->phase == EXPERIMENT_PHASE_BEFORE ||
         (expectation->at_most && !minority))
         return true;
     if (node == CHECKER_NO_NODE || expectation->at_most)
         return node != CHECKER_NO_NODE &&
-               owed_throughout(checker->timeline, node, true, begun_ns, begun_ns);
-    return owed_throughout(checker->timeline, node, minority,
-                           begun_ns > OWED_SETTLING_NS ? begun_ns - OWED_SETTLING_NS : 0,
-                           settled_ns == HISTORY_NEVER ? settled_ns : settled_ns + OWED_MARGIN_NS);
+               progress_window_covers(checker->timeline, node, true, begun_ns, begun_ns);
+    return progress_window_covers(
+        checker->timeline, node, minority,
+        begun_ns > PROGRESS_SETTLING_NS ? begun_ns - PROGRESS_SETTLING_NS : 0,
+        settled_ns == HISTORY_NEVER ? settled_ns : settled_ns + PROGRESS_MARGIN_NS);
 }
 
 static size_t count_missed(const struct checker *checker)

@@ -13,7 +13,7 @@
  */
 #include <stdio.h>
 
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 
 enum { NAMED_EXITS_MAX = 4 }; /* more would not fit into the summary */
 
@@ -55,8 +55,8 @@ static void check_stay(const struct checker *checker, size_t node, size_t first,
     uint64_t took_ns = timeline->periods[end - 1].end_ns - timeline->periods[first].begin_ns;
     double took = checker_seconds(took_ns), allowed = checker_seconds(within_ns);
     uint8_t how = next ? next->exit[node] : CHECK_EXIT_NONE;
-    if (owed_stalls_explain(checker, timeline->periods[first].begin_ns,
-                            timeline->periods[end - 1].end_ns))
+    if (progress_stalls_explain(checker, timeline->periods[first].begin_ns,
+                                timeline->periods[end - 1].end_ns))
         return;
     if (how == CHECK_EXIT_UNEXPECTED) {
         NOTE_FIRST(findings->failure,

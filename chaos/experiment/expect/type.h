@@ -57,7 +57,7 @@ struct expectation_type {
     enum expectation_flag concerns_data;
     /* A violation can show even in a run that ended early and therefore has no periods. */
     enum expectation_flag survives_abort;
-    /* Under random faults, it is checked only in the windows of chaos/check/liveness/owed.h. */
+    /* Under random faults, it is checked only in the windows of chaos/check/liveness/progress.h. */
     enum expectation_flag needs_window;
 
     /* The rest is for the parser. Only the first beginning is required. */

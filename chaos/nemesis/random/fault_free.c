@@ -5,7 +5,7 @@
  *
  * A cluster that was disturbed while it started gets a short interval, in which it begins to
  * serve. */
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
@@ -20,7 +20,7 @@ static uint64_t longest_deadline_ns(const struct experiment *experiment)
             expectation_type_of(experiment->expectations[i].kind)->fault_free;
         uint64_t deadline_ns = 0;
         if (need == FAULT_FREE_TO_SETTLE)
-            deadline_ns = OWED_SETTLING_NS;
+            deadline_ns = PROGRESS_SETTLING_NS;
         else if (need == FAULT_FREE_FOR_DEADLINE)
             deadline_ns = experiment->expectations[i].within_ns;
         longest_ns = deadline_ns > longest_ns ? deadline_ns : longest_ns;

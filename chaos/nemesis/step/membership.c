@@ -14,7 +14,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/step/play.h"
@@ -71,7 +71,7 @@ static void update_state(struct nemesis *nemesis)
         enum step_change change = step_type_of(step_of(nemesis, request)->action)->change;
         if (!request->deadline_ns || change == STEP_CHANGES_NO_ROLE)
             continue;
-        known->calm_ns = now_ns + OWED_MARGIN_NS;
+        known->calm_ns = now_ns + PROGRESS_MARGIN_NS;
         if (change == STEP_CHANGES_MEMBERS)
             uncertain |= node_set_of(request->subject);
     }

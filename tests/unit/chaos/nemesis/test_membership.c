@@ -5,7 +5,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/nemesis.h"
@@ -298,7 +298,7 @@ static void an_uncertain_membership_needs_a_majority_of_both_configurations(void
     assert_int_equal(play(&fake, "{at: 1s, split: 'n1,n2 / rest'},"
                                  "{at: 2s, add: {node: n4, within: 100ms}}"),
                      0);
-    assert_true(owed_is_in_majority(expect_period(&fake, 1500, "yyynn", "++-.."), 0));
+    assert_true(progress_is_in_majority(expect_period(&fake, 1500, "yyynn", "++-.."), 0));
     assert_false(expect_period(&fake, 3000, "yyy?n", "..-..")->undisturbed);
     assert_false(expect_period(&fake, 5000, "yyyyn", "----.")->undisturbed);
     assert_int_equal(record_of(&fake, 1)->proof, NEMESIS_UNPROVED);

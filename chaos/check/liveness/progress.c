@@ -1,19 +1,19 @@
 /* Finds the windows in which a cluster must make progress, and matches stalls to failures. */
-#include "chaos/check/liveness/owed.h"
+#include "chaos/check/liveness/progress.h"
 
 #include "chaos/experiment/limits.h"
 #include "proxy/base/sorted.h"
 
 enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
 
-bool owed_is_in_majority(const struct check_period *period, size_t node)
+bool progress_is_in_majority(const struct check_period *period, size_t node)
 {
     return period->undisturbed && node_set_has(period->alive, node) &&
            period->side[node] != CHECK_SIDE_MINORITY && period->membership[node] == CHECK_MEMBER;
 }
 
-bool owed_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
-                    uint64_t until_ns)
+bool progress_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
+                        uint64_t until_ns)
 {
     const struct check_period *periods = timeline->periods;
     size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
@@ -37,14 +37,14 @@ static bool have_same_majority(const struct check_timeline *timeline, const stru
                                const struct check_period *b)
 {
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (owed_is_in_majority(a, node) != owed_is_in_majority(b, node))
+        if (progress_is_in_majority(a, node) != progress_is_in_majority(b, node))
             return false;
     return true;
 }
 
 /* `node` is CHECKER_NO_NODE for the windows of the majority. */
 static bool next_window(const struct check_timeline *timeline, size_t node,
-                        struct owed_window *window)
+                        struct progress_window *window)
 {
     const struct check_period *first = NULL;
     for (; window->next < timeline->count; window->next++) {
@@ -58,17 +58,17 @@ static bool next_window(const struct check_timeline *timeline, size_t node,
         if (!qualifies)
             continue;
         first = first ? first : period;
-        *window = (struct owed_window){first, first->begin_ns, period->end_ns, window->next};
+        *window = (struct progress_window){first, first->begin_ns, period->end_ns, window->next};
     }
     return first != NULL;
 }
 
-bool owed_next_majority(const struct check_timeline *timeline, struct owed_window *window)
+bool progress_next_majority(const struct check_timeline *timeline, struct progress_window *window)
 {
     return next_window(timeline, CHECKER_NO_NODE, window);
 }
 
-bool owed_next_stay(const struct checker *checker, size_t node, struct owed_window *window)
+bool progress_next_stay(const struct checker *checker, size_t node, struct progress_window *window)
 {
     const struct check_timeline *timeline = checker->timeline;
     if (checker->expectation->random_faults)
@@ -77,22 +77,22 @@ bool owed_next_stay(const struct checker *checker, size_t node, struct owed_wind
         const struct check_period *first = &timeline->periods[i];
         size_t end = checker_end_of_stay(timeline, node, i);
         if (end > i) {
-            *window = (struct owed_window){first, first->begin_ns,
-                                           timeline->periods[end - 1].end_ns, end};
+            *window = (struct progress_window){first, first->begin_ns,
+                                               timeline->periods[end - 1].end_ns, end};
             return true;
         }
     }
     return false;
 }
 
-bool owed_throughout(const struct check_timeline *timeline, size_t node, bool minority,
-                     uint64_t from_ns, uint64_t until_ns)
+bool progress_window_covers(const struct check_timeline *timeline, size_t node, bool minority,
+                            uint64_t from_ns, uint64_t until_ns)
 {
     const struct check_period *periods = timeline->periods;
     size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
     for (size_t i = first; i < timeline->count && periods[i].begin_ns <= until_ns; i++) {
         if (minority ? !is_in_minority(&periods[i], node)
-                     : !owed_is_in_majority(&periods[i], node) ||
+                     : !progress_is_in_majority(&periods[i], node) ||
                            !have_same_majority(timeline, &periods[first], &periods[i]))
             return false;
     }
@@ -101,7 +101,8 @@ bool owed_throughout(const struct check_timeline *timeline, size_t node, bool mi
 
 /* ---- stalls ---------------------------------------------------------------------------------- */
 
-uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns, uint64_t until_ns)
+uint64_t progress_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns,
+                             uint64_t until_ns)
 {
     uint64_t stalled_ns = 0;
     for (size_t i = 0; i < timeline->stall_count; i++) {
@@ -120,16 +121,17 @@ static bool was_overloaded_throughout(const struct check_timeline *timeline)
     if (timeline->stall_count < OVERLOAD_STALLS || timeline->count == 0)
         return false;
     uint64_t run_ns = timeline->periods[timeline->count - 1].end_ns - timeline->periods[0].begin_ns;
-    return owed_stalled_ns(timeline, 0, UINT64_MAX) >= run_ns / 100 * OVERLOAD_PERCENT;
+    return progress_stalled_ns(timeline, 0, UINT64_MAX) >= run_ns / 100 * OVERLOAD_PERCENT;
 }
 
-bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
 {
     const struct check_timeline *timeline = checker->timeline;
     uint64_t within_ns = checker->expectation->within_ns;
     if (checker->excuses_stalls && was_overloaded_throughout(timeline))
         return true;
-    if (!checker->excuses_stalls || owed_stalled_ns(timeline, from_ns, until_ns) <= within_ns / 10)
+    if (!checker->excuses_stalls ||
+        progress_stalled_ns(timeline, from_ns, until_ns) <= within_ns / 10)
         return false;
     for (size_t i = 0; i < timeline->stall_count && timeline->stalls[i].begin_ns < until_ns; i++) {
         if (timeline->stalls[i].begin_ns > from_ns + within_ns)
@@ -140,8 +142,8 @@ bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64
     return until_ns <= from_ns + within_ns;
 }
 
-bool owed_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
+bool progress_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns)
 {
-    from_ns = from_ns > OWED_SETTLING_NS ? from_ns - OWED_SETTLING_NS : 0;
-    return checker->excuses_stalls && owed_stalled_ns(checker->timeline, from_ns, until_ns) > 0;
+    from_ns = from_ns > PROGRESS_SETTLING_NS ? from_ns - PROGRESS_SETTLING_NS : 0;
+    return checker->excuses_stalls && progress_stalled_ns(checker->timeline, from_ns, until_ns) > 0;
 }

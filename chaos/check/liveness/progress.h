@@ -1,48 +1,48 @@
 /* Decides when a cluster must make progress. Random faults overlap, and no system can be expected
  * to make progress under all of them. An overloaded machine can also prevent it. */
-#ifndef SEVER_CHAOS_CHECK_LIVENESS_OWED_H
-#define SEVER_CHAOS_CHECK_LIVENESS_OWED_H
+#ifndef SEVER_CHAOS_CHECK_LIVENESS_PROGRESS_H
+#define SEVER_CHAOS_CHECK_LIVENESS_PROGRESS_H
 
 #include "chaos/check/checker.h"
 
 /* A real fault may take effect this long before its period begins. */
-#define OWED_MARGIN_NS (100 * NS_PER_MS)
+#define PROGRESS_MARGIN_NS (100 * NS_PER_MS)
 /* Availability is required only after the cluster has had this long to elect a leader. */
-#define OWED_SETTLING_NS (2 * NS_PER_S)
+#define PROGRESS_SETTLING_NS (2 * NS_PER_S)
 
 /* A window is a maximal sequence of periods with the same requirement. */
-struct owed_window {
+struct progress_window {
     const struct check_period *first;
     uint64_t begin_ns, end_ns;
     size_t next; /* the period at which the search goes on; 0 at first */
 };
 
 /* Returns whether the node belongs to a majority that can work undisturbed. */
-bool owed_is_in_majority(const struct check_period *period, size_t node);
+bool progress_is_in_majority(const struct check_period *period, size_t node);
 
 /* Returns whether the node was certainly a member during the whole interval. */
-bool owed_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
-                    uint64_t until_ns);
+bool progress_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
+                        uint64_t until_ns);
 
 /* Finds the next window in which the same nodes form an undisturbed majority. */
-bool owed_next_majority(const struct check_timeline *timeline, struct owed_window *window);
+bool progress_next_majority(const struct check_timeline *timeline, struct progress_window *window);
 /* Finds the next time that the node spends without a majority (see checker_end_of_stay). Under
  * random faults, only the time counts in which the node is running and nothing is degraded. */
-bool owed_next_stay(const struct checker *checker, size_t node, struct owed_window *window);
+bool progress_next_stay(const struct checker *checker, size_t node, struct progress_window *window);
 /* Returns whether the whole interval lies in one window of the node on the given side. */
-bool owed_throughout(const struct check_timeline *timeline, size_t node, bool minority,
-                     uint64_t from_ns, uint64_t until_ns);
+bool progress_window_covers(const struct check_timeline *timeline, size_t node, bool minority,
+                            uint64_t from_ns, uint64_t until_ns);
 
 /* Returns for how long the machine stalled within the interval. */
-uint64_t owed_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns,
-                         uint64_t until_ns);
+uint64_t progress_stalled_ns(const struct check_timeline *timeline, uint64_t from_ns,
+                             uint64_t until_ns);
 /* These two always return false unless checker->excuses_stalls is set.
  *
  * The first returns whether stalls may be the reason why the cluster was late throughout the
  * interval. They are not if they were short compared with the deadline, or if the cluster had the
  * whole deadline before, between or after them, unless they recurred throughout the run. */
-bool owed_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
+bool progress_stalls_explain(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
 /* The second returns whether the interval overlaps a stall or the settling time after one. */
-bool owed_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
+bool progress_meets_stall(const struct checker *checker, uint64_t from_ns, uint64_t until_ns);
 
 #endif
