@@ -24,8 +24,8 @@ static bool add_key(struct parts *parts, const char *key, size_t *capacity, uint
     return true;
 }
 
-/* Numbers the keys as they come. table: `slots` of them, a power of two. of: by operation, its
- * key's number. */
+/* Numbers the keys in order of appearance, and stores each operation's key number in `of`. The hash
+ * table's size `slots` is a power of two. */
 static bool find_keys(struct parts *parts, const struct history *history, uint64_t memory_bytes,
                       uint32_t *table, size_t slots, uint32_t *of)
 {
@@ -52,8 +52,7 @@ static int compare_keys(const void *left, const void *right, void *context)
     return strcmp(parts[*(const uint32_t *)left].key, parts[*(const uint32_t *)right].key);
 }
 
-/* Puts the parts in the order of their keys, and changes what `of` says with them. order: room for
- * two numbers for each part. */
+/* Sorts the parts by key and renumbers `of`. `order` is scratch space for two numbers per part. */
 static void sort_keys(struct parts *parts, uint32_t *order, size_t count, uint32_t *of)
 {
     uint32_t *place = order + parts->count;
@@ -105,12 +104,12 @@ static void fill(struct parts *parts, const struct history *history, const uint3
     }
 }
 
-/* Is there an acknowledged change, and another operation that looked and ended after the change had
- * begun? operations: in invocation order. */
+/* Returns true if another operation could have observed an acknowledged change. The operations must
+ * be in invocation order. */
 static bool is_tested(const struct register_operation *operations, size_t count)
 {
     bool changed = false, looked = false;
-    uint64_t looked_ns = 0; /* the latest end of one that looked */
+    uint64_t looked_ns = 0; /* the latest return of an observer */
     for (size_t i = 0; i < count; i++) {
         const struct register_operation *operation = &operations[i];
         bool changes = operation->kind == REGISTER_WRITE || operation->kind == REGISTER_CAS;

@@ -6,23 +6,23 @@
 
 struct part {
     const char *key;
-    size_t first, count; /* in parts.operations */
-    bool tested;         /* something could have been wrong with it */
-    /* Of its last check: */
+    size_t first, count; /* its range in parts.operations */
+    bool tested;         /* An acknowledged change could have been observed. */
+    /* These members track the rounds of checking. */
     struct register_result result;
-    uint64_t steps, memory_bytes; /* that it might take, */
-    uint64_t taken;               /* and steps that all checks took */
-    bool due;                     /* another is worth it */
+    uint64_t steps, memory_bytes; /* the budget of the current round */
+    uint64_t taken;               /* the steps used in all rounds */
+    bool due;                     /* It is checked in the current round. */
 };
 struct parts {
-    struct part *items; /* by key */
+    struct part *items; /* sorted by key */
     size_t count;
     struct register_operation *operations; /* by key, then in invocation order */
     size_t operation_count;
-    uint64_t bytes; /* of all this */
+    uint64_t bytes; /* the memory used */
 };
 
-/* False: more than memory_bytes would be needed; *parts is empty then. */
+/* Returns false and leaves *parts empty if they need more than memory_bytes. */
 bool parts_create(struct parts *parts, const struct history *history, uint64_t memory_bytes);
 void parts_free(struct parts *parts);
 

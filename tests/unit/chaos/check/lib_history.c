@@ -25,7 +25,7 @@ uint64_t below(struct random_stream *random, uint64_t bound)
     return random_below(random_next(random), bound);
 }
 
-/* ---- the oracle: every order, nothing remembered ---- */
+/* ---- the brute-force oracle ---- */
 
 static bool oracle_step(const struct history_operation *operation, int64_t state, int64_t *after)
 {
@@ -44,7 +44,7 @@ static bool oracle_step(const struct history_operation *operation, int64_t state
     }
 }
 
-/* left: bit i for operation i still to be placed. */
+/* Bit i of `left` is set if operation i still has to be placed. */
 static bool oracle_from(const struct history *history, uint64_t left, int64_t state)
 {
     uint64_t first_return_ns = HISTORY_NEVER;
@@ -83,9 +83,10 @@ enum { GENERATOR_CLIENTS_MAX = 256 };
 
 struct generator_client {
     struct history_operation operation; /* in flight while busy */
-    uint64_t effect_ns, next_ns;        /* when it takes effect (UINT64_MAX: never); next call */
+    /* when it takes effect (or UINT64_MAX), and the next call's time */
+    uint64_t effect_ns, next_ns;
     uint32_t process;
-    bool busy, done; /* done: took effect, or never will */
+    bool busy, done; /* `done` means that it has taken effect or never will. */
 };
 
 struct generator_run {
@@ -100,7 +101,7 @@ struct generator_run {
 /* The client whose next event is the earliest, and when. */
 static struct generator_client *generator_next(struct generator_run *run, uint64_t *when_ns)
 {
-    struct generator_client *who = &run->clients[0];
+    struct generator_client *earliest = &run->clients[0];
     *when_ns = UINT64_MAX;
     for (unsigned c = 0; c < run->generator->clients; c++) {
         struct generator_client *client = &run->clients[c];
@@ -110,10 +111,10 @@ static struct generator_client *generator_next(struct generator_run *run, uint64
                                       : client->operation.settled_ns;
         if (at < *when_ns) {
             *when_ns = at;
-            who = client;
+            earliest = client;
         }
     }
-    return who;
+    return earliest;
 }
 
 static void generator_call(struct generator_run *run, struct generator_client *client,

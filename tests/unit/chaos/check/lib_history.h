@@ -1,4 +1,4 @@
-/* Histories for the checkers' tests: written out, generated, and judged by trying every order. */
+/* Builds and generates histories for the checkers' tests, and checks them by brute force. */
 #ifndef SEVER_TESTS_CHECK_HISTORY_H
 #define SEVER_TESTS_CHECK_HISTORY_H
 
@@ -9,27 +9,28 @@
 #include "chaos/history/history.h"
 #include "proxy/base/random.h"
 
-/* One operation; return_ns HISTORY_NEVER makes it unknown. */
+/* Adds one operation on key k1. An unknown outcome never returns. */
 void add(struct history *history, uint32_t client, enum history_function function,
          enum history_outcome outcome, int64_t expected, int64_t value, uint64_t invoke_ns,
          uint64_t return_ns);
 
 uint64_t below(struct random_stream *random, uint64_t bound);
 
-/* ---- the oracle: every order, nothing remembered ---- */
+/* ---- the brute-force oracle ---- */
 
-/* among: which operations, by bit. At most 64 operations, few enough for all their orders. */
+/* Returns true if the operations in the bit mask are linearizable. It tries every order, so the
+ * history must be small, and can have at most 64 operations. */
 bool oracle(const struct history *history, uint64_t among);
 
 /* ---- generated ---- */
 
 struct generator {
     unsigned clients, operations;
-    unsigned values;          /* written values are 1 to this; 0: each write its own */
-    unsigned unknown_percent; /* of writes and cas */
+    unsigned values;          /* the largest value written, or 0 for unique values */
+    unsigned unknown_percent; /* the share of changes with an unknown outcome */
     unsigned cas_percent, read_percent;
-    unsigned length_ns; /* of an operation, at most */
-    unsigned gap_ns;    /* between two of one client, at most */
+    unsigned length_ns; /* the longest duration of an operation */
+    unsigned gap_ns;    /* the longest pause between a client's operations */
 };
 
 /* A register that is really linearizable: each operation takes effect at one moment between call

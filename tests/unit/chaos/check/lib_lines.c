@@ -27,7 +27,7 @@ void read_lines(const char *const *lines, struct history *history)
     append_lines(lines, &text);
     if (history_parse(text_get(&text), text.length, "lines", history, &error) < 0)
         fail_msg("%s: %s", error.place, error.message);
-    history_write(history, &again); /* it is told as it was read */
+    history_write(history, &again); /* Writing it back must give the same text. */
     assert_string_equal(text_get(&again), text_get(&text));
     text_free(&text);
     text_free(&again);

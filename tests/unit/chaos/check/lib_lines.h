@@ -1,6 +1,5 @@
-/* Histories in short lines, one moment after the other: PROCESS SIGN FUNCTION KEY VALUE, where the
- * sign is > of a call, < of an answer, ! of a refusal, ? of what nobody knows, ~ of another answer.
- */
+/* Parses histories with one event per line: PROCESS SIGN FUNCTION KEY VALUE. The sign is > for a
+ * call, < for success, ! for failure, ? for an unknown outcome and ~ for a mismatch. */
 #ifndef SEVER_TESTS_CHECK_LINES_H
 #define SEVER_TESTS_CHECK_LINES_H
 

@@ -13,7 +13,7 @@
 #include "chaos/check/check.h"
 
 struct oracle_tally {
-    const char *name; /* of the checker */
+    const char *name; /* the checker's name */
     size_t verdicts[3];
 };
 

@@ -28,7 +28,7 @@ static bool is_over_before(const struct history *history, const struct history_o
     return over;
 }
 
-static enum check_verdict judge_staleness(const struct history *history, uint64_t within_ns)
+static enum check_verdict staleness_verdict(const struct history *history, uint64_t within_ns)
 {
     bool wrong = false, tested = false;
     foreach (read, history) {
@@ -69,7 +69,7 @@ enum check_verdict run_behind(struct trial *trial)
     check_expectation(&expectation, &trial->history, &(struct check_timeline){0}, &trial->result);
     if (trial->result.verdict == CHECK_FAIL) /* A linearizable register has no stale reads. */
         assert_false(oracle(&trial->history, (UINT64_C(1) << trial->history.count) - 1));
-    return judge_staleness(&trial->history, expectation.within_ns);
+    return staleness_verdict(&trial->history, expectation.within_ns);
 }
 
 /* ---- causal order ---- */
@@ -92,7 +92,7 @@ static const struct history_operation *first_addition(const struct history *hist
     return NULL;
 }
 
-static enum check_verdict judge_ledger(const struct history *history)
+static enum check_verdict ledger_verdict(const struct history *history)
 {
     bool wrong = false, tested = false;
     foreach (add, history) {
@@ -144,7 +144,7 @@ enum check_verdict run_order(struct trial *trial)
     history_sort(&trial->history);
     check_expectation(&(struct experiment_expectation){.kind = EXPECT_ORDER}, &trial->history,
                       &(struct check_timeline){0}, &trial->result);
-    return judge_ledger(&trial->history);
+    return ledger_verdict(&trial->history);
 }
 
 /* ---- writes that wait ---- */
@@ -152,8 +152,8 @@ enum check_verdict run_order(struct trial *trial)
 enum { WAIT_PERIODS = 6 };
 
 /* cut_for[t] is the number of consecutive instants up to t during which a link was cut. */
-static enum check_verdict judge_waiting(const struct history *history, const uint64_t *cut_for,
-                                        uint64_t within_ns)
+static enum check_verdict waiting_verdict(const struct history *history, const uint64_t *cut_for,
+                                          uint64_t within_ns)
 {
     bool wrong = false, tested = false;
     foreach (write, history) {
@@ -192,5 +192,5 @@ enum check_verdict run_waits(struct trial *trial)
     check_expectation(&expectation, &trial->history,
                       &(struct check_timeline){.periods = periods, .count = WAIT_PERIODS},
                       &trial->result);
-    return judge_waiting(&trial->history, cut_for, expectation.within_ns);
+    return waiting_verdict(&trial->history, cut_for, expectation.within_ns);
 }

@@ -1,4 +1,4 @@
-/* For how long a value that is read had been replaced. */
+/* Tests the measurement of stale reads. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
 #include "chaos/check/check.h"
@@ -24,7 +24,7 @@ static void expect(const char *const *lines, uint64_t within_ns, enum check_verd
 #define WRITE(VALUE) "0 > write k1 " VALUE, "0 < write k1 " VALUE
 #define READ(VALUE) "1 > read k1 null", "1 < read k1 " VALUE
 
-static void a_read_is_behind_since_its_value_was_replaced(void **state)
+static void staleness_counts_from_the_overwrite(void **state)
 {
     (void)state;
     static const char *const old[] = {WRITE("5"), WRITE("6"), READ("6"), READ("5"), NULL};
@@ -45,7 +45,7 @@ static void a_read_is_behind_since_its_value_was_replaced(void **state)
     expect(new, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
-static void a_reader_goes_back_from_what_it_has_seen_itself(void **state)
+static void non_monotonic_reads_are_reported_per_client(void **state)
 {
     (void)state;
     static const char *const back[] = {WRITE("5"), WRITE("6"), READ("6"), READ("6"),
@@ -63,8 +63,8 @@ static void a_reader_goes_back_from_what_it_has_seen_itself(void **state)
     expect(another, 3, CHECK_PASS, "2 reads were at most 3e-09 s stale");
 }
 
-/* Neither of two writes at once has replaced the other, nor has one that may not have happened. */
-static void what_may_be_new_is_not_behind(void **state)
+/* Neither a concurrent write nor one with an unknown outcome counts as an overwrite. */
+static void a_possibly_current_value_is_not_stale(void **state)
 {
     (void)state;
     static const char *const at_once[] = {
@@ -79,8 +79,7 @@ static void what_may_be_new_is_not_behind(void **state)
     expect(other_key, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
-/* A write that nobody was told of has happened when somebody has read it. */
-static void a_read_tells_that_a_value_was_there(void **state)
+static void a_read_confirms_an_unacknowledged_write(void **state)
 {
     (void)state;
     static const char *const lines[] = {"2 > write k1 5", "2 ? write k1 5", READ("5"),
@@ -90,8 +89,7 @@ static void a_read_tells_that_a_value_was_there(void **state)
            "after it had been overwritten");
 }
 
-/* It counts from the last time that it was written before the read returned. */
-static void what_was_written_again_is_behind_too(void **state)
+static void a_repeated_value_is_matched_to_its_latest_write(void **state)
 {
     (void)state;
     static const char *const again[] = {WRITE("5"), WRITE("6"), WRITE("5"), READ("5"),
@@ -108,7 +106,7 @@ static void what_was_written_again_is_behind_too(void **state)
     expect(open, 0, CHECK_PASS, "1 reads were at most 0 s stale");
 }
 
-static void what_nobody_had_written_is_no_answer(void **state)
+static void a_read_of_an_unwritten_value_fails(void **state)
 {
     (void)state;
     static const char *const never[] = {WRITE("5"), WRITE("6"), READ("7"), READ("6"), NULL};
@@ -142,12 +140,12 @@ static void an_old_read_is_shown_with_its_write_and_what_replaced_it(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_is_behind_since_its_value_was_replaced),
-        cmocka_unit_test(a_reader_goes_back_from_what_it_has_seen_itself),
-        cmocka_unit_test(what_may_be_new_is_not_behind),
-        cmocka_unit_test(a_read_tells_that_a_value_was_there),
-        cmocka_unit_test(what_was_written_again_is_behind_too),
-        cmocka_unit_test(what_nobody_had_written_is_no_answer),
+        cmocka_unit_test(staleness_counts_from_the_overwrite),
+        cmocka_unit_test(non_monotonic_reads_are_reported_per_client),
+        cmocka_unit_test(a_possibly_current_value_is_not_stale),
+        cmocka_unit_test(a_read_confirms_an_unacknowledged_write),
+        cmocka_unit_test(a_repeated_value_is_matched_to_its_latest_write),
+        cmocka_unit_test(a_read_of_an_unwritten_value_fails),
         cmocka_unit_test(an_old_read_is_shown_with_its_write_and_what_replaced_it),
     };
     return cmocka_run_group_tests_name("behind", tests, NULL, NULL);

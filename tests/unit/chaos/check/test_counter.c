@@ -1,4 +1,4 @@
-/* Reads of a counter, against what had been added by then. */
+/* Tests the counter checker. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -6,7 +6,7 @@
 #include "chaos/check/check.h"
 #include "tests/unit/chaos/check/lib_expectation.h"
 
-/* value: of an addition, or what was read. */
+/* `value` is the amount added or the value read. */
 static void take(struct history *history, enum history_function function, int64_t value,
                  enum history_outcome outcome, uint64_t invoke, uint64_t end)
 {
@@ -32,7 +32,7 @@ static struct history additions(void)
     return history;
 }
 
-static void a_read_is_of_what_had_been_added(void **state)
+static void a_read_must_lie_within_the_possible_sums(void **state)
 {
     (void)state;
     static const struct {
@@ -59,7 +59,7 @@ static void a_read_is_of_what_had_been_added(void **state)
     }
 }
 
-static void only_reads_of_the_time_count(void **state)
+static void reads_outside_the_interval_are_ignored(void **state)
 {
     (void)state;
     struct history history = additions();
@@ -73,7 +73,7 @@ static void only_reads_of_the_time_count(void **state)
     history_free(&history);
 }
 
-/* Replicas have this time to hear of an addition; what they lack then is lost. */
+/* Replicas get a grace period in which they may lack an addition. */
 static void an_addition_may_be_seen_late(void **state)
 {
     (void)state;
@@ -92,7 +92,7 @@ static void an_addition_may_be_seen_late(void **state)
 }
 
 /* The 2 that were acknowledged at 60 are missing at 70 and at 90, and there at 95. */
-static void it_is_told_how_soon_replicas_agreed(void **state)
+static void the_convergence_time_is_reported(void **state)
 {
     (void)state;
     struct history history = additions();
@@ -118,10 +118,10 @@ static void it_is_told_how_soon_replicas_agreed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_is_of_what_had_been_added),
-        cmocka_unit_test(only_reads_of_the_time_count),
+        cmocka_unit_test(a_read_must_lie_within_the_possible_sums),
+        cmocka_unit_test(reads_outside_the_interval_are_ignored),
         cmocka_unit_test(an_addition_may_be_seen_late),
-        cmocka_unit_test(it_is_told_how_soon_replicas_agreed),
+        cmocka_unit_test(the_convergence_time_is_reported),
     };
     return cmocka_run_group_tests_name("counter", tests, NULL, NULL);
 }

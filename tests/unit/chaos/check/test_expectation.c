@@ -1,4 +1,4 @@
-/* Sides of a link matrix, and the expectations about them. */
+/* Tests the sides of partitions and the liveness expectations. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -28,24 +28,24 @@ static void sides(const char *cuts, const char *live, const char *expected)
                                                        : CHECK_SIDE_NONE);
 }
 
-static void sides_of_a_matrix(void **state)
+static void sides_follow_from_cut_links(void **state)
 {
     (void)state;
     sides("", "+++", "MMM");
     sides("12211331", "+++", "mMM");
-    sides("1213", "+++", "mMM");         /* one way is enough to be apart */
-    sides("1221", "+++", "MMM");         /* by way of 3 */
+    sides("1213", "+++", "mMM");         /* A one-way cut separates nodes. */
+    sides("1221", "+++", "MMM");         /* They are connected through node 3. */
     sides("", "++-", "MM ");             /* 2 of 3 */
-    sides("", "+--", "m  ");             /* 1 of 3: of all, not of the living */
-    sides("122113312332", "+++", "mmm"); /* all apart */
+    sides("", "+--", "m  ");             /* Dead nodes count toward the cluster size. */
+    sides("122113312332", "+++", "mmm"); /* Every link is cut. */
     sides("1331143115512332244225524334355345541221", "+++++", "mmmmm");
     sides("13311441155123322442255235533553", "+++++", "mmMMM");
-    sides("13312332", "++++", "MMMM");         /* 3 hangs on 4 */
+    sides("13312332", "++++", "MMMM");         /* Node 3 is connected through node 4. */
     sides("1331144123322442", "++++", "mmmm"); /* half is no majority */
     sides("", "+", "M");
 }
 
-/* 0..5 s whole, 5..12 s n1 against n2 and n3, 12..18 s whole. */
+/* The run lasts 18 s, and n1 is isolated from 5 s to 12 s. */
 static void split_timeline(struct check_period *periods, struct check_timeline *timeline)
 {
     memset(periods, 0, 3 * sizeof(*periods));
@@ -84,8 +84,8 @@ static void expect(const struct experiment_expectation *expectation, const struc
         assert_compare(result.evidence[i], <, history->count);
 }
 
-/* An engine is asked at 0 s to kill the node that n1 needs, and says at 5 s that it has. */
-static void a_majority_is_lost_while_an_engine_works(void **state)
+/* The container runtime takes from 0 s to 5 s to kill a node that n1 needs for a majority. */
+static void a_slow_container_stop_makes_the_deadline_uncertain(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -106,7 +106,7 @@ static void a_majority_is_lost_while_an_engine_works(void **state)
     history_free(&history);
 }
 
-static void minority_stops(void **state)
+static void the_minority_must_stop_serving_by_the_deadline(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -120,13 +120,13 @@ static void minority_stops(void **state)
            "split");
     at(&history, 1, HISTORY_FAIL, 8000, 8010);
     at(&history, 1, HISTORY_OK, 4000, 4010);
-    at(&history, 2, HISTORY_OK, 9000, 9010); /* the majority may */
+    at(&history, 2, HISTORY_OK, 9000, 9010); /* The majority may serve. */
     expect(&stops, &history, &timeline, CHECK_PASS,
            "the minority stopped serving immediately (2 s allowed)");
     at(&history, 1, HISTORY_OK, 5610, 5620);
     expect(&stops, &history, &timeline, CHECK_PASS,
            "minority stopped 0.61 s after the split (2 s allowed)");
-    at(&history, 1, HISTORY_OK, 11900, 12010); /* answered by the heal */
+    at(&history, 1, HISTORY_OK, 11900, 12010); /* answered after the heal */
     at(&history, 1, HISTORY_OK, 7000, 7010);   /* begun at the last allowed moment */
     at(&history, 1, HISTORY_OK, 12000, 12010); /* begun after the heal */
     expect(&stops, &history, &timeline, CHECK_PASS,
@@ -145,8 +145,7 @@ static void minority_stops(void **state)
     history_free(&history);
 }
 
-/* A second change while the node is without majority doesn't start its time anew. */
-static void minority_time_runs_on(void **state)
+static void a_second_fault_does_not_restart_the_deadline(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -163,8 +162,8 @@ static void minority_time_runs_on(void **state)
     history_free(&history);
 }
 
-/* A pause on that side doesn't either, nor does one with a heal in it count as more of the same. */
-static void minority_time_runs_on_while_away(void **state)
+/* A pause in the minority does not restart the deadline, unless the partition heals meanwhile. */
+static void a_pause_does_not_restart_the_deadline(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -188,7 +187,7 @@ static void minority_time_runs_on_while_away(void **state)
     history_free(&history);
 }
 
-/* From the request, not from when the node answered again. */
+/* Recovery is timed from the restart, not from the node's first response. */
 static void recovery_counts_the_restart(void **state)
 {
     (void)state;
@@ -216,8 +215,7 @@ static void recovery_counts_the_restart(void **state)
     history_free(&history);
 }
 
-/* One answer is no recovery, when none follows. */
-static void who_serves_once_and_then_no_more_has_not_recovered(void **state)
+static void a_single_response_is_not_a_recovery(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -238,13 +236,13 @@ static void who_serves_once_and_then_no_more_has_not_recovered(void **state)
         "n1 served again, but then stopped for 5.80 s, beginning 0.20 s after the last heal (3 s "
         "allowed)");
     history.count--;
-    at(&history, 1, HISTORY_OK, 14000, 14100); /* it had 1.9 s without one */
+    at(&history, 1, HISTORY_OK, 14000, 14100); /* The gap between successes is 1.9 s. */
     expect(&heals, &history, &timeline, CHECK_PASS,
            "all 3 live nodes served again within 0.20 s, n3 last (3 s allowed)");
     history_free(&history);
 }
 
-static void recovers(void **state)
+static void every_live_node_must_recover_by_the_deadline(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -290,7 +288,7 @@ static void recovers(void **state)
     history_free(&history);
 }
 
-static void availability(void **state)
+static void availability_is_counted_by_side_and_phase(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -303,7 +301,7 @@ static void availability(void **state)
     at(&history, 1, HISTORY_OK, 1000, 1010);
     at(&history, 1, HISTORY_FAIL, 6000, 6010);
     at(&history, 2, HISTORY_MISMATCH, 6000, 6010);
-    at(&history, 3, HISTORY_OK, 11999, 12500); /* belongs to when it was begun */
+    at(&history, 3, HISTORY_OK, 11999, 12500); /* It counts in the period in which it began. */
     at(&history, 3, HISTORY_UNKNOWN, 12000, 13000);
     expect(&share, &history, &timeline, CHECK_FAIL,
            "3 of 5 operations were answered: 60.00 % (at least 80 % expected)");
@@ -323,7 +321,7 @@ static void availability(void **state)
     share.share_ppb = 0;
     expect(&share, &history, &timeline, CHECK_PASS,
            "0 of 1 operations were answered: 0.00 % (at most 0 % expected)");
-    at(&history, 1, HISTORY_OK, 11000, 12500); /* answered when the minority is none any more */
+    at(&history, 1, HISTORY_OK, 11000, 12500); /* answered after the heal */
     expect(&share, &history, &timeline, CHECK_PASS,
            "0 of 2 operations were answered: 0.00 % (at most 0 % expected); the longest time "
            "without an answer was 5.00 s");
@@ -352,7 +350,7 @@ static void availability(void **state)
     history_free(&history);
 }
 
-static void availability_of_a_part(void **state)
+static void availability_can_count_only_reads_or_writes(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -376,7 +374,7 @@ static void availability_of_a_part(void **state)
 }
 
 /* A client that hangs begins few operations; those it could not begin were not served either. */
-static void what_was_never_begun_was_not_available(void **state)
+static void missed_operations_count_as_unavailable(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -396,23 +394,23 @@ static void what_was_never_begun_was_not_available(void **state)
     expect(&share, &history, &timeline, CHECK_FAIL,
            "4 of 8 operations (3 of them never started because their client was still waiting) "
            "were answered: 50.00 % (at least 80 % expected)");
-    share.side = EXPERIMENT_SIDE_MAJORITY; /* they were the minority's */
+    share.side = EXPERIMENT_SIDE_MAJORITY; /* The missed operations belong to the minority. */
     expect(&share, &history, &timeline, CHECK_PASS,
            "4 of 4 operations were answered: 100.00 % (at least 80 % expected)");
     share.side = EXPERIMENT_SIDE_ALL;
-    share.phase = EXPERIMENT_PHASE_AFTER; /* and of the time of the split */
+    share.phase = EXPERIMENT_PHASE_AFTER; /* They were due during the split. */
     expect(&share, &history, &timeline, CHECK_UNKNOWN,
            "not tested: no operation started on that side and in that phase");
     history.missed[0].due_ns = 12000 * NS_PER_MS;
-    history.missed[1].due_ns = 18001 * NS_PER_MS; /* when all was over */
+    history.missed[1].due_ns = 18001 * NS_PER_MS; /* after the end of the run */
     expect(&share, &history, &timeline, CHECK_FAIL,
            "0 of 1 operations (1 of them never started because their client was still waiting) "
            "were answered: 0.00 % (at least 80 % expected)");
     history_free(&history);
 }
 
-/* Whatever was never answered took for ever. */
-static void latency(void **state)
+/* An unanswered operation counts as infinitely slow. */
+static void latency_is_checked_at_the_requested_percentile(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -441,7 +439,7 @@ static void latency(void **state)
     history_free(&history);
 }
 
-static void examples_are_spread_over_the_silence_that_failed(void **state)
+static void examples_are_spread_over_the_outage(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -475,19 +473,19 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(recovery_is_not_tested_without_a_fault),
-        cmocka_unit_test(sides_of_a_matrix),
-        cmocka_unit_test(a_majority_is_lost_while_an_engine_works),
-        cmocka_unit_test(minority_stops),
-        cmocka_unit_test(minority_time_runs_on),
-        cmocka_unit_test(minority_time_runs_on_while_away),
+        cmocka_unit_test(sides_follow_from_cut_links),
+        cmocka_unit_test(a_slow_container_stop_makes_the_deadline_uncertain),
+        cmocka_unit_test(the_minority_must_stop_serving_by_the_deadline),
+        cmocka_unit_test(a_second_fault_does_not_restart_the_deadline),
+        cmocka_unit_test(a_pause_does_not_restart_the_deadline),
         cmocka_unit_test(recovery_counts_the_restart),
-        cmocka_unit_test(who_serves_once_and_then_no_more_has_not_recovered),
-        cmocka_unit_test(recovers),
-        cmocka_unit_test(what_was_never_begun_was_not_available),
-        cmocka_unit_test(availability),
-        cmocka_unit_test(latency),
-        cmocka_unit_test(availability_of_a_part),
-        cmocka_unit_test(examples_are_spread_over_the_silence_that_failed),
+        cmocka_unit_test(a_single_response_is_not_a_recovery),
+        cmocka_unit_test(every_live_node_must_recover_by_the_deadline),
+        cmocka_unit_test(missed_operations_count_as_unavailable),
+        cmocka_unit_test(availability_is_counted_by_side_and_phase),
+        cmocka_unit_test(latency_is_checked_at_the_requested_percentile),
+        cmocka_unit_test(availability_can_count_only_reads_or_writes),
+        cmocka_unit_test(examples_are_spread_over_the_outage),
     };
     return cmocka_run_group_tests_name("expectation", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What people are told about a failure: golden, to the letter. */
+/* Tests the exact text of the explanations of linearizability failures. */
 #include "tests/lib/test.h"
 
 #include "chaos/check/check.h"
@@ -6,7 +6,7 @@
 
 #define MS UINT64_C(1000000)
 
-static void expect_story(struct history *history, const char *expected)
+static void expect_explanation(struct history *history, const char *expected)
 {
     struct check_linearizable result;
     struct text text = {0};
@@ -19,7 +19,7 @@ static void expect_story(struct history *history, const char *expected)
     history_free(history);
 }
 
-/* Only the last line, the reason. */
+/* Checks only the last line, which gives the reason. */
 static void expect_why(struct history *history, const char *expected)
 {
     struct check_linearizable result;
@@ -36,7 +36,7 @@ static void expect_why(struct history *history, const char *expected)
     history_free(history);
 }
 
-static void a_stale_read(void **state)
+static void a_stale_read_is_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -44,29 +44,31 @@ static void a_stale_read(void **state)
     add(&history, 2, HISTORY_WRITE, HISTORY_OK, 0, 17, 20 * MS, 30 * MS);
     add(&history, 4, HISTORY_READ, HISTORY_OK, 0, 12, 40 * MS, 50 * MS);
     add(&history, 3, HISTORY_READ, HISTORY_OK, 0, 17, 60 * MS, 70 * MS);
-    expect_story(&history, "  c1 n1 write k1=12 ok |========                               |\n"
-                           "  c2 n2 write k1=17 ok |               ========                |\n"
-                           "  c4 n4 read k1=12 ok  |                              =========|\n"
-                           "                       0s                                  +50ms\n"
-                           "  why: n4 read 12 after n2's write of 17 had returned, and nobody "
-                           "wrote 12 in between; 17 was seen later, so this is a stale read.\n");
+    expect_explanation(&history,
+                       "  c1 n1 write k1=12 ok |========                               |\n"
+                       "  c2 n2 write k1=17 ok |               ========                |\n"
+                       "  c4 n4 read k1=12 ok  |                              =========|\n"
+                       "                       0s                                  +50ms\n"
+                       "  why: n4 read 12 after n2's write of 17 had returned, and nobody "
+                       "wrote 12 in between; 17 was seen later, so this is a stale read.\n");
 }
 
-static void an_unknown_outcome_is_open(void **state)
+static void an_unknown_outcome_has_an_open_ended_bar(void **state)
 {
     (void)state;
     struct history history = {0};
     add(&history, 1, HISTORY_WRITE, HISTORY_UNKNOWN, 0, 5, 10 * MS, 20 * MS);
     add(&history, 2, HISTORY_READ, HISTORY_OK, 0, 5, 15 * MS, 30 * MS);
     add(&history, 3, HISTORY_READ, HISTORY_OK, 0, HISTORY_NIL, 35 * MS, 40 * MS);
-    expect_story(&history, "  c1 n1 write k1=5 unknown |==================================>|\n"
-                           "  c2 n2 read k1=5 ok       |     ==================            |\n"
-                           "  c3 n3 read k1=nil ok     |                            =======|\n"
-                           "                           +10ms                           +40ms\n"
-                           "  why: n3 read nil after n2 read 5, as if nothing had been written.\n");
+    expect_explanation(&history,
+                       "  c1 n1 write k1=5 unknown |==================================>|\n"
+                       "  c2 n2 read k1=5 ok       |     ==================            |\n"
+                       "  c3 n3 read k1=nil ok     |                            =======|\n"
+                       "                           +10ms                           +40ms\n"
+                       "  why: n3 read nil after n2 read 5, as if nothing had been written.\n");
 }
 
-static void a_lost_write(void **state)
+static void a_lost_write_is_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -83,7 +85,7 @@ static void a_lost_write(void **state)
                          "12 in between; nobody ever saw 17, so the write is lost.\n");
 }
 
-static void a_value_from_nowhere(void **state)
+static void an_unwritten_value_is_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -101,7 +103,7 @@ static void a_value_from_nowhere(void **state)
     expect_why(&history, "n4 read -1 (unexpected reply '4x'), and nobody ever wrote -1.\n");
 }
 
-static void a_write_that_failed_and_shows(void **state)
+static void a_visible_failed_write_is_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -117,7 +119,7 @@ static void a_write_that_failed_and_shows(void **state)
                          "between except n2, whose write failed.\n");
 }
 
-static void two_cas_from_one_value(void **state)
+static void two_swaps_of_one_value_are_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -128,7 +130,7 @@ static void two_cas_from_one_value(void **state)
                          "of them must have found a different value.\n");
 }
 
-static void a_mismatch_that_was_none(void **state)
+static void a_wrongly_failed_cas_is_explained(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -140,7 +142,7 @@ static void a_mismatch_that_was_none(void **state)
     expect_why(&history, "n2's cas failed to find nil, but nothing had been written.\n");
 }
 
-static void no_common_pattern(void **state)
+static void other_failures_get_a_generic_explanation(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -154,7 +156,7 @@ static void no_common_pattern(void **state)
                "does not hold; removing any one of them leaves a valid order.\n");
 }
 
-static void what_passes_is_told_in_a_line(void **state)
+static void pass_and_unknown_take_one_line(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -175,8 +177,7 @@ static void what_passes_is_told_in_a_line(void **state)
     history_free(&history);
 }
 
-/* A narrow terminal, a single moment: nothing is written outside its columns. */
-static void narrow_and_instantaneous(void **state)
+static void bars_handle_zero_width_and_zero_duration(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -196,16 +197,16 @@ static void narrow_and_instantaneous(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stale_read),
-        cmocka_unit_test(an_unknown_outcome_is_open),
-        cmocka_unit_test(a_lost_write),
-        cmocka_unit_test(a_value_from_nowhere),
-        cmocka_unit_test(a_write_that_failed_and_shows),
-        cmocka_unit_test(two_cas_from_one_value),
-        cmocka_unit_test(a_mismatch_that_was_none),
-        cmocka_unit_test(no_common_pattern),
-        cmocka_unit_test(what_passes_is_told_in_a_line),
-        cmocka_unit_test(narrow_and_instantaneous),
+        cmocka_unit_test(a_stale_read_is_explained),
+        cmocka_unit_test(an_unknown_outcome_has_an_open_ended_bar),
+        cmocka_unit_test(a_lost_write_is_explained),
+        cmocka_unit_test(an_unwritten_value_is_explained),
+        cmocka_unit_test(a_visible_failed_write_is_explained),
+        cmocka_unit_test(two_swaps_of_one_value_are_explained),
+        cmocka_unit_test(a_wrongly_failed_cas_is_explained),
+        cmocka_unit_test(other_failures_get_a_generic_explanation),
+        cmocka_unit_test(pass_and_unknown_take_one_line),
+        cmocka_unit_test(bars_handle_zero_width_and_zero_duration),
     };
     return cmocka_run_group_tests_name("explain", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What is judged at a glance: logs, identifiers, echoes, and the balances of a bank. */
+/* Tests the checkers of logs, unique identifiers, echoes and banks. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
 #include "chaos/check/data/collections.h"
@@ -40,7 +40,7 @@ static void a_log_has_one_order(void **state)
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[0,5],[1,6],[2,7]]"},
          CHECK_PASS,
          "3 acknowledged messages are in one order; 0 of them were never polled"},
-        {{SENT, "1 > poll k1 1", "1 < poll k1 [[1,6]]"}, /* part of it */
+        {{SENT, "1 > poll k1 1", "1 < poll k1 [[1,6]]"}, /* a partial poll */
          CHECK_PASS,
          "3 acknowledged messages are in one order; 2 of them were never polled"},
         {{SENT, "1 > poll k1 0", "1 < poll k1 [[0,5],[2,7]]"},
@@ -77,7 +77,7 @@ static void a_log_has_one_order(void **state)
          CHECK_FAIL,
          "offset 0 of k2 has 5, which was never sent"},
         {{"0 > send k1 5", "0 < send k1 [1,5]", "0 > send k2 5", "0 < send k2 [0,5]",
-          "1 > poll k2 0", "1 < poll k2 [[0,5]]"}, /* one of each log */
+          "1 > poll k2 0", "1 < poll k2 [[0,5]]"}, /* the same value in two logs */
          CHECK_PASS,
          "2 acknowledged messages are in one order; 1 of them were never polled"},
         {{"0 > send k1 5", "0 < send k1 [0,5]", "0 > send k1 5", "0 < send k1 [1,5]",
@@ -99,9 +99,8 @@ static void a_log_has_one_order(void **state)
     EXPECT(cases, check_offsets);
 }
 
-/* Each poll is held against places, not against all that was ever told of them: this is done in no
- * time, or not at all. */
-static void polls_of_one_message_over_and_over(void **state)
+/* This would time out if each poll were compared with every other poll. */
+static void many_polls_of_one_message_are_checked_quickly(void **state)
 {
     (void)state;
     enum { POLLS = 400000 };
@@ -140,7 +139,7 @@ static void ids_are_given_once(void **state)
     EXPECT(cases, check_unique);
 }
 
-static void echoes_are_what_was_said(void **state)
+static void an_echo_must_match_its_request(void **state)
 {
     (void)state;
     static const struct expected cases[] = {
@@ -164,7 +163,7 @@ static void echoes_are_what_was_said(void **state)
 static const struct check_bank_rules own_bank = {
     .balance_known = true, .balance = TXN_BALANCE, .named_reads = true};
 
-static void money_is_only_moved(void **state)
+static void the_total_balance_must_stay_constant(void **state)
 {
     (void)state;
     static const struct {
@@ -233,9 +232,12 @@ static void the_worst_balances_are_shown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_has_one_order), cmocka_unit_test(polls_of_one_message_over_and_over),
-        cmocka_unit_test(ids_are_given_once),  cmocka_unit_test(echoes_are_what_was_said),
-        cmocka_unit_test(money_is_only_moved), cmocka_unit_test(the_worst_balances_are_shown),
+        cmocka_unit_test(a_log_has_one_order),
+        cmocka_unit_test(many_polls_of_one_message_are_checked_quickly),
+        cmocka_unit_test(ids_are_given_once),
+        cmocka_unit_test(an_echo_must_match_its_request),
+        cmocka_unit_test(the_total_balance_must_stay_constant),
+        cmocka_unit_test(the_worst_balances_are_shown),
     };
     return cmocka_run_group_tests_name("glance", tests, NULL, NULL);
 }

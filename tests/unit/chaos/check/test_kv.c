@@ -10,10 +10,9 @@
 #include "proxy/base/text_file.h"
 #include "tests/lib/histories.h"
 
-/* ---- told --------------------------------------------------------------------------------------
- */
+/* ---- explanations ---- */
 
-static void assert_told(const char *lines, const char *expected)
+static void assert_explanation(const char *lines, const char *expected)
 {
     struct kv_history history;
     struct kv_registers registers;
@@ -37,53 +36,56 @@ static void assert_told(const char *lines, const char *expected)
 #define END(process, f, value)                                                                     \
     "{:process " process ", :type :ok, :f :" f ", :key \"a\", :value \"" value "\"}\n"
 
-static void a_lost_append_is_told(void **state)
+static void a_lost_append_is_explained(void **state)
 {
     (void)state;
-    assert_told(CALL("0", "append", "one ") END("0", "append", "one ") CALL("1", "append", "two ")
-                    END("1", "append", "two ") CALL("2", "get", "") END("2", "get", "one "),
-                "line 6 read the string without \"two \", whose append had returned in line 4.\n");
+    assert_explanation(
+        CALL("0", "append", "one ") END("0", "append", "one ") CALL("1", "append", "two ")
+            END("1", "append", "two ") CALL("2", "get", "") END("2", "get", "one "),
+        "line 6 read the string without \"two \", whose append had returned in line 4.\n");
 }
 
-static void what_was_read_too_early_is_told(void **state)
+static void a_read_of_a_future_write_is_explained(void **state)
 {
     (void)state;
-    assert_told(CALL("0", "get", "") END("0", "get", "one ") CALL("1", "put", "one ")
-                    END("1", "put", "one "),
-                "\"one \" was visible in line 2, before line 3 invoked its put.\n");
-    assert_told(
+    assert_explanation(CALL("0", "get", "") END("0", "get", "one ") CALL("1", "put", "one ")
+                           END("1", "put", "one "),
+                       "\"one \" was visible in line 2, before line 3 invoked its put.\n");
+    assert_explanation(
         CALL("0", "append", "one ") END("0", "append", "one ") CALL("0", "get", "")
             END("0", "get", "one one ") CALL("0", "append", "one ") END("0", "append", "one "),
         "\"one \" had been appended 2 times by line 4, but only 1 such appends had begun.\n");
 }
 
-/* An old string comes back, though another was put. */
-static void a_stale_read_is_told(void **state)
+/* A get returns a string that a put had replaced. */
+static void a_stale_read_is_explained(void **state)
 {
     (void)state;
-    assert_told(CALL("0", "put", "one ") END("0", "put", "one ") CALL("0", "put", "two ")
-                    END("0", "put", "two ") CALL("1", "get", "") END("1", "get", "one "),
-                "line 6 read the string without \"two \", whose put had returned in line 4; it "
-                "began with the put of line 1.\n");
-    assert_told(CALL("0", "put", "one ") END("0", "put", "one ") CALL("1", "get", "")
-                    END("1", "get", ""),
-                "line 4 read the string without \"one \", whose put had returned in line 2.\n");
+    assert_explanation(
+        CALL("0", "put", "one ") END("0", "put", "one ") CALL("0", "put", "two ")
+            END("0", "put", "two ") CALL("1", "get", "") END("1", "get", "one "),
+        "line 6 read the string without \"two \", whose put had returned in line 4; it "
+        "began with the put of line 1.\n");
+    assert_explanation(
+        CALL("0", "put", "one ") END("0", "put", "one ") CALL("1", "get", "") END("1", "get", ""),
+        "line 4 read the string without \"one \", whose put had returned in line 2.\n");
 }
 
-/* Of calls that all overlap. */
-static void a_fork_is_told(void **state)
+/* All the calls overlap. */
+static void a_fork_is_explained(void **state)
 {
     (void)state;
-    assert_told(CALL("0", "put", "one ") CALL("1", "append", "two ") CALL("2", "append", "six ")
-                    CALL("3", "get", "") CALL("4", "get", "") END("0", "put", "one ")
-                        END("1", "append", "two ") END("2", "append", "six ")
-                            END("3", "get", "one two ") END("4", "get", "one six "),
-                "\"two \" and \"six \" were both appended directly after \"one \", so neither "
-                "append saw the other.\n");
+    assert_explanation(
+        CALL("0", "put", "one ") CALL("1", "append", "two ") CALL("2", "append", "six ")
+            CALL("3", "get", "") CALL("4", "get", "") END("0", "put", "one ")
+                END("1", "append", "two ") END("2", "append", "six ") END("3", "get", "one two ")
+                    END("4", "get", "one six "),
+        "\"two \" and \"six \" were both appended directly after \"one \", so neither "
+        "append saw the other.\n");
 }
 
-/* One append of two was lost. Which of them is open, but not that it was. */
-static void what_is_alike_is_told_together(void **state)
+/* One of two equal appends was lost, but it is unknown which. */
+static void equal_appends_are_reported_together(void **state)
 {
     (void)state;
     static const char *const calls[] = {"0, :type :invoke, :f :append",
@@ -113,8 +115,8 @@ static void what_is_alike_is_told_together(void **state)
     kv_history_free(&history);
 }
 
-/* However long the string is from which it is missing, these two contradict each other. */
-static void a_lost_append_needs_few_to_show(void **state)
+/* The append and the get suffice, however long the string is. */
+static void a_lost_append_has_a_small_counterexample(void **state)
 {
     (void)state;
     enum { APPENDS = 400, LOST = 200 };
@@ -130,17 +132,18 @@ static void a_lost_append_needs_few_to_show(void **state)
                 "{:process 1 :type :invoke :f :get :key \"a\"}\n"
                 "{:process 1 :type :ok :f :get :key \"a\" :value \"%s\"}\n",
                 text_get(&string));
-    assert_told(text_get(&lines),
-                "  c0 append \"200,\", line 401 to 402\n"
-                "  c1 get \"...392,393,394,395,396,397,398,399,\", line 801 to 802\n"
-                "  why: line 802 read the string without \"200,\", whose append had returned in "
-                "line 402.\n");
+    assert_explanation(
+        text_get(&lines),
+        "  c0 append \"200,\", line 401 to 402\n"
+        "  c1 get \"...392,393,394,395,396,397,398,399,\", line 801 to 802\n"
+        "  why: line 802 read the string without \"200,\", whose append had returned in "
+        "line 402.\n");
     text_free(&lines);
     text_free(&string);
 }
 
-/* Also beside appends of which it isn't certain who made which place. */
-static void what_nobody_appended_is_told(void **state)
+/* This must also work among many equal appends. */
+static void an_unwritten_string_is_explained(void **state)
 {
     (void)state;
     struct text lines = {0};
@@ -148,8 +151,9 @@ static void what_nobody_appended_is_told(void **state)
         text_append(&lines, CALL("0", "append", "x,") END("0", "append", "x,"));
     text_append(&lines, CALL("1", "get", "") END("1", "get", "x,x,x,") CALL("1", "get", "")
                             END("1", "get", "x,x,yx,"));
-    assert_told(text_get(&lines),
-                "line 124 read a string that does not consist of what was put and appended.\n");
+    assert_explanation(
+        text_get(&lines),
+        "line 124 read a string that does not consist of what was put and appended.\n");
     text_free(&lines);
 }
 
@@ -164,7 +168,7 @@ static void append_change(struct text *lines, const char *key, const char *funct
                     i ? "ok" : "invoke", function, key, value);
 }
 
-static void one_lost_of_many_equal_appends_is_told(void **state)
+static void a_loss_among_equal_appends_is_explained_by_length(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
@@ -184,13 +188,13 @@ static void one_lost_of_many_equal_appends_is_told(void **state)
             text_append(&string, "%s", j ? "x" : cases[i][1]);
         }
         append_change(&lines, "a", "get", text_get(&string));
-        assert_told(text_get(&lines), cases[i][2]);
+        assert_explanation(text_get(&lines), cases[i][2]);
         text_free(&lines);
         text_free(&string);
     }
 }
 
-/* Appends at once, of which one is the beginning of another, in an order that nobody saw. */
+/* Adds concurrent appends that are prefixes of each other, and a get that no order explains. */
 static void append_hard_key(struct text *lines, const char *key)
 {
     enum { APPENDS = 60 };
@@ -201,7 +205,7 @@ static void append_hard_key(struct text *lines, const char *key)
     append_change(lines, key, "get", "xyyxz");
 }
 
-/* The text is freed; returns the verdict and sets what is told. */
+/* Checks and frees the lines. Returns the verdict, and copies its key and reason. */
 static enum check_verdict check_lines(struct text *lines,
                                       const struct check_linearizable_limits *limits, char *key,
                                       char *reason)
@@ -241,7 +245,7 @@ static void a_hard_key_does_not_hide_a_wrong_one(void **state)
     assert_string_equal(key, "b");
 }
 
-static void what_runs_out_is_told(void **state)
+static void the_exceeded_limit_is_named(void **state)
 {
     (void)state;
     atomic_bool stop = true;
@@ -271,13 +275,13 @@ static void backwards(void *context, size_t count, void (*piece)(void *argument,
         piece(argument, --count);
 }
 
-/* Whatever the order in which keys are judged, the first by name is the one that failed. */
-static void lanes_tell_the_same(void **state)
+/* The first failing key by name is reported, in whichever order the keys are checked. */
+static void a_parallel_check_reports_the_first_failing_key(void **state)
 {
     (void)state;
-    size_t judged = 0;
+    size_t checked = 0;
     struct check_linearizable_limits limits = {
-        .each = backwards, .each_context = &judged, .lanes = 2};
+        .each = backwards, .each_context = &checked, .lanes = 2};
     char key[HISTORY_KEY_MAX], reason[256];
     struct text lines = {0};
     for (const char *name = "e\0d\0c\0b\0a\0"; *name; name += 2) {
@@ -286,23 +290,23 @@ static void lanes_tell_the_same(void **state)
     }
     assert_int_equal(check_lines(&lines, &limits, key, reason), CHECK_FAIL);
     assert_string_equal(key, "b");
-    assert_int_equal(judged, 5);
+    assert_int_equal(checked, 5);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lost_append_is_told),
-        cmocka_unit_test(what_was_read_too_early_is_told),
-        cmocka_unit_test(a_stale_read_is_told),
-        cmocka_unit_test(a_fork_is_told),
-        cmocka_unit_test(what_is_alike_is_told_together),
-        cmocka_unit_test(a_lost_append_needs_few_to_show),
-        cmocka_unit_test(what_nobody_appended_is_told),
-        cmocka_unit_test(one_lost_of_many_equal_appends_is_told),
+        cmocka_unit_test(a_lost_append_is_explained),
+        cmocka_unit_test(a_read_of_a_future_write_is_explained),
+        cmocka_unit_test(a_stale_read_is_explained),
+        cmocka_unit_test(a_fork_is_explained),
+        cmocka_unit_test(equal_appends_are_reported_together),
+        cmocka_unit_test(a_lost_append_has_a_small_counterexample),
+        cmocka_unit_test(an_unwritten_string_is_explained),
+        cmocka_unit_test(a_loss_among_equal_appends_is_explained_by_length),
         cmocka_unit_test(a_hard_key_does_not_hide_a_wrong_one),
-        cmocka_unit_test(what_runs_out_is_told),
-        cmocka_unit_test(lanes_tell_the_same),
+        cmocka_unit_test(the_exceeded_limit_is_named),
+        cmocka_unit_test(a_parallel_check_reports_the_first_failing_key),
     };
     return cmocka_run_group_tests_name("check/kv", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Who led when, and in which term. */
+/* Tests the expectations about leaders and terms. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@ enum { NODES = 3 };
 static const char names[NODES][RULESET_NAME_MAX] = {"n1", "n2", "n3"};
 static const struct history nothing;
 
-/* 0..5 s whole, 5..12 s n1 against n2 and n3, 12..18 s whole. */
+/* The run lasts 18 s, and n1 is isolated from 5 s to 12 s. */
 static struct check_timeline split(struct check_period periods[3])
 {
     const uint64_t times[] = {0, 5, 12, 18};
@@ -41,7 +41,7 @@ static void expect(struct experiment_expectation expectation, struct check_timel
     assert_int_equal(result.verdict, verdict);
 }
 
-static struct check_role tells(size_t node, uint64_t at_ms, bool leads, uint64_t term)
+static struct check_role reports(size_t node, uint64_t at_ms, bool leads, uint64_t term)
 {
     return (struct check_role){
         .at_ns = at_ms * NS_PER_MS, .node = node - 1, .leads = leads, .term = term};
@@ -53,18 +53,18 @@ static void a_leader_without_majority_steps_down(void **state)
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
     struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
-    struct check_role roles[3] = {tells(2, 1000, true, 2)};
+    struct check_role roles[3] = {reports(2, 1000, true, 2)};
     expect(down, &timeline, roles, 1, CHECK_UNKNOWN,
            "not tested: no leader was ever on a side without a majority");
-    roles[0] = tells(1, 1000, true, 2);
+    roles[0] = reports(1, 1000, true, 2);
     expect(down, &timeline, roles, 1, CHECK_FAIL,
            "n1 reported no other role for 7.00 s after it lost the majority (3 s allowed)");
-    roles[1] = tells(1, 6500, false, 2);
+    roles[1] = reports(1, 6500, false, 2);
     expect(down, &timeline, roles, 2, CHECK_PASS, "n1 stepped down after 1.50 s (3 s allowed)");
-    roles[1] = tells(1, 8001, false, 2);
+    roles[1] = reports(1, 8001, false, 2);
     expect(down, &timeline, roles, 2, CHECK_FAIL,
            "n1 reported no other role for 3.00 s after it lost the majority (3 s allowed)");
-    roles[1] = tells(1, 12001, false, 2); /* the heal made it */
+    roles[1] = reports(1, 12001, false, 2); /* It steps down only after the heal. */
     expect(down, &timeline, roles, 2, CHECK_FAIL,
            "n1 reported no other role for 7.00 s after it lost the majority (3 s allowed)");
     down.within_ns = 9 * NS_PER_S;
@@ -72,14 +72,14 @@ static void a_leader_without_majority_steps_down(void **state)
            "not tested: the fault ended, or the node was stopped, before the deadline of 9 s");
 }
 
-static void the_majority_gets_a_new_one(void **state)
+static void the_majority_must_elect_a_new_leader(void **state)
 {
     (void)state;
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
-    struct check_role roles[3] = {tells(1, 1000, true, 2), tells(2, 2000, false, 2),
-                                  tells(3, 6250, true, 3)};
+    struct check_role roles[3] = {reports(1, 1000, true, 2), reports(2, 2000, false, 2),
+                                  reports(3, 6250, true, 3)};
     expect(next, &timeline, roles, 3, CHECK_PASS,
            "another node led 1.25 s after n1 was lost (3 s allowed)");
     expect(next, &timeline, roles, 2, CHECK_FAIL,
@@ -95,7 +95,7 @@ static void a_leader_that_stops_running_is_not_blamed_for_leading(void **state)
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
     struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
-    struct check_role role = tells(1, 1000, true, 2);
+    struct check_role role = reports(1, 1000, true, 2);
     periods[1].end_ns = periods[2].begin_ns = 6 * NS_PER_S;
     periods[2].alive &= ~node_set_of(0);
     expect(down, &timeline, &role, 1, CHECK_UNKNOWN,
@@ -115,7 +115,7 @@ static void no_election_is_due_without_a_majority_or_after_one(void **state)
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
-    struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 2000, true, 3)};
+    struct check_role roles[2] = {reports(1, 1000, true, 2), reports(2, 2000, true, 3)};
     expect(next, &timeline, roles, 2, CHECK_UNKNOWN, excused);
     memset(periods[1].side, CHECK_SIDE_MINORITY, NODES);
     expect(next, &timeline, roles, 1, CHECK_UNKNOWN, excused);
@@ -136,7 +136,7 @@ static void a_killed_leader_is_lost_too(void **state)
     struct check_timeline timeline = split(periods);
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
     struct experiment_expectation down = {.kind = EXPECT_STEPS_DOWN, .within_ns = 3 * NS_PER_S};
-    struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 7000, true, 3)};
+    struct check_role roles[2] = {reports(1, 1000, true, 2), reports(2, 7000, true, 3)};
     memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
     periods[1].partitioned = false;
     periods[1].alive &= ~node_set_of(0);
@@ -146,30 +146,30 @@ static void a_killed_leader_is_lost_too(void **state)
            "not tested: no leader was ever on a side without a majority");
 }
 
-/* Its engine is asked at 5 s, and says at 12 s that it is dead. */
-static void a_leader_is_lost_while_an_engine_stops_it(void **state)
+/* The container runtime takes from 5 s to 12 s to stop the leader. */
+static void a_slow_container_stop_makes_the_deadline_uncertain(void **state)
 {
     (void)state;
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
     struct experiment_expectation next = {.kind = EXPECT_NEW_LEADER, .within_ns = 3 * NS_PER_S};
-    struct check_role roles[2] = {tells(1, 1000, true, 2), tells(2, 7000, true, 3)};
+    struct check_role roles[2] = {reports(1, 1000, true, 2), reports(2, 7000, true, 3)};
     memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
     periods[1].partitioned = false;
     periods[2].alive &= ~node_set_of(0);
     periods[1].changing = true;
     expect(next, &timeline, roles, 2, CHECK_PASS,
            "another node led 2.00 s after n1 was lost (3 s allowed)");
-    roles[1] = tells(2, 13000, true, 3);
+    roles[1] = reports(2, 13000, true, 3);
     expect(next, &timeline, roles, 2, CHECK_UNKNOWN,
            "not decided: the container runtime took 7.00 s to stop a node, so the deadline of 3 s "
            "may or may not have been met");
-    roles[1] = tells(2, 15001, true, 3);
+    roles[1] = reports(2, 15001, true, 3);
     expect(next, &timeline, roles, 2, CHECK_FAIL,
            "no other node led within 3 s after n1 was lost (10.00 s)");
 }
 
-static void terms_rise(void **state)
+static void term_increases_are_limited_per_phase(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -180,9 +180,9 @@ static void terms_rise(void **state)
     during.phase = EXPERIMENT_PHASE_DURING;
     /* n1 is alone from 5 s on and asks for votes; n3 leads the others; the heal ends n3's term. */
     const struct check_role storm[] = {
-        tells(1, 0, true, 2),     tells(2, 1000, false, 2),  tells(3, 1000, false, 2),
-        tells(3, 6500, true, 3),  tells(2, 6500, false, 3),  tells(1, 7000, false, 5),
-        tells(1, 9000, false, 8), tells(3, 12100, false, 8), tells(2, 13000, true, 9)};
+        reports(1, 0, true, 2),     reports(2, 1000, false, 2),  reports(3, 1000, false, 2),
+        reports(3, 6500, true, 3),  reports(2, 6500, false, 3),  reports(1, 7000, false, 5),
+        reports(1, 9000, false, 8), reports(3, 12100, false, 8), reports(2, 13000, true, 9)};
     expect(during, &timeline, storm, 9, CHECK_FAIL, "from 2 to 8, by 6 (1 allowed)");
     expect(after, &timeline, storm, 9, CHECK_FAIL, "from 3 to 9, by 6 (1 allowed)");
     expect(during, &timeline, storm, 5, CHECK_PASS, "from 2 to 3, by 1 (1 allowed)");
@@ -198,7 +198,7 @@ static void without_faults_nothing_is_tested(void **state)
     (void)state;
     struct check_period periods[3];
     struct check_timeline timeline = split(periods);
-    struct check_role roles[] = {tells(1, 0, true, 2)};
+    struct check_role roles[] = {reports(1, 0, true, 2)};
     memset(periods[1].side, CHECK_SIDE_NONE, sizeof(periods[1].side));
     periods[1].faulty = periods[1].partitioned = false;
     struct experiment_expectation after = {
@@ -213,12 +213,12 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_leader_without_majority_steps_down),
-        cmocka_unit_test(the_majority_gets_a_new_one),
+        cmocka_unit_test(the_majority_must_elect_a_new_leader),
         cmocka_unit_test(a_leader_that_stops_running_is_not_blamed_for_leading),
         cmocka_unit_test(no_election_is_due_without_a_majority_or_after_one),
         cmocka_unit_test(a_killed_leader_is_lost_too),
-        cmocka_unit_test(a_leader_is_lost_while_an_engine_stops_it),
-        cmocka_unit_test(terms_rise),
+        cmocka_unit_test(a_slow_container_stop_makes_the_deadline_uncertain),
+        cmocka_unit_test(term_increases_are_limited_per_phase),
         cmocka_unit_test(without_faults_nothing_is_tested),
     };
     return cmocka_run_group_tests_name("leadership", tests, NULL, NULL);

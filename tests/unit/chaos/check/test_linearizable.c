@@ -35,7 +35,7 @@ static char *read_data(const char *name, size_t *length)
     return text;
 }
 
-static void recorded_histories(void **state)
+static void recorded_histories_have_their_known_verdicts(void **state)
 {
     (void)state;
     size_t length, count = 0, largest = 0;
@@ -118,8 +118,8 @@ static void generated(unsigned clients, unsigned operations, unsigned values, un
     history_free(&history);
 }
 
-/* The failure is found, and then nothing is left to look for the few operations that show it. */
-static void a_failure_without_its_core(void **state)
+/* The failure is found, but no budget is left to shrink the counterexample. */
+static void a_failure_stands_when_shrinking_reaches_its_limit(void **state)
 {
     (void)state;
     struct generator generator = {
@@ -172,7 +172,7 @@ static void large_histories_in_bounded_time(void **state)
     generated(60, 5000, 5, 0, 9, 1000 * 5000);
 }
 
-/* A good history in which one read is given a value that was gone for sure. */
+/* One read of a valid history is changed to a value that had certainly been overwritten. */
 static void one_wrong_read_is_found(void **state)
 {
     (void)state;
@@ -190,8 +190,8 @@ static void one_wrong_read_is_found(void **state)
         assert_int_equal(verdict_of(&history), CHECK_PASS);
         struct random_stream random = {.key = seed};
         struct history_operation *read = &history.operations[below(&random, history.count)];
-        /* The value of an earlier read, when a write that returned before the later read was begun
-         * after the earlier read's value had been seen: each value is written once. */
+        /* Take an earlier read's value, if a write lies entirely between the two reads. Values are
+         * unique, so that value cannot come back. */
         for (size_t i = 0; i < history.count && read->function == HISTORY_READ; i++) {
             const struct history_operation *early = &history.operations[i];
             bool gone = false;
@@ -215,8 +215,8 @@ static void one_wrong_read_is_found(void **state)
 /* ---- limits, keys, what is left out ------------------------------------------------------------
  */
 
-/* Many writes at once, and a read that none of their orders allows. One value is written twice, so
- * that nobody can tell whom who saw it saw. */
+/* Adds many concurrent writes, and reads that no order allows. One value is written twice, which
+ * forces a search. */
 static void hard(struct history *history)
 {
     for (uint32_t i = 0; i < 3; i++)
@@ -229,7 +229,7 @@ static void hard(struct history *history)
     add(history, 41, HISTORY_READ, HISTORY_OK, 0, 2, 111, 120);
 }
 
-static void unknown_at_its_limits(void **state)
+static void an_exceeded_limit_gives_an_unknown_verdict(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -279,7 +279,7 @@ static void unknown_at_its_limits(void **state)
     history_free(&history);
 }
 
-static void keys_are_apart(void **state)
+static void keys_are_checked_independently(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -308,7 +308,7 @@ static void expect_untested(const struct history *history, const char *reason)
     check_linearizable_free(&result);
 }
 
-static void what_tests_nothing_is_no_pass(void **state)
+static void a_history_without_observable_writes_is_unknown(void **state)
 {
     (void)state;
     static const char nothing[] = "not tested: no operation was acknowledged";
@@ -330,17 +330,18 @@ static void what_tests_nothing_is_no_pass(void **state)
     snprintf(history.operations[history.count - 1].key, HISTORY_KEY_MAX, "k2");
     history.operations[history.count - 1].value = HISTORY_NIL;
     expect_untested(&history, unseen);
-    history.operations[history.count - 3].return_ns = 21; /* the read meets the write */
+    history.operations[history.count - 3].return_ns = 21; /* The read now overlaps the write. */
     assert_int_equal(verdict_of(&history), CHECK_PASS);
     history_free(&history);
-    add(&history, 1, HISTORY_CAS, HISTORY_OK, HISTORY_NIL, 3, 0, 10); /* one can't see itself */
+    /* It cannot observe itself. */
+    add(&history, 1, HISTORY_CAS, HISTORY_OK, HISTORY_NIL, 3, 0, 10);
     expect_untested(&history, unseen);
     add(&history, 1, HISTORY_CAS, HISTORY_OK, 3, 4, 20, 30);
     assert_int_equal(verdict_of(&history), CHECK_PASS);
     history_free(&history);
 }
 
-static void what_says_nothing_is_left_out(void **state)
+static void failed_operations_and_unanswered_reads_are_ignored(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -371,7 +372,7 @@ static void an_unseen_unknown_write_explains_a_mismatch(void **state)
 }
 
 /* Two hundred requests that timed out stay possible for ever; they must not cost 2^200. */
-static void many_unknown_outcomes(void **state)
+static void many_unknown_outcomes_are_checked_quickly(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -382,16 +383,16 @@ static void many_unknown_outcomes(void **state)
             10 + 2 * i, 11 + 2 * i);
     add(&history, 300, HISTORY_CAS, HISTORY_MISMATCH, 1000, 7, 9000, 9001);
     assert_int_equal(verdict_of(&history), CHECK_PASS);
-    history.operations[history.count - 1].expected = 1000; /* the last write of 1000: */
+    history.operations[history.count - 1].expected = 1000;
     history.operations[history.count - 1].outcome = HISTORY_OK;
-    assert_int_equal(verdict_of(&history), CHECK_PASS); /* value 1000 is 300's last write */
+    assert_int_equal(verdict_of(&history), CHECK_PASS); /* Client 300 wrote 1000 last. */
     history.operations[history.count - 1].expected = 5;
     assert_int_equal(verdict_of(&history),
                      CHECK_FAIL); /* 5 was overwritten; none of 200 wrote it */
     history_free(&history);
 }
 
-static void verdicts_rank(void **state)
+static void fail_outranks_unknown_and_unknown_outranks_pass(void **state)
 {
     (void)state;
     assert_int_equal(check_worse(CHECK_PASS, CHECK_PASS), CHECK_PASS);
@@ -401,8 +402,7 @@ static void verdicts_rank(void **state)
     assert_string_equal(check_verdict_name(CHECK_UNKNOWN), "unknown");
 }
 
-/* Whatever it found. */
-static void what_is_done_to_no_register_takes_no_part(void **state)
+static void operations_on_other_data_types_are_ignored(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -421,18 +421,18 @@ static void what_is_done_to_no_register_takes_no_part(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(recorded_histories),
+        cmocka_unit_test(recorded_histories_have_their_known_verdicts),
         cmocka_unit_test(large_histories_in_bounded_time),
-        cmocka_unit_test(a_failure_without_its_core),
+        cmocka_unit_test(a_failure_stands_when_shrinking_reaches_its_limit),
         cmocka_unit_test(one_wrong_read_is_found),
-        cmocka_unit_test(unknown_at_its_limits),
-        cmocka_unit_test(keys_are_apart),
-        cmocka_unit_test(what_tests_nothing_is_no_pass),
-        cmocka_unit_test(what_says_nothing_is_left_out),
+        cmocka_unit_test(an_exceeded_limit_gives_an_unknown_verdict),
+        cmocka_unit_test(keys_are_checked_independently),
+        cmocka_unit_test(a_history_without_observable_writes_is_unknown),
+        cmocka_unit_test(failed_operations_and_unanswered_reads_are_ignored),
         cmocka_unit_test(an_unseen_unknown_write_explains_a_mismatch),
-        cmocka_unit_test(many_unknown_outcomes),
-        cmocka_unit_test(verdicts_rank),
-        cmocka_unit_test(what_is_done_to_no_register_takes_no_part),
+        cmocka_unit_test(many_unknown_outcomes_are_checked_quickly),
+        cmocka_unit_test(fail_outranks_unknown_and_unknown_outranks_pass),
+        cmocka_unit_test(operations_on_other_data_types_are_ignored),
     };
     return cmocka_run_group_tests_name("linearizable", tests, NULL, NULL);
 }

@@ -163,8 +163,8 @@ static bool is_unread(const struct bank_operation *all, size_t count, size_t acc
     return due && change != 0;
 }
 
-static enum check_verdict judge_bank(const struct bank_operation *all, size_t count,
-                                     const struct check_bank_rules *rules)
+static enum check_verdict bank_verdict(const struct bank_operation *all, size_t count,
+                                       const struct check_bank_rules *rules)
 {
     bool wrong = false, seen = false, compared = rules->balance_known;
     for (const struct bank_operation *read = all; read < all + count; read++) {
@@ -208,7 +208,7 @@ static enum check_verdict run_bank(struct trial *trial)
     for (size_t i = 0; i < count; i++)
         all[i].operation = &trial->history.operations[i];
     check_bank(trial->history.txns, &rules, &trial->result);
-    return judge_bank(all, count, &rules);
+    return bank_verdict(all, count, &rules);
 }
 
 /* ---- ids and echoes ---- */

@@ -12,8 +12,7 @@
 
 enum { CLIENTS = 4, OPERATIONS_MAX = 9, STRING_SIZE = 64 };
 
-/* ---- the judge ---------------------------------------------------------------------------------
- */
+/* ---- the oracle ---- */
 
 static bool order_from(const struct kv_history *history, uint32_t left, const char *state)
 {
@@ -55,7 +54,7 @@ struct drawing {
     struct random_stream random;
     const char *const *pieces;
     size_t piece_count, used;
-    bool once; /* each piece */
+    bool once; /* Each piece is used only once. */
     unsigned put_percent;
     char state[STRING_SIZE * OPERATIONS_MAX];
     struct client clients[CLIENTS];
@@ -122,7 +121,7 @@ static void draw_operations(struct drawing *drawing, struct kv_history *history,
     }
 }
 
-/* One get may read what another did, or what was put together from pieces. */
+/* May replace a get's result with another operation's string, or with two random pieces. */
 static void make_wrong(struct drawing *drawing, struct kv_history *history)
 {
     struct kv_operation *one = &history->operations[below(drawing, history->count)];
@@ -139,7 +138,7 @@ static void make_wrong(struct drawing *drawing, struct kv_history *history)
     one->value = kv_keep(history, string, strlen(string));
 }
 
-/* What is put and appended: each piece once; some again; and such that begin with another. */
+/* The pieces of a history are unique, repeated, or prefixes of each other. */
 enum { ONCE, AGAIN, ALIKE, KINDS };
 
 static int draw(uint64_t seed, size_t most, struct kv_history *history)
@@ -175,41 +174,43 @@ static bool puts_twice(const struct kv_history *history)
     return false;
 }
 
-/* Has what is told an order, whatever the others did: changes may have happened since they were
- * called, gets only tell which place an append made? */
-static bool core_has_order(struct kv_history *history, const struct kv_registers *registers,
-                           const struct check_linearizable *result)
+/* Returns true if the counterexample has a valid order when all other changes are optional, and
+ * other gets only fix the positions of appends. */
+static bool counterexample_has_order(struct kv_history *history,
+                                     const struct kv_registers *registers,
+                                     const struct check_linearizable *result)
 {
-    uint32_t told = 0, shown = 0;
+    uint32_t included = 0, shown = 0;
     for (size_t i = 0; i < result->counterexample_count; i++) {
         const struct kv_role *role = &registers->roles[result->counterexample[i]];
-        told |= UINT32_C(1) << result->counterexample[i];
+        included |= UINT32_C(1) << result->counterexample[i];
         if (history->operations[result->counterexample[i]].function == KV_APPEND &&
             role->shown_by != KV_NOBODY)
             shown |= UINT32_C(1) << role->shown_by;
     }
     for (size_t i = 0; i < history->count; i++) {
         struct kv_operation *operation = &history->operations[i];
-        if (told >> i & 1 || operation->outcome == HISTORY_FAIL)
+        if (included >> i & 1 || operation->outcome == HISTORY_FAIL)
             continue;
         if (operation->function != KV_GET)
-            told |= UINT32_C(1) << i;
+            included |= UINT32_C(1) << i;
         else
             operation->invoke = 0;
         operation->outcome = operation->function == KV_GET ? HISTORY_OK : HISTORY_UNKNOWN;
         operation->end = operation->function == KV_GET ? HISTORY_NEVER - 1 : HISTORY_NEVER;
     }
-    return order_from(history, told | shown, "");
+    return order_from(history, included | shown, "");
 }
 
-static void assert_core_shows_it(struct kv_history *history, const struct kv_registers *registers,
-                                 const struct check_linearizable *result, uint64_t seed)
+static void assert_valid_counterexample(struct kv_history *history,
+                                        const struct kv_registers *registers,
+                                        const struct check_linearizable *result, uint64_t seed)
 {
     struct text why = {0};
     kv_explain(history, registers, result, &why);
     assert_non_null(strstr(text_get(&why), "  why: "));
     if (strstr(text_get(&why), "why: in every order") && registers->roles && !puts_twice(history) &&
-        core_has_order(history, registers, result))
+        counterexample_has_order(history, registers, result))
         fail_msg("seed %llu: these have an order\n%s", (unsigned long long)seed, text_get(&why));
     text_free(&why);
 }
@@ -242,7 +243,7 @@ static void fail_with(const struct kv_history *history)
     fail();
 }
 
-static void agrees_with_every_order(void **state)
+static void verdicts_agree_with_brute_force(void **state)
 {
     (void)state;
     uint64_t trials = oracle_histories();
@@ -264,21 +265,22 @@ static void agrees_with_every_order(void **state)
             fail_msg("seed %llu: a right string is called too short", (unsigned long long)seed);
         searched[kind] += registers.searched;
         if (result.verdict == CHECK_FAIL)
-            assert_core_shows_it(&history, &registers, &result, seed);
+            assert_valid_counterexample(&history, &registers, &result, seed);
         seen[kind][orderable]++;
         check_linearizable_free(&result);
         kv_registers_free(&registers);
         kv_history_free(&history);
     }
     oracle_finish(&tally);
-    for (int i = 0; i < 2 * KINDS && trials >= 10000; i++) /* each way is taken often */
+    /* Every kind must often pass and often fail. */
+    for (int i = 0; i < 2 * KINDS && trials >= 10000; i++)
         assert_compare(seen[i / 2][i % 2], >, trials / 50);
     assert_int_equal(searched[ONCE], 0);
     if (trials >= 10000) /* most of these need no search either */
         assert_compare(searched[AGAIN], <, (seen[AGAIN][0] + seen[AGAIN][1]) / 5);
 }
 
-/* What the times tell of longer histories, in which a piece comes again and again. */
+/* Compares the fast path with the search on longer histories with repeated pieces. */
 static void agrees_with_the_search(void **state)
 {
     (void)state;
@@ -314,7 +316,7 @@ static void agrees_with_the_search(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(agrees_with_every_order),
+        cmocka_unit_test(verdicts_agree_with_brute_force),
         cmocka_unit_test(agrees_with_the_search),
     };
     return cmocka_run_group_tests_name("oracle_kv", tests, NULL, NULL);

@@ -5,7 +5,7 @@
 #include "chaos/check/register/register.h"
 #include "tests/unit/chaos/check/lib_history.h"
 
-/* A few operations without rhyme or reason: mostly wrong. Times collide often. */
+/* Generates a few random operations, which are rarely linearizable. Their times often coincide. */
 static void scatter(struct random_stream *random, struct history *history)
 {
     size_t count = 1 + below(random, 7);
@@ -33,7 +33,7 @@ static void nearly_right(struct random_stream *random, uint64_t seed, struct his
 {
     struct generator generator = {.clients = 2 + (unsigned)below(random, 3),
                                   .operations = 3 + (unsigned)below(random, 6),
-                                  .values = below(random, 3) ? 3 : 0, /* 0: each once */
+                                  .values = below(random, 3) ? 3 : 0, /* 0 makes them unique. */
                                   .unknown_percent = 25,
                                   .cas_percent = 30,
                                   .read_percent = 40,
@@ -46,7 +46,7 @@ static void nearly_right(struct random_stream *random, uint64_t seed, struct his
     }
 }
 
-/* May `change` be the last change before `operation`? As shrink.c has it, word by word. */
+/* Returns true if `change` may be the last change before `operation`, as shrink.c defines it. */
 static bool may_depend(const struct history *history, size_t operation, size_t change)
 {
     struct register_operation seen, made, other;
@@ -67,7 +67,7 @@ static bool may_depend(const struct history *history, size_t operation, size_t c
     return fits;
 }
 
-/* Are all writes of what the operation saw, one at least, among the gone? As shrink.c has it. */
+/* Returns true if the observed value has writers and all are in `gone`, as in shrink.c. */
 static bool is_orphan(const struct history *history, size_t operation, uint64_t gone)
 {
     struct register_operation seen, made;
@@ -88,8 +88,9 @@ static bool is_orphan(const struct history *history, size_t operation, uint64_t 
     return any;
 }
 
-/* The core can't be ordered; what its operations may have seen is in it; and it is minimal. */
-static void check_core(const struct history *history, const struct check_linearizable *result)
+/* Asserts that the counterexample has no valid order, includes its dependencies, and is minimal. */
+static void check_counterexample(const struct history *history,
+                                 const struct check_linearizable *result)
 {
     uint64_t core = 0;
     assert_compare(result->counterexample_count, >, 0);
@@ -107,7 +108,7 @@ static void check_core(const struct history *history, const struct check_lineari
         history_add(&piece, &history->operations[result->counterexample[i]]);
     for (size_t i = 0; i < piece.count; i++) {
         uint64_t gone = UINT64_C(1) << i;
-        for (bool more = true; more;) { /* with what may have seen it, and so on */
+        for (bool more = true; more;) { /* Remove its transitive dependents too. */
             more = false;
             for (size_t j = 0; j < piece.count; j++)
                 for (size_t k = 0; k < piece.count; k++)
@@ -137,7 +138,7 @@ static bool puts_to_the_test(const struct history *history)
     return false;
 }
 
-static void agrees_with_every_order(void **state)
+static void verdicts_agree_with_brute_force(void **state)
 {
     (void)state;
     struct oracle_tally tally = {.name = "register"};
@@ -159,7 +160,7 @@ static void agrees_with_every_order(void **state)
             oracle_fail_with(&history, result.reason);
         assert_true(!right || result.tested == tested);
         if (!right)
-            check_core(&history, &result);
+            check_counterexample(&history, &result);
         check_linearizable_free(&result);
         history_free(&history);
     }
@@ -168,6 +169,6 @@ static void agrees_with_every_order(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(agrees_with_every_order)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(verdicts_agree_with_brute_force)};
     return cmocka_run_group_tests_name("oracle_register", tests, NULL, NULL);
 }

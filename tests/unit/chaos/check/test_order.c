@@ -1,4 +1,4 @@
-/* Sets that are told in the order of their additions: an answer stands behind what it answers. */
+/* Tests causal order: an addition must follow every element that its client had seen. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
 #include "chaos/check/check.h"
@@ -18,7 +18,7 @@ struct order_case {
     size_t evidence[3];
 };
 
-static void judge(const struct order_case *one, struct check_result *result)
+static void check_case(const struct order_case *one, struct check_result *result)
 {
     struct history history;
     int64_t ledger[4];
@@ -37,7 +37,7 @@ static void expect_order(const struct order_case *cases, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct check_result result;
-        judge(&cases[i], &result);
+        check_case(&cases[i], &result);
         assert_string_equal(result.summary, cases[i].summary);
         assert_int_equal(result.verdict, cases[i].verdict);
         for (size_t k = 0; k < result.evidence_count; k++)
@@ -45,7 +45,7 @@ static void expect_order(const struct order_case *cases, size_t count)
     }
 }
 
-static void an_answer_stands_behind_what_it_answers(void **state)
+static void an_addition_must_follow_its_causal_predecessors(void **state)
 {
     (void)state;
     static const struct order_case cases[] = {
@@ -60,35 +60,35 @@ static void an_answer_stands_behind_what_it_answers(void **state)
          "1 of 1 additions are ordered before an element that their client knew: c1 read 5 on n1, "
          "then added 6, which comes before it",
          {0, 1, 2}},
-        /* what one has added himself counts, too */
+        /* A client's own additions count too. */
         {{ADD_5, READ_5, ADD_6, "1 > add set 7", "1 < add set 7"},
          {5, 7, 6},
          CHECK_FAIL,
          "1 of 2 additions are ordered before an element that their client knew: c1 added 6 on n1, "
          "then added 7, which comes before it",
          {2, 3}},
-        /* and what only an earlier read had; the addition itself may be unknown */
+        /* An earlier read counts, even for an addition with an unknown outcome. */
         {{ADD_5, READ_5, "1 > read set null", "1 < read set []", "1 > add set 6", "1 ? add set 6"},
          {6, 5},
          CHECK_FAIL,
          "1 of 1 additions are ordered before an element that their client knew: c1 read 5 on n1, "
          "then added 6, which comes before it",
          {0, 1, 3}},
-        /* who has read what stands before his own, too */
+        /* A client reads an element that precedes its own. */
         {{ADD_5, ADD_6, "1 > read set null", "1 < read set [5,6]", "1 > add set 7",
           "1 < add set 7"},
          {5, 6, 7},
          CHECK_PASS,
          "1 additions are ordered after all that their client had read",
          {0}},
-        /* who only adds answers himself */
+        /* A client that never reads must still keep its own order. */
         {{ADD_5, "0 > add set 6", "0 < add set 6"},
          {6, 5},
          CHECK_FAIL,
          "1 of 1 additions are ordered before an element that their client knew: c0 added 5 on n0, "
          "then added 6, which comes before it",
          {0, 1}},
-        /* what stands there twice counts where it comes first */
+        /* A repeated element counts at its first position. */
         {{ADD_5, READ_5, ADD_6},
          {5, 6, 5},
          CHECK_PASS,
@@ -98,8 +98,8 @@ static void an_answer_stands_behind_what_it_answers(void **state)
     expect_order(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
-/* Of two who knew nothing of each other either may be the first, whatever the time was. */
-static void what_nobody_had_seen_may_stand_anywhere(void **state)
+/* Real time does not order additions by clients that have not seen each other's. */
+static void unrelated_additions_may_have_any_order(void **state)
 {
     (void)state;
     static const struct order_case cases[] = {
@@ -113,13 +113,13 @@ static void what_nobody_had_seen_may_stand_anywhere(void **state)
          CHECK_UNKNOWN,
          "not tested: no client added an element after reading one from another client",
          {0}},
-        /* what was refused, and came all the same, may have come later */
+        /* A refused addition that took effect may have done so later. */
         {{"1 > add set 5", "1 ! add set 5", ADD_6},
          {6, 5},
          CHECK_UNKNOWN,
          "not tested: no client added an element after reading one from another client",
          {0}},
-        /* what is gone at the end */
+        /* An element that the final read lacks imposes no order. */
         {{ADD_5, READ_5, ADD_6},
          {6},
          CHECK_UNKNOWN,
@@ -137,8 +137,8 @@ static void what_nobody_had_seen_may_stand_anywhere(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_stands_behind_what_it_answers),
-        cmocka_unit_test(what_nobody_had_seen_may_stand_anywhere),
+        cmocka_unit_test(an_addition_must_follow_its_causal_predecessors),
+        cmocka_unit_test(unrelated_additions_may_have_any_order),
     };
     return cmocka_run_group_tests_name("order", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* Histories of several keys: judged apart, in any order, within one bound. */
+/* Tests that keys are checked independently, in any order, within a shared budget. */
 #include "tests/lib/test.h"
 
 #include "chaos/check/check.h"
@@ -32,7 +32,7 @@ static void expect_same(const struct check_linearizable *one, const struct check
         assert_int_equal(one->counterexample[i], two->counterexample[i]);
 }
 
-static void several_at_once_say_the_same(void **state)
+static void parallel_and_sequential_checks_agree(void **state)
 {
     (void)state;
     size_t verdicts[3] = {0};
@@ -81,7 +81,7 @@ static void several_at_once_say_the_same(void **state)
 }
 
 /* Half of the memory is too little for the search of a key, all of it is enough. */
-static void what_ran_out_of_shared_memory_is_tried_alone(void **state)
+static void a_key_that_runs_out_of_memory_is_retried_alone(void **state)
 {
     (void)state;
     struct generator generator = {.clients = 30,
@@ -114,7 +114,7 @@ static void what_ran_out_of_shared_memory_is_tried_alone(void **state)
     history_free(&history);
 }
 
-static void what_does_not_fit_is_unknown(void **state)
+static void a_history_above_the_memory_limit_is_unknown(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -132,9 +132,9 @@ static void what_does_not_fit_is_unknown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(several_at_once_say_the_same),
-        cmocka_unit_test(what_ran_out_of_shared_memory_is_tried_alone),
-        cmocka_unit_test(what_does_not_fit_is_unknown),
+        cmocka_unit_test(parallel_and_sequential_checks_agree),
+        cmocka_unit_test(a_key_that_runs_out_of_memory_is_retried_alone),
+        cmocka_unit_test(a_history_above_the_memory_limit_is_unknown),
     };
     return cmocka_run_group_tests_name("parts", tests, NULL, NULL);
 }

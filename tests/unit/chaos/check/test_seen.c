@@ -1,4 +1,4 @@
-/* Sets that are read while elements are added, and queues that hand out what they got. */
+/* Tests the checkers of set reads and of queues. */
 #include "tests/unit/chaos/check/lib_lines.h"
 
 #include "chaos/check/check.h"
@@ -7,8 +7,8 @@
 enum { LINES_MAX = 12 };
 
 /* Times are the numbers of lines, in ns. */
-static void judge(const char *const *lines, const struct experiment_expectation *expectation,
-                  const struct check_period *faulty, struct check_result *result)
+static void check_lines(const char *const *lines, const struct experiment_expectation *expectation,
+                        const struct check_period *faulty, struct check_result *result)
 {
     struct history history;
     struct check_timeline timeline = {.periods = (struct check_period *)(uintptr_t)faulty,
@@ -29,7 +29,7 @@ static void expect_seen(const struct seen_case *cases, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct check_result result;
-        judge(
+        check_lines(
             cases[i].lines,
             &(struct experiment_expectation){.kind = EXPECT_SEEN, .within_ns = cases[i].within_ns},
             NULL, &result);
@@ -40,7 +40,7 @@ static void expect_seen(const struct seen_case *cases, size_t count)
 
 #define ADDED "0 > add set 5", "0 < add set 5", "0 > add set 6", "0 < add set 6"
 
-static void a_read_has_what_was_there_for_long_enough(void **state)
+static void a_read_must_include_elements_past_the_deadline(void **state)
 {
     (void)state;
     static const struct seen_case cases[] = {
@@ -78,8 +78,8 @@ static void a_read_has_what_was_there_for_long_enough(void **state)
     expect_seen(cases, sizeof(cases) / sizeof(cases[0]));
 }
 
-/* A read costs no more than what it has. */
-static void reads_that_have_nothing(void **state)
+/* The cost of a read must not depend on how many elements it lacks. */
+static void many_empty_reads_are_checked_quickly(void **state)
 {
     (void)state;
     enum { ADDITIONS = 200000 };
@@ -102,8 +102,8 @@ static void reads_that_have_nothing(void **state)
     history_free(&history);
 }
 
-/* Nor is what was removed looked at again and again. */
-static void reads_after_many_removals(void **state)
+/* Removed elements must not be examined again for each read. */
+static void reads_after_many_removals_are_checked_quickly(void **state)
 {
     (void)state;
     enum { ELEMENTS = 200000 };
@@ -128,8 +128,7 @@ static void reads_after_many_removals(void **state)
     history_free(&history);
 }
 
-/* What was added on either side has so long from the heal on. */
-static void after_faults_all_begins_anew(void **state)
+static void the_deadline_after_faults_counts_from_the_heal(void **state)
 {
     (void)state;
     static const char *const lines[] = {
@@ -139,12 +138,12 @@ static void after_faults_all_begins_anew(void **state)
     struct experiment_expectation expectation = {
         .kind = EXPECT_SEEN, .within_ns = 1, .phase = EXPERIMENT_PHASE_AFTER};
     struct check_result result;
-    judge(lines, &expectation, &fault, &result);
+    check_lines(lines, &expectation, &fault, &result);
     assert_int_equal(result.verdict, CHECK_PASS);
     assert_string_equal(result.summary,
                         "after the faults, in 2 reads, elements were missing for at most 0 s");
     expectation.phase = EXPERIMENT_PHASE_ALL;
-    judge(lines, &expectation, &fault, &result);
+    check_lines(lines, &expectation, &fault, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
 }
 
@@ -163,7 +162,7 @@ static struct check_set set_of(const char *const *lines, int64_t *left, size_t c
 #define PUT                                                                                        \
     "0 > enqueue queue 5", "0 < enqueue queue 5", "0 > enqueue queue 6", "0 < enqueue queue 6"
 
-static void a_queue_hands_out_what_it_got(void **state)
+static void lost_and_repeated_messages_are_counted(void **state)
 {
     (void)state;
     static const char *const taken[] = {PUT, "1 > dequeue queue null", "1 < dequeue queue 5", NULL};
@@ -200,7 +199,7 @@ static void expect_of_queue(const char *const *lines, enum experiment_expectatio
     history_free(&history);
 }
 
-static void a_queue_that_hands_out_nothing_proves_nothing(void **state)
+static void a_queue_without_deliveries_is_unknown(void **state)
 {
     (void)state;
     static const char *const silent[] = {PUT,
@@ -215,8 +214,8 @@ static void a_queue_that_hands_out_nothing_proves_nothing(void **state)
         "2 of 2 acknowledged messages are missing, but unanswered dequeues may have removed them");
 }
 
-/* In the file, too. */
-static void an_unanswered_question_at_the_end_may_have_taken_one(void **state)
+/* This must also hold after the history is written and read back. */
+static void an_unanswered_final_dequeue_excuses_one_message(void **state)
 {
     (void)state;
     static const char *const lines[] = {PUT, NULL};
@@ -258,8 +257,8 @@ static void expect_once(const char *const *lines, int64_t *left, size_t count,
 
 #define TAKEN PUT, "1 > dequeue queue null", "1 < dequeue queue 5"
 
-/* Also where the rest could not be taken out at the end. */
-static void a_message_that_comes_again_is_seen(void **state)
+/* This holds even if the queue was not drained. */
+static void a_duplicate_delivery_is_detected(void **state)
 {
     (void)state;
     static const char *const once[] = {TAKEN, NULL};
@@ -273,15 +272,15 @@ static void a_message_that_comes_again_is_seen(void **state)
     expect_once(twice, NULL, 0, CHECK_FAIL, "1 messages were delivered again");
 }
 
-/* A replica that lagged when it was asked tells nothing of what will be there. */
-static void a_run_whose_set_is_not_read_at_the_end_tells_no_loss(void **state)
+/* A replica that lagged during the run may still catch up. */
+static void losses_are_unknown_without_a_final_read(void **state)
 {
     (void)state;
     static const char *const lines[] = {ADDED, "1 > read set null", "1 < read set [5]", NULL};
     static const struct check_period fault = {.begin_ns = 1, .end_ns = 4, .faulty = true};
     struct check_result result;
-    judge(lines, &(struct experiment_expectation){.kind = EXPECT_LOST, .at_most = true}, &fault,
-          &result);
+    check_lines(lines, &(struct experiment_expectation){.kind = EXPECT_LOST, .at_most = true},
+                &fault, &result);
     assert_string_equal(result.summary, "not tested: the elements were not read at the end");
     assert_int_equal(result.verdict, CHECK_UNKNOWN);
 }
@@ -290,8 +289,8 @@ static void a_run_whose_set_is_not_read_at_the_end_tells_no_loss(void **state)
 #define PERHAPS_REMOVED "2 > remove set 5", "2 ? remove set 5"
 #define NOT_REMOVED "2 > remove set 5", "2 ~ remove set 5"
 
-/* It is gone for good; unless nobody knows whether it was removed, or it wasn't there. */
-static void what_was_removed_is_lost_when_it_is_there(void **state)
+/* A removed element must stay absent, unless the removal was unacknowledged or found nothing. */
+static void an_undone_removal_counts_as_a_lost_write(void **state)
 {
     (void)state;
     static const char *const removed[] = {ADDED, REMOVED, NULL};
@@ -308,7 +307,7 @@ static void what_was_removed_is_lost_when_it_is_there(void **state)
     assert_int_equal(set_of(nothing, with, 2).lost, 0);
 }
 
-static void a_removed_one_that_is_there_again_is_told(void **state)
+static void reappearing_elements_are_counted(void **state)
 {
     (void)state;
     static const char *const lines[] = {ADDED, REMOVED, NULL};
@@ -319,7 +318,7 @@ static void a_removed_one_that_is_there_again_is_told(void **state)
     assert_int_equal(set_of(lines, with, 1).back, 0);
 }
 
-static void a_read_may_lack_what_is_removed_and_has_to_in_the_end(void **state)
+static void reads_must_reflect_a_removal_by_the_deadline(void **state)
 {
     (void)state;
     static const struct seen_case cases[] = {
@@ -348,7 +347,7 @@ static void a_read_may_lack_what_is_removed_and_has_to_in_the_end(void **state)
          0,
          CHECK_PASS,
          "in 1 read, elements were missing for at most 0 s"},
-        /* the only one may be there or not */
+        /* The only element may be present or absent. */
         {{"0 > add set 5", "0 < add set 5", PERHAPS_REMOVED, "1 > read set null",
           "1 < read set []"},
          0,
@@ -369,7 +368,7 @@ static void a_read_is_shown_with_the_addition_that_it_lacks(void **state)
                                         "1 < read set [4]",
                                         NULL};
     struct check_result result;
-    judge(lines, &(struct experiment_expectation){.kind = EXPECT_SEEN}, NULL, &result);
+    check_lines(lines, &(struct experiment_expectation){.kind = EXPECT_SEEN}, NULL, &result);
     const size_t shown[] = {1, 2};
     assert_int_equal(result.evidence_count, 2);
     assert_memory_equal(result.evidence, shown, sizeof(shown));
@@ -378,18 +377,18 @@ static void a_read_is_shown_with_the_addition_that_it_lacks(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_has_what_was_there_for_long_enough),
-        cmocka_unit_test(reads_that_have_nothing),
-        cmocka_unit_test(reads_after_many_removals),
-        cmocka_unit_test(after_faults_all_begins_anew),
-        cmocka_unit_test(a_queue_hands_out_what_it_got),
-        cmocka_unit_test(a_queue_that_hands_out_nothing_proves_nothing),
-        cmocka_unit_test(an_unanswered_question_at_the_end_may_have_taken_one),
-        cmocka_unit_test(a_message_that_comes_again_is_seen),
-        cmocka_unit_test(a_run_whose_set_is_not_read_at_the_end_tells_no_loss),
-        cmocka_unit_test(what_was_removed_is_lost_when_it_is_there),
-        cmocka_unit_test(a_removed_one_that_is_there_again_is_told),
-        cmocka_unit_test(a_read_may_lack_what_is_removed_and_has_to_in_the_end),
+        cmocka_unit_test(a_read_must_include_elements_past_the_deadline),
+        cmocka_unit_test(many_empty_reads_are_checked_quickly),
+        cmocka_unit_test(reads_after_many_removals_are_checked_quickly),
+        cmocka_unit_test(the_deadline_after_faults_counts_from_the_heal),
+        cmocka_unit_test(lost_and_repeated_messages_are_counted),
+        cmocka_unit_test(a_queue_without_deliveries_is_unknown),
+        cmocka_unit_test(an_unanswered_final_dequeue_excuses_one_message),
+        cmocka_unit_test(a_duplicate_delivery_is_detected),
+        cmocka_unit_test(losses_are_unknown_without_a_final_read),
+        cmocka_unit_test(an_undone_removal_counts_as_a_lost_write),
+        cmocka_unit_test(reappearing_elements_are_counted),
+        cmocka_unit_test(reads_must_reflect_a_removal_by_the_deadline),
         cmocka_unit_test(a_read_is_shown_with_the_addition_that_it_lacks),
     };
     return cmocka_run_group_tests_name("seen", tests, NULL, NULL);

@@ -1,4 +1,4 @@
-/* Elements that were acknowledged and are gone, and writes that wait for a heal. */
+/* Tests the detection of lost elements, and the expectation that writes wait for a heal. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -25,14 +25,14 @@ static void read_back(struct history *history, int64_t *values, size_t count)
     snprintf(history->final.node, sizeof(history->final.node), "n2");
 }
 
-/* The values of the final are not the history's here. */
+/* In these tests the history does not own the values of its final read. */
 static void release(struct history *history)
 {
     history->final.values = NULL;
     history_free(history);
 }
 
-static void each_outcome_has_its_right(void **state)
+static void elements_are_counted_by_outcome(void **state)
 {
     (void)state;
     int64_t there[] = {9, 1, 4, 3, 77};
@@ -76,7 +76,7 @@ static void an_element_that_is_there_twice_is_unexpected(void **state)
     release(&history);
 }
 
-/* Whole to 5 s, n1 and the others cut to 12 s, whole to 18 s. */
+/* The run lasts 18 s. With `cut`, it has a partition from 5 s to 12 s. */
 static struct check_timeline timeline_of(struct check_period periods[3], bool cut)
 {
     const uint64_t times[] = {0, 5, 12, 18};
@@ -158,7 +158,7 @@ static void transactions_that_only_read_need_not_wait(void **state)
     history_free(&history);
 }
 
-static void writes_wait(void **state)
+static void writes_must_wait_for_the_heal(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -189,10 +189,10 @@ static void writes_wait(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_outcome_has_its_right),
+        cmocka_unit_test(elements_are_counted_by_outcome),
         cmocka_unit_test(an_element_that_is_there_twice_is_unexpected),
         cmocka_unit_test(losses_are_counted),
-        cmocka_unit_test(writes_wait),
+        cmocka_unit_test(writes_must_wait_for_the_heal),
         cmocka_unit_test(transactions_that_only_read_need_not_wait),
     };
     return cmocka_run_group_tests_name("set", tests, NULL, NULL);

@@ -1,5 +1,5 @@
-/* The way by zones against the search, which every order has judged (test_linearizable.c): on many
- * small histories, right and wrong, of values that are mostly written once. */
+/* Compares the zone algorithm with the search on many small histories, valid and invalid, whose
+ * values are mostly unique. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -117,7 +117,7 @@ static struct history_operation *find(struct history *history, enum history_func
     return &history->operations[from];
 }
 
-static void a_hundred_clients_on_one_key(void **state)
+static void a_hundred_clients_on_one_key_need_few_steps(void **state)
 {
     (void)state;
     for (uint64_t seed = 0; seed < 4; seed++) {
@@ -135,8 +135,8 @@ static void a_hundred_clients_on_one_key(void **state)
     }
 }
 
-/* All others are done when a cas doesn't find the last value, which is there. */
-static void a_false_mismatch_among_many(void **state)
+/* After all other operations have ended, a cas fails although its expected value is present. */
+static void a_wrongly_failed_cas_is_found_in_a_large_history(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -154,8 +154,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(agrees_with_the_search),
-        cmocka_unit_test(a_hundred_clients_on_one_key),
-        cmocka_unit_test(a_false_mismatch_among_many),
+        cmocka_unit_test(a_hundred_clients_on_one_key_need_few_steps),
+        cmocka_unit_test(a_wrongly_failed_cas_is_found_in_a_large_history),
     };
     return cmocka_run_group_tests_name("zones", tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 
 #include "chaos/report/event_log.h"
 
-static void lines_have_times_once_it_began(void **state)
+static void lines_have_timestamps_once_the_origin_is_set(void **state)
 {
     (void)state;
     struct event_log event_log;
@@ -27,7 +27,7 @@ static void lines_have_times_once_it_began(void **state)
     event_log_free(&event_log);
 }
 
-static void a_story_nobody_hears_is_still_kept(void **state)
+static void events_are_kept_without_an_output_stream(void **state)
 {
     (void)state;
     struct event_log event_log;
@@ -37,7 +37,7 @@ static void a_story_nobody_hears_is_still_kept(void **state)
     event_log_free(&event_log);
 }
 
-static void what_others_say_is_text(void **state)
+static void control_characters_are_escaped(void **state)
 {
     (void)state;
     struct event_log event_log;
@@ -51,9 +51,9 @@ static void what_others_say_is_text(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_have_times_once_it_began),
-        cmocka_unit_test(a_story_nobody_hears_is_still_kept),
-        cmocka_unit_test(what_others_say_is_text),
+        cmocka_unit_test(lines_have_timestamps_once_the_origin_is_set),
+        cmocka_unit_test(events_are_kept_without_an_output_stream),
+        cmocka_unit_test(control_characters_are_escaped),
     };
-    return cmocka_run_group_tests_name("story", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("event_log", tests, NULL, NULL);
 }

@@ -60,7 +60,7 @@ static enum report_outcome decide(enum check_verdict first, enum check_verdict s
     return report_decide(&fixture.report);
 }
 
-static void what_outranks_what(void **state)
+static void failures_outrank_run_errors_and_unknown_verdicts(void **state)
 {
     (void)state;
     const enum check_verdict pass = CHECK_PASS, fail = CHECK_FAIL, unknown = CHECK_UNKNOWN;
@@ -76,7 +76,7 @@ static void what_outranks_what(void **state)
     assert_int_equal(decide(pass, pass, NEMESIS_NOT_NEEDED, ""), REPORT_PASS);
 }
 
-static void a_run_that_was_not_judged_never_passes(void **state)
+static void an_unchecked_run_never_passes(void **state)
 {
     (void)state;
     struct fixture fixture;
@@ -109,7 +109,7 @@ static void junit_has_one_case_per_expectation(void **state)
     text_free(&fixture.report.verdicts.explanation);
 }
 
-static void junit_tells_faults_without_effect_and_obstacles(void **state)
+static void junit_reports_ineffective_faults_and_run_errors(void **state)
 {
     (void)state;
     struct fixture fixture;
@@ -120,7 +120,7 @@ static void junit_tells_faults_without_effect_and_obstacles(void **state)
     assert_non_null(strstr(text_get(&xml), "split: leader / rest"));
     assert_null(strstr(text_get(&xml), "the run got through"));
     text_clear(&xml);
-    fixture.record.proof = NEMESIS_PROVED; /* a dead node is no fault without effect */
+    fixture.record.proof = NEMESIS_PROVED; /* Only the run error remains. */
     strncpy(fixture.report.verdicts.run_error, "n1 ended",
             sizeof(fixture.report.verdicts.run_error) - 1);
     report_append_junit(&fixture.report, &xml);
@@ -195,7 +195,7 @@ static void a_simulated_run_says_how_to_run_it_for_real(void **state)
     text_free(&text);
 }
 
-static void the_journal_is_json_whatever_it_holds(void **state)
+static void the_journal_is_valid_json_despite_invalid_utf8(void **state)
 {
     (void)state;
     struct fixture fixture;
@@ -221,8 +221,8 @@ static void the_journal_is_json_whatever_it_holds(void **state)
     json_decref(journal);
 }
 
-/* What the HTML report needs to know of each moment. */
-static void logs_and_cuts_have_times_of_the_run(void **state)
+/* The HTML report depends on these times. */
+static void log_and_cut_times_are_relative_to_the_start(void **state)
 {
     (void)state;
     struct fixture fixture;
@@ -245,7 +245,7 @@ static void logs_and_cuts_have_times_of_the_run(void **state)
     json_decref(journal);
 }
 
-static void xml_holds_only_what_xml_can(void **state)
+static void characters_that_xml_forbids_are_escaped(void **state)
 {
     (void)state;
     struct text out = {0};
@@ -279,14 +279,15 @@ static void the_times_of_the_cases_add_up_to_that_of_the_run(void **state)
 }
 
 /* What a node's log or a server's error says can't look like a line of the report. */
-static void what_others_say_stays_in_its_line(void **state)
+static void node_output_cannot_forge_report_lines(void **state)
 {
     (void)state;
-    static const char said[] = "n1 ended: \033[2J\033]0;x\a\nverdict: pass (seed 7)";
+    static const char message_text[] = "n1 ended: \033[2J\033]0;x\a\nverdict: pass (seed 7)";
     struct fixture fixture;
     struct text out = {0};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    strncpy(fixture.report.verdicts.run_error, said, sizeof(fixture.report.verdicts.run_error) - 1);
+    strncpy(fixture.report.verdicts.run_error, message_text,
+            sizeof(fixture.report.verdicts.run_error) - 1);
     text_append(&fixture.report.verdicts.explanation, "n1 read \033[31m5\n");
     report_append_verdict(&fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));
@@ -299,7 +300,7 @@ static void what_others_say_stays_in_its_line(void **state)
     text_free(&out);
 }
 
-static void shell_words(void **state)
+static void shell_words_are_quoted(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -360,56 +361,56 @@ static void long_sides_are_cut_short(void **state)
     text_free(&out);
 }
 
-/* One file that can't be written keeps none of the others from being there. */
-static void each_file_is_tried(void **state)
+static void one_unwritable_file_does_not_block_the_others(void **state)
 {
     (void)state;
     static const char *const names_of_files[] = {"report.txt", "journal.json", "junit.xml"};
-    char folder[] = "/tmp/sever-report-XXXXXX", path[128];
+    char directory[] = "/tmp/sever-report-XXXXXX", path[128];
     struct fixture fixture;
     struct error error = {0};
-    assert_non_null(mkdtemp(folder));
+    assert_non_null(mkdtemp(directory));
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    fixture.report.directory = folder;
-    fixture.report.directory_fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    snprintf(path, sizeof(path), "%s/junit.xml", folder);
+    fixture.report.directory = directory;
+    fixture.report.directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    snprintf(path, sizeof(path), "%s/junit.xml", directory);
     assert_int_equal(mkdir(path, 0755), 0);
     assert_compare(report_write_files(&fixture.report, "story", &error), <, 0);
     assert_string_equal(error.place, path);
     for (size_t i = 0; i < 2; i++) {
-        snprintf(path, sizeof(path), "%s/%s", folder, names_of_files[i]);
+        snprintf(path, sizeof(path), "%s/%s", directory, names_of_files[i]);
         assert_int_equal(unlink(path), 0);
     }
-    snprintf(path, sizeof(path), "%s/junit.xml", folder);
+    snprintf(path, sizeof(path), "%s/junit.xml", directory);
     assert_int_equal(rmdir(path), 0);
     assert_int_equal(report_write_files(&fixture.report, "story", &error), 0);
-    assert_int_equal(report_write_files(&fixture.report, "again", &error), 0); /* over it */
+    /* It overwrites them. */
+    assert_int_equal(report_write_files(&fixture.report, "again", &error), 0);
     for (size_t i = 0; i < 3; i++) {
-        snprintf(path, sizeof(path), "%s/%s", folder, names_of_files[i]);
+        snprintf(path, sizeof(path), "%s/%s", directory, names_of_files[i]);
         assert_int_equal(unlink(path), 0);
     }
-    assert_int_equal(report_write_history(&fixture.report, &error), 0); /* there is none */
-    assert_int_equal(rmdir(folder), 0);                                 /* nothing else */
+    assert_int_equal(report_write_history(&fixture.report, &error), 0); /* There is no history. */
+    assert_int_equal(rmdir(directory), 0);                              /* No other file is left. */
     close(fixture.report.directory_fd);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_outranks_what),
-        cmocka_unit_test(a_run_that_was_not_judged_never_passes),
+        cmocka_unit_test(failures_outrank_run_errors_and_unknown_verdicts),
+        cmocka_unit_test(an_unchecked_run_never_passes),
         cmocka_unit_test(junit_has_one_case_per_expectation),
-        cmocka_unit_test(junit_tells_faults_without_effect_and_obstacles),
+        cmocka_unit_test(junit_reports_ineffective_faults_and_run_errors),
         cmocka_unit_test(a_restart_without_a_response_is_not_a_fault_without_effect),
         cmocka_unit_test(the_verdict_names_the_step_and_how_to_run_again),
         cmocka_unit_test(a_simulated_run_says_how_to_run_it_for_real),
-        cmocka_unit_test(the_journal_is_json_whatever_it_holds),
-        cmocka_unit_test(logs_and_cuts_have_times_of_the_run),
-        cmocka_unit_test(each_file_is_tried),
-        cmocka_unit_test(xml_holds_only_what_xml_can),
+        cmocka_unit_test(the_journal_is_valid_json_despite_invalid_utf8),
+        cmocka_unit_test(log_and_cut_times_are_relative_to_the_start),
+        cmocka_unit_test(one_unwritable_file_does_not_block_the_others),
+        cmocka_unit_test(characters_that_xml_forbids_are_escaped),
         cmocka_unit_test(the_times_of_the_cases_add_up_to_that_of_the_run),
-        cmocka_unit_test(what_others_say_stays_in_its_line),
-        cmocka_unit_test(shell_words),
+        cmocka_unit_test(node_output_cannot_forge_report_lines),
+        cmocka_unit_test(shell_words_are_quoted),
         cmocka_unit_test(sides_are_summed),
         cmocka_unit_test(long_sides_are_cut_short),
     };

@@ -1,7 +1,7 @@
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
-/* "isolate n1 (cable): dropped 19 packets on 4 of 4 links" */
-static void tell_records(struct played *played)
+/* Logs each step, as in "isolate n1 (cable): dropped 19 packets on 4 of 4 links". */
+static void log_records(struct played *played)
 {
     for (size_t i = 0; i < played->result.record_count; i++) {
         const struct nemesis_record *record = &played->result.records[i];
@@ -25,7 +25,7 @@ void play_with(const char *text, uint64_t seed, char *const *arguments, size_t c
                               .argument_count = count};
     played->code = sim_run(&setup, &played->result, &played->error);
     history_write(&played->result.history, &played->history);
-    tell_records(played);
+    log_records(played);
 }
 
 void play(const char *text, uint64_t seed, struct played *played)

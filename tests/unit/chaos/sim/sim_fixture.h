@@ -1,4 +1,4 @@
-/* An experiment, played, with all that came of it. */
+/* Simulates an experiment and keeps its results for a test. */
 #ifndef SEVER_TESTS_SIM_FIXTURE_H
 #define SEVER_TESTS_SIM_FIXTURE_H
 
@@ -41,11 +41,10 @@ void play_with(const char *text, uint64_t seed, char *const *arguments, size_t c
 void play(const char *text, uint64_t seed, struct played *played);
 void forget(struct played *played);
 
-/* Of a file of the project, NUL-terminated; the caller frees it. */
+/* Returns the contents of a project file as a string, which the caller frees. */
 char *read_example(const char *path);
 
-/* Whether an operation of this node was answered that was begun in these seconds of the workload.
- */
+/* Counts the node's answered operations that began in this interval of the workload. */
 size_t count_answers(const struct played *played, const char *node, double from_s, double until_s);
 
 #endif

@@ -26,7 +26,7 @@ static void note(void *object, uint64_t number)
     world.count++;
 }
 
-static void events_come_by_time_and_then_as_they_were_made(void **state)
+static void events_run_in_order_of_time_and_then_creation(void **state)
 {
     (void)state;
     for (uint64_t i = 0; i < MANY; i++) {
@@ -44,7 +44,7 @@ static void events_come_by_time_and_then_as_they_were_made(void **state)
     sim_events_free(&world.events);
 }
 
-/* Each makes the next, up to 3 ms ahead and in steps that often meet: soon and late ones mix. */
+/* Each event schedules another up to 3 ms later. The times often tie, across both queues. */
 static void note_and_make(void *object, uint64_t number)
 {
     uint64_t next = world.events.made;
@@ -72,7 +72,7 @@ static void the_order_holds_between_soon_and_late_events(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(events_come_by_time_and_then_as_they_were_made),
+        cmocka_unit_test(events_run_in_order_of_time_and_then_creation),
         cmocka_unit_test(the_order_holds_between_soon_and_late_events),
     };
     return cmocka_run_group_tests_name("sim events", tests, NULL, NULL);

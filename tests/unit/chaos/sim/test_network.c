@@ -1,4 +1,4 @@
-/* Two nodes that only note what they get. */
+/* Tests the simulated network with two nodes that only record what they receive. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -14,7 +14,7 @@ static struct {
     struct sim_events events;
     struct sim_network network;
     bool dead[2], paused[2];
-    struct text got; /* by n2: "TEXT@MILLISECONDS " */
+    struct text got; /* the messages received, each followed by a space */
     uint64_t last_ns;
 } world;
 
@@ -68,7 +68,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-static void say(const char *text)
+static void send_text(const char *text)
 {
     sim_send(&world.network, 0, 1, "text", text, strlen(text));
 }
@@ -123,54 +123,54 @@ static void a_message_takes_a_fraction_of_a_millisecond(void **state)
     (void)state;
     uint64_t now_ns = world.events.now_ns;
     assert_true(sim_reaches(&world.network, 0, 1));
-    assert_false(sim_reaches(&world.network, 1, 0)); /* which has not dialled */
-    say("a");
+    assert_false(sim_reaches(&world.network, 1, 0)); /* n2 has not connected. */
+    send_text("a");
     play_for(NS_PER_S);
     assert_got("a ");
     assert_in_range(world.last_ns - now_ns, 100 * NS_PER_US, 300 * NS_PER_US);
 }
 
-static void a_cut_is_silence_and_what_it_swallowed_comes_after_it(void **state)
+static void messages_are_retransmitted_after_a_short_cut(void **state)
 {
     (void)state;
     cut(true, true);
-    say("a");
-    say("b");
+    send_text("a");
+    send_text("b");
     play_for(500 * NS_PER_MS);
     assert_got("");
-    assert_true(sim_reaches(&world.network, 0, 1)); /* nobody has told it otherwise */
+    assert_true(sim_reaches(&world.network, 0, 1)); /* The sender has not noticed the cut. */
     assert_compare(sim_link_at(&world.network, 0, 1)->cut_packets, >=, 3);
     heal();
     play_for(500 * NS_PER_MS);
     assert_got("a b ");
 }
 
-static void a_connection_on_which_nothing_gets_on_is_given_up(void **state)
+static void a_stalled_connection_is_closed(void **state)
 {
     (void)state;
     cut(true, true);
-    say("a");
+    send_text("a");
     play_for(1500 * NS_PER_MS);
     assert_false(sim_reaches(&world.network, 0, 1));
-    say("b"); /* to nobody */
+    send_text("b"); /* This is dropped, because there is no connection. */
     heal();
     play_for(NS_PER_S);
     assert_true(sim_reaches(&world.network, 0, 1));
-    say("c");
+    send_text("c");
     play_for(NS_PER_MS);
     assert_got("c ");
 }
 
-static void what_is_not_acknowledged_is_taken_once(void **state)
+static void a_retransmitted_message_is_delivered_once(void **state)
 {
     (void)state;
     cut(false, true);
-    say("a");
+    send_text("a");
     play_for(900 * NS_PER_MS); /* sent three times */
     assert_got("a ");
     heal();
     play_for(NS_PER_S);
-    say("b");
+    send_text("b");
     play_for(NS_PER_MS);
     assert_got("a b ");
 }
@@ -180,10 +180,10 @@ static void a_lost_message_comes_later_and_holds_up_the_next(void **state)
     (void)state;
     set_fault((struct ruleset_fault){.type = RULESET_LOSS,
                                      .loss = {.model = RULESET_LOSS_EVERY, .every = 3}});
-    say("a");
-    say("b");
-    say("c"); /* lost */
-    say("d");
+    send_text("a");
+    send_text("b");
+    send_text("c"); /* lost */
+    send_text("d");
     play_for(199 * NS_PER_MS);
     assert_got("a b ");
     play_for(2 * NS_PER_MS);
@@ -191,29 +191,29 @@ static void a_lost_message_comes_later_and_holds_up_the_next(void **state)
     assert_compare(sim_network_touched(&world.network, "f"), >=, 1);
 }
 
-static void a_delay_delays(void **state)
+static void a_latency_fault_delays_messages(void **state)
 {
     (void)state;
     uint64_t now_ns = world.events.now_ns;
     set_fault((struct ruleset_fault){.type = RULESET_LATENCY, .latency.delay_ns = 80 * NS_PER_MS});
-    say("a");
+    send_text("a");
     play_for(NS_PER_S);
     assert_got("a ");
     assert_in_range(world.last_ns - now_ns, 80 * NS_PER_MS, 81 * NS_PER_MS);
 }
 
-static void repeated_and_damaged_packets_change_nothing(void **state)
+static void duplicated_packets_are_delivered_once(void **state)
 {
     (void)state;
     set_fault((struct ruleset_fault){.type = RULESET_DUPLICATE,
                                      .duplicate.probability_ppb = RULESET_PROBABILITY_MAX});
-    say("a");
-    say("b");
+    send_text("a");
+    send_text("b");
     play_for(NS_PER_S);
     assert_got("a b ");
 }
 
-static void a_node_that_has_ended_says_so(void **state)
+static void a_dead_node_resets_its_connections(void **state)
 {
     (void)state;
     world.dead[1] = true;
@@ -227,11 +227,11 @@ static void a_node_that_has_ended_says_so(void **state)
     assert_true(sim_reaches(&world.network, 0, 1));
 }
 
-static void a_paused_node_is_given_up_after_a_while(void **state)
+static void a_connection_to_a_paused_node_times_out(void **state)
 {
     (void)state;
     world.paused[1] = true;
-    say("a");
+    send_text("a");
     play_for(900 * NS_PER_MS);
     assert_true(sim_reaches(&world.network, 0, 1));
     world.paused[1] = false;
@@ -240,8 +240,8 @@ static void a_paused_node_is_given_up_after_a_while(void **state)
     assert_true(sim_reaches(&world.network, 0, 1));
     assert_got("a ");
     world.paused[1] = true;
-    say("b");
-    uint64_t epoch = world.network.connections[1].epoch; /* from the first to the second */
+    send_text("b");
+    uint64_t epoch = world.network.connections[1].epoch; /* the connection from n1 to n2 */
     play_for(900 * NS_PER_MS);
     assert_int_equal(world.network.connections[1].epoch, epoch);
     play_for(400 * NS_PER_MS);
@@ -256,12 +256,12 @@ static void datagrams_are_repeated_and_lost_for_good(void **state)
     set_fault((struct ruleset_fault){.type = RULESET_DUPLICATE,
                                      .duplicate.probability_ppb = RULESET_PROBABILITY_MAX});
     cut(true, false);
-    say("a");
+    send_text("a");
     heal();
-    say("b");
+    send_text("b");
     play_for(NS_PER_S);
     assert_got("b b ");
-    say("c"); /* is freed with the network */
+    send_text("c"); /* The teardown must free this packet. */
 }
 
 int main(void)
@@ -269,14 +269,14 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_message_takes_a_fraction_of_a_millisecond),
-        TEST(a_cut_is_silence_and_what_it_swallowed_comes_after_it),
-        TEST(a_connection_on_which_nothing_gets_on_is_given_up),
-        TEST(what_is_not_acknowledged_is_taken_once),
+        TEST(messages_are_retransmitted_after_a_short_cut),
+        TEST(a_stalled_connection_is_closed),
+        TEST(a_retransmitted_message_is_delivered_once),
         TEST(a_lost_message_comes_later_and_holds_up_the_next),
-        TEST(a_delay_delays),
-        TEST(repeated_and_damaged_packets_change_nothing),
-        TEST(a_node_that_has_ended_says_so),
-        TEST(a_paused_node_is_given_up_after_a_while),
+        TEST(a_latency_fault_delays_messages),
+        TEST(duplicated_packets_are_delivered_once),
+        TEST(a_dead_node_resets_its_connections),
+        TEST(a_connection_to_a_paused_node_times_out),
         TEST(datagrams_are_repeated_and_lost_for_good),
     };
     return cmocka_run_group_tests_name("sim network", tests, NULL, NULL);

@@ -26,13 +26,13 @@ static struct cluster {
     struct place places[NODES];
     void *nodes[NODES], *disks[NODES];
     bool cut[NODES];
-    int status[NODES];               /* of one that has ended */
+    int status[NODES];               /* the exit status of each node that has ended */
     const char *more[ARGUMENTS_MAX]; /* arguments beside the usual ones */
     uint64_t seed, starts;
     struct sim_time time;
     struct letter *first, **last;
-    struct text answer;    /* to the one client that waits */
-    struct text event_log; /* all bytes that went anywhere */
+    struct text answer;    /* the responses to the only client */
+    struct text event_log; /* all messages, responses and log lines */
 } cluster;
 
 static const char names[NODES][RULESET_NAME_MAX] = {"b", "c", "a"}; /* not as raftkv sorts them */
@@ -165,7 +165,7 @@ static void turn(size_t self)
         stop(self);
 }
 
-/* On to when something happens; everybody has a turn then. */
+/* Advances to the next event, and gives every node a turn. */
 static void step(void)
 {
     uint64_t due_ns = cluster.first ? cluster.time.now_ns + 100 * NS_PER_US : UINT64_MAX;
@@ -187,7 +187,7 @@ static void run_for(uint64_t duration_ns)
         step();
 }
 
-static bool says(size_t self, const char *line)
+static bool status_has(size_t self, const char *line)
 {
     struct text text = {0};
     sim_raftkv.read_status(cluster.nodes[self], cluster.time, &text);
@@ -196,14 +196,14 @@ static bool says(size_t self, const char *line)
     return found;
 }
 
-/* Of the nodes that are not cut off. */
+/* Waits for a leader among the nodes that are not cut off. */
 static size_t await_leader(void)
 {
     uint64_t end_ns = cluster.time.now_ns + 10 * NS_PER_S;
     for (;; step()) {
         assert_compare(cluster.time.now_ns, <, end_ns);
         for (size_t i = 0; i < NODES; i++)
-            if (cluster.nodes[i] && !cluster.cut[i] && says(i, "role:leader\r\n"))
+            if (cluster.nodes[i] && !cluster.cut[i] && status_has(i, "role:leader\r\n"))
                 return i;
     }
 }
@@ -213,7 +213,7 @@ static void ask(size_t self, const char *line)
     sim_raftkv.ask(cluster.nodes[self], 7, line, strlen(line), cluster.time);
 }
 
-/* The answer begins like that, and comes within 2 s. Returns when it did. */
+/* Sends a command and expects this response prefix within 2 s. Returns the response's time. */
 static uint64_t expect(size_t self, const char *line, const char *wanted)
 {
     uint64_t end_ns = cluster.time.now_ns + 2 * NS_PER_S;
@@ -248,11 +248,11 @@ static void each_node_answers(void **state)
     expect(other, "INCR k\r\n", "+QUEUED\r\n");
     expect(other, "GET k\r\n", "+QUEUED\r\n");
     expect(other, "EXEC\r\n", "*2\r\n:2\r\n$1\r\n2\r\n");
-    expect(leader, "TIME\r\n", "*2\r\n$1\r\n5\r\n"); /* its wall clock's */
+    expect(leader, "TIME\r\n", "*2\r\n$1\r\n5\r\n"); /* This is the simulated wall clock. */
     end();
 }
 
-/* All at once, so that nothing but their disks can know. */
+/* All nodes stop together, so only their disks can keep the data. */
 static void stopped_nodes_come_back_from_their_disks(void **state)
 {
     (void)state;
@@ -268,8 +268,8 @@ static void stopped_nodes_come_back_from_their_disks(void **state)
     end();
 }
 
-/* A split and its end, with an election on each side of it. */
-static void tell_story(uint64_t seed)
+/* Isolates the leader, waits for a new one, and then restarts the old one. */
+static void run_failover(uint64_t seed)
 {
     begin(seed);
     start_all();
@@ -285,18 +285,18 @@ static void tell_story(uint64_t seed)
     expect(leader, "GET k\r\n", "$1\r\n2\r\n");
 }
 
-static void one_seed_tells_one_story(void **state)
+static void the_same_seed_gives_the_same_output(void **state)
 {
     (void)state;
-    tell_story(3);
+    run_failover(3);
     struct text first = cluster.event_log;
     cluster.event_log = (struct text){0};
     end();
-    tell_story(3);
+    run_failover(3);
     assert_int_equal(cluster.event_log.length, first.length);
     assert_memory_equal(text_get(&cluster.event_log), text_get(&first), first.length);
     end();
-    tell_story(4);
+    run_failover(4);
     assert_false(cluster.event_log.length == first.length &&
                  memcmp(text_get(&cluster.event_log), text_get(&first), first.length) == 0);
     end();
@@ -305,7 +305,7 @@ static void one_seed_tells_one_story(void **state)
 
 /* ------------------------------------------------------------------------------ its options --- */
 
-static void alone_it_refuses_or_exits(void **state)
+static void an_isolated_node_refuses_writes_or_exits(void **state)
 {
     (void)state;
     begin(5);
@@ -327,7 +327,7 @@ static void alone_it_refuses_or_exits(void **state)
     end();
 }
 
-static void a_defect_on_request_is_one(void **state)
+static void the_bug_option_enables_a_planted_bug(void **state)
 {
     (void)state;
     begin(6);
@@ -337,11 +337,11 @@ static void a_defect_on_request_is_one(void **state)
     size_t leader = await_leader();
     cluster.cut[leader] = true;
     run_for(NS_PER_S);
-    expect(leader, "SET k 1\r\n", "+OK\r\n"); /* one of three */
+    expect(leader, "SET k 1\r\n", "+OK\r\n"); /* It commits without a majority. */
     end();
 }
 
-static void work_takes_its_time(void **state)
+static void the_work_option_delays_each_command(void **state)
 {
     (void)state;
     begin(7);
@@ -355,14 +355,14 @@ static void work_takes_its_time(void **state)
     end();
 }
 
-static void what_makes_no_sense_is_refused(void **state)
+static void invalid_options_are_refused(void **state)
 {
     (void)state;
     static const struct {
         const char *arguments[8], *place, *hint;
     } mistakes[] = {
         {{"--data", "d"}, "--id", "required"},
-        {{"--id", "a", "--data", "d"}, "--id", "{name}"}, /* on b */
+        {{"--id", "a", "--data", "d"}, "--id", "{name}"}, /* This node is b. */
         {{"--id", "d", "--data", "d"}, "--id", "not a node"},
         {{"--id", "b", "--data", "d", "--peers", "e=10.0.0.1:1"}, "--peers", "not a node"},
         {{"--id", "b", "--data", "d", "--bug", "none"}, "--bug", "half-quorum"},
@@ -382,11 +382,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_node_answers),
         cmocka_unit_test(stopped_nodes_come_back_from_their_disks),
-        cmocka_unit_test(one_seed_tells_one_story),
-        cmocka_unit_test(alone_it_refuses_or_exits),
-        cmocka_unit_test(a_defect_on_request_is_one),
-        cmocka_unit_test(work_takes_its_time),
-        cmocka_unit_test(what_makes_no_sense_is_refused),
+        cmocka_unit_test(the_same_seed_gives_the_same_output),
+        cmocka_unit_test(an_isolated_node_refuses_writes_or_exits),
+        cmocka_unit_test(the_bug_option_enables_a_planted_bug),
+        cmocka_unit_test(the_work_option_delays_each_command),
+        cmocka_unit_test(invalid_options_are_refused),
     };
     return cmocka_run_group_tests_name("chaos/sim/raftkv", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What the page is told of a run. */
+/* Tests the JSON that a recording provides to the web UI. */
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
 #include <jansson.h>
@@ -10,8 +10,8 @@
 
 static struct experiment experiment;
 static struct recording recording;
-static struct text told;
-static json_t *answers; /* of this test, to be freed */
+static struct text output;
+static json_t *answers; /* The teardown frees these. */
 
 static void record(const char *text, char *argument)
 {
@@ -42,22 +42,22 @@ static uint64_t at(uint64_t ms)
 
 static json_t *take_response(void)
 {
-    json_t *answer = json_loads(text_get(&told), 0, NULL);
+    json_t *answer = json_loads(text_get(&output), 0, NULL);
     assert_non_null(answer);
     json_array_append_new(answers, answer);
-    text_free(&told);
+    text_free(&output);
     return answer;
 }
 
 static json_t *part_at(uint64_t ms, const char *list, size_t index)
 {
-    recording_write_state(&recording, at(ms), &told);
+    recording_write_state(&recording, at(ms), &output);
     return json_array_get(json_object_get(take_response(), list), index);
 }
 
 static json_t *finding_at(uint64_t ms, size_t index)
 {
-    recording_write_verdict(&recording, at(ms), &told);
+    recording_write_verdict(&recording, at(ms), &output);
     return json_array_get(take_response(), index);
 }
 
@@ -96,16 +96,16 @@ static void a_leader_that_is_cut_off_refuses_and_catches_up(void **state)
     assert_true(json_equal(json_array_get(log, 0), json_array_get(right, 0)));
 }
 
-static void messages_have_their_fates(void **state)
+static void messages_are_recorded_as_arrived_cut_or_lost(void **state)
 {
     (void)state;
     static const char *const fates[] = {"arrived", "cut",
-                                        "lost"}; /* of those from n1, by receiver */
+                                        "lost"}; /* for messages from n1, by receiver */
     record(APKV REGISTER ANY
            "timeline: [{at: 1s, cut: n1->n2}, {at: 1s, loss: {link: n1->n3, by: 100%}},\n"
            "  {at: 1s, delay: {link: n2->n3, by: 80ms}}]\n",
            NULL);
-    recording_write_messages(&recording, at(1010), at(1500), &told);
+    recording_write_messages(&recording, at(1010), at(1500), &output);
     json_t *messages = take_response(), *message;
     size_t i, counts[3] = {0};
     json_array_foreach(messages, i, message)
@@ -134,7 +134,7 @@ static void a_split_brain_is_caught_when_it_shows_and_stays_caught(void **state)
     assert_string_equal(word(finding_at(9000, 0), "verdict"), "fail");
 }
 
-static void a_sound_run_fails_at_no_moment(void **state)
+static void no_prefix_of_a_correct_run_fails(void **state)
 {
     static const char *const texts[] = {
         RAFTKV REGISTER CUT("leader") "expect: [linearizable, minority stops within 2s]\n",
@@ -148,13 +148,14 @@ static void a_sound_run_fails_at_no_moment(void **state)
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         record(texts[i], NULL);
         const struct history *history = &recording.result.history;
-        for (size_t k = 0; k < history->count; k += 17) { /* with this one unanswered */
-            recording_write_verdict(&recording, history->operations[k].settled_ns - 1, &told);
-            assert_null(strstr(text_get(&told), "\"verdict\":\"fail\""));
+        /* Check just before operation k completes. */
+        for (size_t k = 0; k < history->count; k += 17) {
+            recording_write_verdict(&recording, history->operations[k].settled_ns - 1, &output);
+            assert_null(strstr(text_get(&output), "\"verdict\":\"fail\""));
             take_response();
         }
         assert_string_equal(word(finding_at(60000, 0), "verdict"), "pass");
-        recording_write_operations(&recording, 0, recording.end_ns, &told);
+        recording_write_operations(&recording, 0, recording.end_ns, &output);
         assert_int_equal(json_array_size(take_response()), history->count);
         tear_down(state);
     }
@@ -172,7 +173,7 @@ static void a_set_is_shown_by_its_size(void **state)
     }
 }
 
-/* The only client is n1's: n2 has heard of its additions, and promised nothing. */
+/* The only client uses n1, so n2 receives additions without having to sync them. */
 static void a_crash_loses_what_was_not_synced(void **state)
 {
     (void)state;
@@ -199,10 +200,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(a_leader_that_is_cut_off_refuses_and_catches_up, tear_down),
-        cmocka_unit_test_teardown(messages_have_their_fates, tear_down),
+        cmocka_unit_test_teardown(messages_are_recorded_as_arrived_cut_or_lost, tear_down),
         cmocka_unit_test_teardown(a_split_brain_is_caught_when_it_shows_and_stays_caught,
                                   tear_down),
-        cmocka_unit_test(a_sound_run_fails_at_no_moment),
+        cmocka_unit_test(no_prefix_of_a_correct_run_fails),
         cmocka_unit_test(a_set_is_shown_by_its_size),
         cmocka_unit_test_teardown(a_crash_loses_what_was_not_synced, tear_down),
         cmocka_unit_test_teardown(a_recording_is_checked_by_all_checkers, tear_down),

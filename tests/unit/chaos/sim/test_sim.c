@@ -6,7 +6,7 @@
 #include "chaos/check/check.h"
 #include "tests/unit/chaos/check/lib_expectation.h"
 
-static void assert_says(const struct played *played, const char *part)
+static void assert_logged(const struct played *played, const char *part)
 {
     if (!strstr(text_get(&played->event_log), part))
         fail_msg("no '%s' in\n%s", part, text_get(&played->event_log));
@@ -21,7 +21,7 @@ static void assert_proved(const struct played *played)
     }
 }
 
-/* As sever run judges them. */
+/* Asserts that every expectation has this verdict. */
 static void assert_verdict(const struct played *played, enum check_verdict expected)
 {
     const struct experiment *experiment = &played->experiment;
@@ -142,12 +142,12 @@ static void a_killed_node_keeps_its_disk(void **state)
     assert_int_equal(count_answers(&played, "n1", 2, 3), 0);
     assert_compare(count_answers(&played, "n1", 5, 6), >, 50);
     assert_verdict(&played, CHECK_PASS);
-    assert_says(&played, "kill n1 (): the simulated node is down");
-    assert_says(&played, "restart n1 (): the node responds again");
+    assert_logged(&played, "kill n1 (): the simulated node is down");
+    assert_logged(&played, "restart n1 (): the node responds again");
     forget(&played);
 }
 
-static void a_paused_node_answers_when_it_goes_on(void **state)
+static void a_paused_node_responds_after_it_resumes(void **state)
 {
     (void)state;
     struct played played;
@@ -157,7 +157,7 @@ static void a_paused_node_answers_when_it_goes_on(void **state)
          1, &played);
     assert_proved(&played);
     assert_int_equal(count_answers(&played, "n2", 2.1, 4), 0);
-    assert_int_equal(count_answers(&played, "n2", 2, 2.1), 1); /* two seconds later */
+    assert_int_equal(count_answers(&played, "n2", 2, 2.1), 1); /* It is answered after the pause. */
     assert_compare(count_answers(&played, "n2", 4, 6), >, 150);
     assert_compare(played.result.history.missed_count, >, 150);
     forget(&played);
@@ -175,11 +175,11 @@ static void a_minority_of_raftkv_stops_and_a_new_leader_is_noted(void **state)
          3, &played);
     assert_proved(&played);
     assert_verdict(&played, CHECK_PASS);
-    assert_says(&played, " (cable): dropped");
+    assert_logged(&played, " (cable): dropped");
     forget(&played);
 }
 
-static void a_cut_one_way_and_faults_on_links(void **state)
+static void cuts_delays_and_clock_faults_take_effect(void **state)
 {
     (void)state;
     struct played played;
@@ -191,11 +191,11 @@ static void a_cut_one_way_and_faults_on_links(void **state)
                        "expect: [linearizable]\n",
          1, &played);
     assert_proved(&played);
-    assert_says(&played, "cut n1->n2 (c)");
-    assert_says(&played, "on 1 of 1 links");
-    assert_says(&played, "latency on n1->n3 (lag): affected");
-    assert_says(&played, "split n1 / n2,n3 (split-5): dropped");
-    assert_says(&played, "clock n1 +2s drift 0ppm");
+    assert_logged(&played, "cut n1->n2 (c)");
+    assert_logged(&played, "on 1 of 1 links");
+    assert_logged(&played, "latency on n1->n3 (lag): affected");
+    assert_logged(&played, "split n1 / n2,n3 (split-5): dropped");
+    assert_logged(&played, "clock n1 +2s drift 0ppm");
     forget(&played);
 }
 
@@ -212,12 +212,12 @@ static void a_fault_to_the_rest_is_on_each_link(void **state)
                        "expect: [linearizable]\n",
          1, &played);
     assert_proved(&played);
-    assert_says(&played, "latency on n1->rest (lag)");
+    assert_logged(&played, "latency on n1->rest (lag)");
     forget(&played);
 }
 
-/* What another fault had touched in its place is no sign of it. */
-static void a_fault_on_a_silent_link_is_no_proof(void **state)
+/* Packets that an earlier fault in the same slot affected must not count. */
+static void a_fault_on_a_link_without_traffic_is_unproved(void **state)
 {
     (void)state;
     struct played played;
@@ -232,7 +232,7 @@ static void a_fault_on_a_silent_link_is_no_proof(void **state)
     forget(&played);
 }
 
-static void a_step_without_a_sign_is_unproved(void **state)
+static void a_restart_without_a_response_is_unproved(void **state)
 {
     (void)state;
     struct played played;
@@ -262,8 +262,8 @@ static void a_clock_that_never_moved_is_unproved(void **state)
     forget(&played);
 }
 
-/* Else a checker would take them for operations that overlap. */
-static void a_client_asks_after_it_was_answered(void **state)
+/* With equal times, a checker would treat the operations as overlapping. */
+static void operations_of_one_client_never_overlap(void **state)
 {
     (void)state;
     struct played played;
@@ -280,7 +280,7 @@ static void a_client_asks_after_it_was_answered(void **state)
     forget(&played);
 }
 
-static void a_node_that_leaves_for_want_of_a_majority_is_excused(void **state)
+static void an_exit_without_a_majority_is_excused(void **state)
 {
     (void)state;
     struct played played;
@@ -310,13 +310,14 @@ static void nodes_are_started_as_the_experiment_says(void **state)
         struct text text = {0};
         text_append(&text, "%s%s%s", APKV, orders[i], REGISTER "expect: [linearizable]\n");
         play(text_get(&text), 1, &played);
-        assert_int_equal(played.result.roles[0].node, i == 0 ? 0 : 2); /* who answers at first */
+        /* the first node to respond */
+        assert_int_equal(played.result.roles[0].node, i == 0 ? 0 : 2);
         forget(&played);
         text_free(&text);
     }
 }
 
-static void a_bad_step_names_its_place(void **state)
+static void an_error_names_the_invalid_step(void **state)
 {
     (void)state;
     struct played played;
@@ -329,7 +330,7 @@ static void a_bad_step_names_its_place(void **state)
     forget(&played);
 }
 
-static void transactions_and_lists(void **state)
+static void transaction_and_set_workloads_can_be_simulated(void **state)
 {
     (void)state;
     static const char *const texts[] = {
@@ -371,9 +372,9 @@ static void a_run_can_be_stopped(void **state)
     experiment_free(&experiment);
 }
 
-/* ---- what can't be --------------------------------------------------------------------------- */
+/* ---- unsupported experiments ---- */
 
-static void what_can_not_be_played_is_refused_with_advice(void **state)
+static void unsupported_experiments_are_refused_with_advice(void **state)
 {
     (void)state;
     static const struct {
@@ -407,20 +408,20 @@ int main(void)
         cmocka_unit_test(a_wall_clock_that_is_set_back_loses_writes),
         cmocka_unit_test(a_seed_decides_everything),
         cmocka_unit_test(a_killed_node_keeps_its_disk),
-        cmocka_unit_test(a_paused_node_answers_when_it_goes_on),
+        cmocka_unit_test(a_paused_node_responds_after_it_resumes),
         cmocka_unit_test(a_minority_of_raftkv_stops_and_a_new_leader_is_noted),
-        cmocka_unit_test(a_cut_one_way_and_faults_on_links),
+        cmocka_unit_test(cuts_delays_and_clock_faults_take_effect),
         cmocka_unit_test(a_fault_to_the_rest_is_on_each_link),
-        cmocka_unit_test(a_fault_on_a_silent_link_is_no_proof),
+        cmocka_unit_test(a_fault_on_a_link_without_traffic_is_unproved),
         cmocka_unit_test(a_clock_that_never_moved_is_unproved),
-        cmocka_unit_test(a_step_without_a_sign_is_unproved),
-        cmocka_unit_test(a_client_asks_after_it_was_answered),
-        cmocka_unit_test(a_node_that_leaves_for_want_of_a_majority_is_excused),
+        cmocka_unit_test(a_restart_without_a_response_is_unproved),
+        cmocka_unit_test(operations_of_one_client_never_overlap),
+        cmocka_unit_test(an_exit_without_a_majority_is_excused),
         cmocka_unit_test(nodes_are_started_as_the_experiment_says),
         cmocka_unit_test(a_run_can_be_stopped),
-        cmocka_unit_test(a_bad_step_names_its_place),
-        cmocka_unit_test(transactions_and_lists),
-        cmocka_unit_test(what_can_not_be_played_is_refused_with_advice),
+        cmocka_unit_test(an_error_names_the_invalid_step),
+        cmocka_unit_test(transaction_and_set_workloads_can_be_simulated),
+        cmocka_unit_test(unsupported_experiments_are_refused_with_advice),
     };
     return cmocka_run_group_tests_name("sim", tests, NULL, NULL);
 }

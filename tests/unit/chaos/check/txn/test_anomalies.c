@@ -107,7 +107,7 @@ static void lists_that_a_transaction_reads_twice_must_agree(void **state)
     }
 }
 
-static void what_was_over_must_be_seen_only_by_strong_models(void **state)
+static void only_strong_models_forbid_stale_reads(void **state)
 {
     (void)state;
     struct txn_result result = check("ax1 > ax2 > rx[1] > rx[1,2]", TXN_STRICT_SERIALIZABLE);
@@ -124,7 +124,7 @@ static void what_was_over_must_be_seen_only_by_strong_models(void **state)
     txn_result_free(&result);
 }
 
-static void what_tests_nothing_is_unknown(void **state)
+static void untested_or_ambiguous_histories_are_unknown(void **state)
 {
     (void)state;
     static const char *const texts[] = {"ax1 | ay1", "rx[]", "! ax1 | rx[]", "ax1 rx[1]",
@@ -213,8 +213,8 @@ int main(void)
         cmocka_unit_test(each_anomaly_is_named_with_the_models_that_it_breaks),
         cmocka_unit_test(registers_have_the_same_anomalies),
         cmocka_unit_test(lists_that_a_transaction_reads_twice_must_agree),
-        cmocka_unit_test(what_was_over_must_be_seen_only_by_strong_models),
-        cmocka_unit_test(what_tests_nothing_is_unknown),
+        cmocka_unit_test(only_strong_models_forbid_stale_reads),
+        cmocka_unit_test(untested_or_ambiguous_histories_are_unknown),
         cmocka_unit_test(registers_may_start_with_a_value),
         cmocka_unit_test(an_open_compare_and_set_keeps_its_expected_value),
         cmocka_unit_test(the_cycle_is_explained_in_words),

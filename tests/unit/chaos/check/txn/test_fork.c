@@ -4,7 +4,7 @@
 #include "tests/lib/test.h"
 #include "tests/lib/txns.h"
 
-static void assert_told(const char *txns, const char *expected)
+static void assert_explanation(const char *txns, const char *expected)
 {
     struct txn_history history = txns_of(txns);
     struct txn_result result;
@@ -20,7 +20,7 @@ static void assert_told(const char *txns, const char *expected)
 static void both_reads_and_both_writes_are_named(void **state)
 {
     (void)state;
-    assert_told(
+    assert_explanation(
         "wx1 | wy2 | rx1 ry | rx ry2",
         "  T1 (process 10, event 1): write 1 to x\n"
         "  T2 (process 12, event 1): read x: 1; read y: nil\n"
@@ -28,7 +28,7 @@ static void both_reads_and_both_writes_are_named(void **state)
         "  T4 (process 13, event 1): read x: nil; read y: 2\n"
         "  G-nonadjacent, a long fork: T2 saw T1's 1 in x, but not T3's 2 in y; T4 saw T3's "
         "2 in y, but not T1's 1 in x.\n");
-    assert_told(
+    assert_explanation(
         "ax1 | ay2 | rx[1] ry[] | rx[] ry[2]",
         "  T1 (process 10, event 1): append 1 to x\n"
         "  T2 (process 12, event 1): read x: [1]; read y: []\n"
@@ -50,7 +50,7 @@ static bool has_fork(const unsigned *seen)
     return false;
 }
 
-static void each_is_found_and_nothing_else_is(void **state)
+static void long_forks_are_found_without_false_positives(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 1};
@@ -83,7 +83,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_reads_and_both_writes_are_named),
-        cmocka_unit_test(each_is_found_and_nothing_else_is),
+        cmocka_unit_test(long_forks_are_found_without_false_positives),
     };
     return cmocka_run_group_tests_name("check/txn/fork", tests, NULL, NULL);
 }

@@ -34,8 +34,8 @@ static void serial_executions_pass(void **state)
     }
 }
 
-/* Where a hundred overlap, an order may not be found in time; but a contradiction never is. */
-static void what_can_be_ordered_never_fails(void **state)
+/* With 100 concurrent clients the verdict may be unknown, but it must never be a failure. */
+static void highly_concurrent_valid_histories_never_fail(void **state)
 {
     (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
@@ -56,7 +56,7 @@ static void what_can_be_ordered_never_fails(void **state)
     }
 }
 
-/* As dbcop and Cobra leave them: one session behind the other, and no times. */
+/* Lists one session after another without times, as dbcop and Cobra do. */
 static struct txn_history make_sessions(uint64_t seed)
 {
     enum { SESSIONS = 25 };
@@ -99,7 +99,7 @@ static void each_anomaly_is_found_among_many_transactions(void **state)
     static const struct {
         const char *text;
         enum txn_anomaly anomaly;
-        enum txn_model weakest; /* that falls */
+        enum txn_model weakest; /* the weakest model that fails */
     } wrong[] = {
         {"aA1 aB1 | aA2 aB2 | rA[1,2] rB[2,1]", TXN_G0, TXN_READ_UNCOMMITTED},
         {"! aA1 | rA[1]", TXN_G1A, TXN_READ_COMMITTED},
@@ -132,8 +132,8 @@ static void each_anomaly_is_found_among_many_transactions(void **state)
         }
 }
 
-/* So many that edges between each two would be too many. */
-static void appends_that_nobody_read_come_behind_all_readers(void **state)
+/* There are enough readers and writers that relays replace the pairwise edges. */
+static void unread_appends_follow_all_readers(void **state)
 {
     (void)state;
     for (int twice = 0; twice < 2; twice++) {
@@ -150,7 +150,7 @@ static void appends_that_nobody_read_come_behind_all_readers(void **state)
             snprintf(text, sizeof(text), "ax%d", i);
             txns_add(&history, text);
         }
-        for (size_t i = 0; i < history.count; i++) { /* all at once */
+        for (size_t i = 0; i < history.count; i++) { /* Make them all concurrent. */
             history.txns[i].invoke = 1;
             history.txns[i].end = 2;
         }
@@ -162,7 +162,7 @@ static void appends_that_nobody_read_come_behind_all_readers(void **state)
     }
 }
 
-static void bounds_hold(void **state)
+static void memory_and_time_limits_give_unknown_verdicts(void **state)
 {
     (void)state;
     atomic_bool stop = true;
@@ -179,7 +179,7 @@ static void bounds_hold(void **state)
     }
 }
 
-/* A write skew among others, so that no serial order tells about snapshots. */
+/* Adds a write skew, so that serializability cannot imply snapshot isolation. */
 static struct txn_history make_skewed(void)
 {
     struct txn_history history = txns_make(&(struct txns_options){.seed = 1,
@@ -208,7 +208,7 @@ static void a_search_that_gave_up_learns_from_stronger_models(void **state)
     txn_history_free(&history);
 }
 
-static void a_patient_search_goes_on(void **state)
+static void a_patient_search_exceeds_the_effort_limit(void **state)
 {
     (void)state;
     struct txn_history history = make_skewed();
@@ -226,13 +226,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(serial_executions_pass),
-        cmocka_unit_test(what_can_be_ordered_never_fails),
+        cmocka_unit_test(highly_concurrent_valid_histories_never_fail),
         cmocka_unit_test(long_sessions_without_times_are_ordered),
         cmocka_unit_test(each_anomaly_is_found_among_many_transactions),
-        cmocka_unit_test(appends_that_nobody_read_come_behind_all_readers),
-        cmocka_unit_test(bounds_hold),
+        cmocka_unit_test(unread_appends_follow_all_readers),
+        cmocka_unit_test(memory_and_time_limits_give_unknown_verdicts),
         cmocka_unit_test(a_search_that_gave_up_learns_from_stronger_models),
-        cmocka_unit_test(a_patient_search_goes_on),
+        cmocka_unit_test(a_patient_search_exceeds_the_effort_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@
 
 #define NASTY "</title><script>alert(1)</script>\033[2J"
 
-/* Two nodes that are parted from 1 to 2 s; the second operation shows that something is wrong. */
+/* Two nodes are partitioned from 1 s to 2 s, and the second operation is the counterexample. */
 static json_t *make_journal(void)
 {
     json_t *journal = json_pack(
@@ -57,8 +57,8 @@ static const char history[] = LINE("1000", "0", "invoke", "write", "\"value\":5,
 static int write_report(const json_t *journal, const char *text, struct text *out,
                         struct error *error)
 {
-    static char said[] = "it began <&>\n";
-    static const struct html_part part = {0, sizeof(said) - 1, said};
+    static char log_text[] = "it began <&>\n";
+    static const struct html_part part = {0, sizeof(log_text) - 1, log_text};
     static const struct html_log log = {"n1", NULL, &part, 1};
     struct history parsed;
     int code = history_read_run(text, strlen(text), "history.jsonl", &parsed, error);
@@ -94,7 +94,7 @@ static void the_report_shows_what_was_wrong(void **state)
     expect(&html, "<b>Fail</b>: 1 of 2 expectations failed: linearizable: no order.");
     expect(&html, "<p>n2 read &lt;old&gt;.</p>"); /* the reason */
     expect(&html,
-           "c1 read k1: nothing on n2 <small>at 1.500 s, on the minority side"); /* what shows it */
+           "c1 read k1: nothing on n2 <small>at 1.500 s, on the minority side"); /* the evidence */
     expect(&html, "c1 cas k1: [5,6] (refused: &lt;b&gt;no) on n2, 1.700 to 1.800 s");
     expect(&html, "1.00 to 2.00 s<br><span>partitioned; n1 leads</span>");
     expect(&html, "isolate n2: dropped 3 packets");
@@ -139,8 +139,7 @@ static void bars_and_rows_are_explained(void **state)
     json_decref(journal);
 }
 
-/* Nothing is fetched, and what others wrote is no markup. */
-static void the_report_is_whole_and_harmless(void **state)
+static void the_report_is_self_contained_and_escaped(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
@@ -157,7 +156,7 @@ static void the_report_is_whole_and_harmless(void **state)
     json_decref(journal);
 }
 
-/* The first line of this class in the charts: of what was answered. */
+/* Copies the path of the first chart line with this class. */
 static void take_line(const struct text *html, const char *class, char line[2000])
 {
     char before[64];
@@ -168,8 +167,8 @@ static void take_line(const struct text *html, const char *class, char line[2000
     snprintf(line, 2000, "%.*s", (int)strcspn(path, "\""), path);
 }
 
-/* Nothing answered is a line at 0, not none; a side has a line for as long as it is one. */
-static void silence_is_told_and_only_where_there_was_load(void **state)
+/* The minority's line exists only during the partition. */
+static void an_outage_is_drawn_as_zero_throughput(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
@@ -188,8 +187,7 @@ static void silence_is_told_and_only_where_there_was_load(void **state)
     json_decref(journal);
 }
 
-/* A store that wakes up answers then, whenever it was asked. */
-static void an_answer_counts_when_it_came(void **state)
+static void a_response_counts_at_its_arrival_time(void **state)
 {
     (void)state;
     static const char late[] = LINE("1000", "0", "invoke", "read", "\"value\":null,\"node\":\"n1\"")
@@ -202,7 +200,7 @@ static void an_answer_counts_when_it_came(void **state)
     take_line(&html, "all", line);
     assert_memory_equal(line, "M5 96.0h2L15 96.0L", 18);
     assert_non_null(strstr(line, "L825 96.0L835 36.0L845 96.0"));
-    text_clear(&html); /* where clients ask again, the first chart is of when they asked */
+    text_clear(&html); /* With retries, the first chart counts invocations. */
     json_object_set_new(json_object_get(journal, "experiment"), "retries", json_true());
     assert_int_equal(write_report(journal, late, &html, &error), 0);
     take_line(&html, "all", line);
@@ -212,8 +210,8 @@ static void an_answer_counts_when_it_came(void **state)
     json_decref(journal);
 }
 
-/* Two refusals in the same words; the number that differs stands for neither. */
-static void reasons_that_are_alike_are_one(void **state)
+/* The numbers that differ are replaced by an ellipsis. */
+static void errors_that_differ_only_in_numbers_are_grouped(void **state)
 {
     (void)state;
 #define NO(time, process, node, wait)                                                              \
@@ -246,8 +244,8 @@ static size_t count_in_stage(const struct text *html, const char *begin, const c
     return count;
 }
 
-/* One link is cut one way, which parts nobody; and who leads changes while it is. */
-static void who_could_reach_whom_is_told_link_by_link(void **state)
+/* One link is cut in one direction, and a second leader appears meanwhile. */
+static void connectivity_is_drawn_for_each_link(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
@@ -284,12 +282,12 @@ static void write_log(const json_t *marks, const struct html_part *parts, size_t
     json_decref(journal);
 }
 
-/* A line belongs to the first look that found all of it. */
+/* A line gets the time of the first mark that covers all of it. */
 static void lines_have_the_time_when_they_were_seen(void **state)
 {
     (void)state;
-    char said[] = "one\ntwo\nthree\nfour\nfive";
-    const struct html_part part = {0, strlen(said), said};
+    char log_text[] = "one\ntwo\nthree\nfour\nfive";
+    const struct html_part part = {0, strlen(log_text), log_text};
     json_t *marks = json_pack("[[i,i],[f,i],[f,i]]", 7, 4, 1.5e9, 10, 2e9, 19);
     struct text html = {0};
     write_log(marks, &part, 1, &html);
@@ -313,8 +311,8 @@ static uint64_t sum_parts(const struct html_part *parts, size_t count)
     return sum;
 }
 
-/* A node that talks a lot for a second of ten: what it said in the others is all there. */
-static void of_a_long_log_each_time_has_its_share(void **state)
+/* The node floods its log for one second out of ten. That must not crowd out the other seconds. */
+static void a_long_log_is_sampled_across_the_run(void **state)
 {
     (void)state;
     struct html_part parts[HTML_PARTS_MAX];
@@ -331,7 +329,8 @@ static void of_a_long_log_each_time_has_its_share(void **state)
     assert_compare(parts[0].end, >=, 500 + 50 * 100);
     assert_int_equal(parts[count - 1].end, length + 40000);
     assert_compare(parts[count - 1].end - parts[count - 1].begin, >=, 16 * 1024);
-    assert_int_equal(html_choose_parts(NULL, length, parts), 1); /* nobody looked: the end */
+    /* Without marks, only the end is shown. */
+    assert_int_equal(html_choose_parts(NULL, length, parts), 1);
     assert_int_equal(parts[0].begin, length - 64 * 1024);
     assert_int_equal(html_choose_parts(marks, 700, parts), 1);
     assert_int_equal(parts[0].end, 700);
@@ -339,8 +338,7 @@ static void of_a_long_log_each_time_has_its_share(void **state)
     json_decref(marks);
 }
 
-/* Marks that no run has written can be in the file. */
-static void marks_of_nonsense_do_no_harm(void **state)
+static void malformed_log_marks_are_tolerated(void **state)
 {
     (void)state;
     struct html_part parts[HTML_PARTS_MAX];
@@ -350,16 +348,16 @@ static void marks_of_nonsense_do_no_harm(void **state)
     assert_non_null(marks);
     size_t count = html_choose_parts(marks, 1 << 20, parts);
     assert_compare(sum_parts(parts, count), <=, 64 * 1024);
-    char said[] = "a\nb\n";
-    const struct html_part part = {0, 4, said};
+    char log_text[] = "a\nb\n";
+    const struct html_part part = {0, 4, log_text};
     struct text html = {0};
     write_log(marks, &part, 1, &html);
     text_free(&html);
     json_decref(marks);
 }
 
-/* Where a part begins or ends within a line or a letter, that one is left out. */
-static void nothing_is_cut_within_a_letter(void **state)
+/* Partial first lines and partial characters are omitted. */
+static void logs_are_cut_at_character_boundaries(void **state)
 {
     (void)state;
     char first[] = "so \xe2\x82", second[] = "\xac the rest\nwhole \xe2\x82\xac\n",
@@ -374,12 +372,11 @@ static void nothing_is_cut_within_a_letter(void **state)
     text_free(&html);
 }
 
-/* What a node wrote is text, with a NUL in it, too. */
-static void a_log_is_text(void **state)
+static void markup_and_nul_bytes_in_logs_are_escaped(void **state)
 {
     (void)state;
-    char said[] = "</pre><script>alert(1)</script>\0behind\n";
-    const struct html_part part = {0, sizeof(said) - 1, said};
+    char log_text[] = "</pre><script>alert(1)</script>\0behind\n";
+    const struct html_part part = {0, sizeof(log_text) - 1, log_text};
     struct text html = {0};
     write_log(NULL, &part, 1, &html);
     expect(&html, "<pre>&lt;/pre&gt;&lt;script&gt;alert(1)&lt;/script&gt;\\x00behind\n</pre>");
@@ -388,7 +385,7 @@ static void a_log_is_text(void **state)
 
 /* ---- the rest -------------------------------------------------------------------------------- */
 
-/* A run that did not get through has no load and no stages. */
+/* An aborted run has no operations and no stages. */
 static void a_run_without_operations_has_a_report(void **state)
 {
     (void)state;
@@ -403,8 +400,8 @@ static void a_run_without_operations_has_a_report(void **state)
     json_decref(journal);
 }
 
-/* Nothing stood in the way, and all held; but a fault did nothing. */
-static void a_fault_without_effect_is_told_first(void **state)
+/* There was no run error and every expectation passed, but a fault had no effect. */
+static void the_verdict_names_a_fault_without_effect(void **state)
 {
     (void)state;
     json_t *journal = json_pack(
@@ -426,7 +423,7 @@ static void a_fault_without_effect_is_told_first(void **state)
     json_decref(journal);
 }
 
-static void what_cannot_be_read_is_named(void **state)
+static void errors_name_the_malformed_file(void **state)
 {
     (void)state;
     json_t *journal = make_journal(), *empty = json_object();
@@ -444,7 +441,7 @@ static void what_cannot_be_read_is_named(void **state)
     json_decref(empty);
 }
 
-static void two_runs_side_by_side(void **state)
+static void a_comparison_marks_the_rows_that_differ(void **state)
 {
     (void)state;
     json_t *journal = make_journal();
@@ -466,8 +463,8 @@ static void two_runs_side_by_side(void **state)
     json_decref(journal);
 }
 
-/* Two answers in the second before the fault; one after it is half as much. */
-static void recovery_is_told(void **state)
+/* The rate before the fault is two per second, so one per second counts as recovered. */
+static void a_comparison_reports_the_recovery_time(void **state)
 {
     (void)state;
     static const char lasting[] = LINE("1000", "0", "invoke", "read", "\"value\":null")
@@ -493,7 +490,7 @@ static void recovery_is_told(void **state)
     json_decref(journal);
 }
 
-static void what_reads_found_has_a_chart(void **state)
+static void bank_balances_have_a_chart(void **state)
 {
     (void)state;
 #define TXN(time, steps)                                                                           \
@@ -597,7 +594,7 @@ static void recorded_histories_are_read_back_whole(void **state)
     json_decref(journal);
 }
 
-static void of_a_long_set_the_newest_elements_are_told(void **state)
+static void a_large_set_shows_only_its_newest_elements(void **state)
 {
     (void)state;
     static const char read[] = LINE("1000", "0", "invoke", "read", "\"value\":null")
@@ -617,26 +614,26 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_report_shows_what_was_wrong),
         cmocka_unit_test(bars_and_rows_are_explained),
-        cmocka_unit_test(the_report_is_whole_and_harmless),
-        cmocka_unit_test(silence_is_told_and_only_where_there_was_load),
-        cmocka_unit_test(an_answer_counts_when_it_came),
-        cmocka_unit_test(reasons_that_are_alike_are_one),
-        cmocka_unit_test(who_could_reach_whom_is_told_link_by_link),
+        cmocka_unit_test(the_report_is_self_contained_and_escaped),
+        cmocka_unit_test(an_outage_is_drawn_as_zero_throughput),
+        cmocka_unit_test(a_response_counts_at_its_arrival_time),
+        cmocka_unit_test(errors_that_differ_only_in_numbers_are_grouped),
+        cmocka_unit_test(connectivity_is_drawn_for_each_link),
         cmocka_unit_test(lines_have_the_time_when_they_were_seen),
-        cmocka_unit_test(of_a_long_log_each_time_has_its_share),
-        cmocka_unit_test(marks_of_nonsense_do_no_harm),
-        cmocka_unit_test(nothing_is_cut_within_a_letter),
-        cmocka_unit_test(a_log_is_text),
+        cmocka_unit_test(a_long_log_is_sampled_across_the_run),
+        cmocka_unit_test(malformed_log_marks_are_tolerated),
+        cmocka_unit_test(logs_are_cut_at_character_boundaries),
+        cmocka_unit_test(markup_and_nul_bytes_in_logs_are_escaped),
         cmocka_unit_test(a_run_without_operations_has_a_report),
-        cmocka_unit_test(a_fault_without_effect_is_told_first),
-        cmocka_unit_test(what_cannot_be_read_is_named),
-        cmocka_unit_test(two_runs_side_by_side),
-        cmocka_unit_test(recovery_is_told),
-        cmocka_unit_test(what_reads_found_has_a_chart),
+        cmocka_unit_test(the_verdict_names_a_fault_without_effect),
+        cmocka_unit_test(errors_name_the_malformed_file),
+        cmocka_unit_test(a_comparison_marks_the_rows_that_differ),
+        cmocka_unit_test(a_comparison_reports_the_recovery_time),
+        cmocka_unit_test(bank_balances_have_a_chart),
         cmocka_unit_test(a_long_run_is_drawn_from_aggregates),
         cmocka_unit_test(the_workload_chooses_the_charts),
         cmocka_unit_test(recorded_histories_are_read_back_whole),
-        cmocka_unit_test(of_a_long_set_the_newest_elements_are_told),
+        cmocka_unit_test(a_large_set_shows_only_its_newest_elements),
     };
     return cmocka_run_group_tests_name("html", tests, NULL, NULL);
 }
