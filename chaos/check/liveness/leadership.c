@@ -4,8 +4,8 @@
  * A node's role at a given time is the last one that it reported. A leader is lost when it is on a
  * side without a majority or is not alive. The interval during which that lasts is an episode.
  *
- * Under random faults, the episodes are the windows of progress.h instead. A window that ends before
- * the deadline without a result is ignored. */
+ * Under random faults, the episodes are the windows of progress.h instead. A window that ends
+ * before the deadline without a result is ignored. */
 #include <string.h>
 
 #include "chaos/check/liveness/progress.h"
