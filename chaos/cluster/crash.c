@@ -17,7 +17,7 @@
 
 #define SCAN_INTERVAL_NS NS_PER_S
 
-/* This is from linux/pidfd.h of Linux 6.15. Older headers lack it. */
+/* This is from <linux/pidfd.h> of Linux 6.15. Older headers lack it. */
 struct pidfd_response {
     __u64 mask, cgroup;
     __u32 pid, group, parent, users[8];

@@ -8,7 +8,7 @@
  *   - A handshake is one packet each way. A dead node refuses it. A cut drops packets silently,
  *     including those in flight. Clients have no links, because no step can name one (session.c).
  *
- * As in both servers (outgoing.c, peers.c), each node connects to each other node. It gives up a
+ * As in both servers (common/net/peers.c), each node connects to each other node. It gives up a
  * connection and its queue after a second without progress, or a handshake after half a second, and
  * tries again after 10 to 200 ms. */
 #include <stdlib.h>

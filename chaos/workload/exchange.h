@@ -61,9 +61,9 @@ void exchange_end(struct exchange *exchange); /* at any time */
 
 /* For the files of conversations: makes these words the next question; and begins one. */
 void exchange_ask(struct exchange *exchange, const char *const *words, size_t count);
-void exchange_begin_transaction(struct exchange *exchange); /* talk_txn.c */
+void exchange_begin_transaction(struct exchange *exchange); /* exchange_txn.c */
 void exchange_begin_addition(struct exchange *exchange);    /* to a list, by a transaction */
 bool exchange_adds_again(struct exchange *exchange);        /* for another one was quicker */
-void exchange_begin_bank(struct exchange *exchange);        /* talk_bank.c */
+void exchange_begin_bank(struct exchange *exchange);        /* exchange_bank.c */
 
 #endif

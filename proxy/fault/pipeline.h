@@ -26,7 +26,7 @@
  *              normal        X = N(U), the standard normal quantile, within [-4, 4]
  *              pareto        X = P(U) = min(4, (4/3) * ((1 - U)^(-1/3) - 3/2))
  *              paretonormal  X = (N(U) + 3 P(U)) / 4
- *          These are netem's (iproute2 netem/normal.c, pareto.c, paretonormal.c, from NIST Net).
+ *          These are netem's (iproute2's tables of the same names, from NIST Net).
  *          Both heavy tails end at 4 * jitter, as netem's 16-bit tables do, so 1.1 % of pareto
  *          draws equal that bound, and the mean of X is -0.03. N and P are tables of 1024 intervals
  *          with linear interpolation, and the draw uses integer arithmetic. Datagrams also keep

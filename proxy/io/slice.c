@@ -9,8 +9,8 @@
 
 #include <linux/sched.h>
 
-/* This copies the first version of the kernel's struct sched_attr. linux/sched/types.h cannot be
- * included, because it conflicts with the C library's sched.h in ways that depend on their
+/* This copies the first version of the kernel's struct sched_attr. <linux/sched/types.h> cannot be
+ * included, because it conflicts with the C library's <sched.h> in ways that depend on their
  * versions. */
 struct attributes {
     uint32_t size, policy;

@@ -212,7 +212,7 @@ void socket_set_segment_bytes(int fd, int bytes)
 
 int socket_segment_bytes(int fd)
 {
-    enum { STATE_SYN_SENT = 2, STATE_CLOSE = 7 }; /* linux/tcp.h does not name the states. */
+    enum { STATE_SYN_SENT = 2, STATE_CLOSE = 7 }; /* <linux/tcp.h> does not name the states. */
     struct tcp_info info = {0};
     socklen_t length = sizeof(info);
     if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &length))

@@ -1,9 +1,8 @@
-"""Holds the Markdown documents to the product.
+"""Runs the commands of a Markdown document.
 
-documents.py links           checks every relative link and anchor in the source tree
-documents.py run FILE DIR    runs the commands of a document in the directory DIR
+Usage: documents.py FILE DIRECTORY
 
-`run` executes each line of the `sh` code blocks, except those that build or install something.
+It executes each line of the `sh` code blocks, except those that build or install something.
 A line must exit with 0, unless its comment says "exits with N". If the comment says "prints TEXT",
 the line is repeated until it prints that text. `sever wrap` keeps running until the next heading,
 as in a second terminal. A code block with `title=PATH` is saved as that file."""
@@ -19,31 +18,6 @@ import time
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 FENCE = re.compile(r'^```(\w*)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
 PATIENCE_S = 60
-
-
-def prose(path):
-    return re.sub(r'^```.*?^```$', '', path.read_text(), flags=re.M | re.S)
-
-
-def anchors(path):
-    return {re.sub(r'[^\w -]', '', heading.lower()).replace(' ', '-')
-            for heading in re.findall(r'^#+ (.*)$', prose(path), re.M)}
-
-
-def check_links():
-    documents = [SOURCE / 'README.md']
-    for top in '.github', 'chaos', 'ctl', 'examples', 'proxy', 'tests':
-        documents += (SOURCE / top).rglob('*.md')
-    links = [(document, link) for document in documents
-             for link in re.findall(r'\]\(([^ ):]+)\)', prose(document))]
-    broken = []
-    for document, link in links:
-        name, _, anchor = link.partition('#')
-        target = document.parent / name if name else document
-        if not target.exists() or anchor and anchor not in anchors(target):
-            broken.append(f'{document.relative_to(SOURCE)}: the link {link} is broken')
-    assert not broken, '\n'.join(broken)
-    print(len(links), 'links are intact')
 
 
 def is_default_address_free():
@@ -111,7 +85,4 @@ def run_document(name, directory):
     print(count, 'commands behaved as described')
 
 
-if sys.argv[1] == 'links':
-    check_links()
-else:
-    run_document(*sys.argv[2:])
+run_document(*sys.argv[1:])

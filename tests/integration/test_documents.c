@@ -1,17 +1,16 @@
-/* Runs the commands of the README and the tutorial, and checks the links of all documents.
+/* Runs the commands of the README and the tutorial, and checks the references in all documents.
  * documents.py describes how a document marks what to expect. */
 #include "tests/integration/sever.h"
 
-static void expect_success(const char *action, const char *document, const char *directory)
+static void expect_success(const char *name, const char *first, const char *second)
 {
     char script[512];
     struct child child;
     struct text output = {0};
     child_needs("python3");
     assert_non_null(getenv("SEVER_SOURCE_DIR"));
-    snprintf(script, sizeof(script), "%s/tests/integration/documents.py",
-             getenv("SEVER_SOURCE_DIR"));
-    const char *const words[] = {"python3", script, action, document, directory, NULL};
+    snprintf(script, sizeof(script), "%s/tests/integration/%s", getenv("SEVER_SOURCE_DIR"), name);
+    const char *const words[] = {"python3", script, first, second, NULL};
     start_program(&child, words);
     expect_code(child_finish(&child, &output), 0, &output);
     text_free(&output);
@@ -23,13 +22,25 @@ static void run_document(const char *document, const char *name, bool in_memory)
     assert_int_equal(mkdir(path_of(directory, sizeof(directory), name, ""), 0700), 0);
     if (in_memory)
         keep_in_memory(directory);
-    expect_success("run", document, directory);
+    expect_success("documents.py", document, directory);
 }
 
 static void every_link_leads_somewhere(void **state)
 {
     (void)state;
-    expect_success("links", NULL, NULL);
+    expect_success("references.py", "links", NULL);
+}
+
+static void every_path_in_a_document_or_comment_exists(void **state)
+{
+    (void)state;
+    expect_success("references.py", "paths", NULL);
+}
+
+static void the_architecture_diagram_matches_the_modules(void **state)
+{
+    (void)state;
+    expect_success("references.py", "diagram", NULL);
 }
 
 static void the_commands_of_the_readme_work(void **state)
@@ -51,6 +62,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_link_leads_somewhere),
+        cmocka_unit_test(every_path_in_a_document_or_comment_exists),
+        cmocka_unit_test(the_architecture_diagram_matches_the_modules),
         cmocka_unit_test(the_commands_of_the_readme_work),
         cmocka_unit_test(the_commands_of_the_tutorial_work),
     };
