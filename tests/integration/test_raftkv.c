@@ -31,15 +31,15 @@ enum outcome { OUTCOME_UNKNOWN, OUTCOME_DONE, OUTCOME_REFUSED };
 struct load {
     pthread_t thread;
     atomic_bool stop;
-    unsigned node; /* where it begins */
+    unsigned node; /* the first node that it connects to */
     bool counts;   /* INCR of one key instead of SET of many */
     atomic_uint count;
     _Atomic unsigned done;
     uint8_t outcomes[WRITES_MAX];
-    long returned[WRITES_MAX]; /* by INCR, where it is DONE */
+    long returned[WRITES_MAX]; /* the result of each acknowledged INCR */
 };
 
-/* Whether reply acknowledges write n; what it says goes to load->returned. */
+/* Returns whether the reply acknowledges write n, and stores its number in load->returned. */
 static bool is_acknowledged(struct load *load, unsigned n, const char *reply)
 {
     if (!load->counts)
@@ -78,7 +78,8 @@ static void *write_on(void *context)
         }
         hang_up(&connection);
         at = (at + 1) % NODES;
-        monotonic_sleep_until(monotonic_now_ns() + 2 * NS_PER_MS); /* the load's own pace */
+        /* This limits the request rate. */
+        monotonic_sleep_until(monotonic_now_ns() + 2 * NS_PER_MS);
         connection = dial(at);
     }
     hang_up(&connection);
@@ -107,7 +108,7 @@ static void await_writes(struct load *load, unsigned more)
     }
 }
 
-/* What a key holds, when the node can tell: on a busy machine it may have no leader for a while. */
+/* Reads a key, with retries because a busy machine may have no leader for a while. */
 static void read_value(struct connection *connection, unsigned node, const char *command,
                        char *reply)
 {
@@ -153,7 +154,7 @@ static void check_count(struct load *load, unsigned node)
         tally[load->outcomes[n]]++;
         if (load->outcomes[n] != OUTCOME_DONE)
             continue;
-        if (load->returned[n] <= before) /* each after the other: distinct, and growing */
+        if (load->returned[n] <= before) /* Sequential increments must return increasing values. */
             fail_msg("INCR returned %ld after %ld", load->returned[n], before);
         before = load->returned[n];
     }
@@ -177,8 +178,7 @@ static void stop_load(struct load *load)
 
 /* -------------------------------------------------------------------------------- tests --- */
 
-/* What was refused did not happen, and is asked once more: a node may have no leader for a while.
- */
+/* Retries a refused command, which has had no effect. A node may have no leader for a while. */
 static bool ask_until_taken(unsigned i, const char *command, char *reply)
 {
     uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
@@ -205,7 +205,7 @@ static void any_node_serves(void **state)
         snprintf(command, sizeof(command), "GET key%u", i);
         for (unsigned reader = 0; reader < NODES; reader++) {
             assert_true(ask_until_taken(reader, command, reply));
-            assert_string_equal(reply, value); /* at once, whichever node: reads are linearizable */
+            assert_string_equal(reply, value); /* Reads are linearizable on every node. */
         }
     }
     static const char *const talk[][2] = {
@@ -229,7 +229,7 @@ static void any_node_serves(void **state)
     assert_int_equal(strncmp(reply, "-ERR unknown command", 20), 0);
 }
 
-/* Runs a Redis tool quietly; its exit status, -1 when it isn't installed. */
+/* Runs a Redis tool quietly. Returns its exit status, or -1 if it is not installed. */
 static int run_tool(const char *const *argv)
 {
     pid_t pid = fork();
@@ -247,7 +247,7 @@ static int run_tool(const char *const *argv)
     return code == 127 ? -1 : code;
 }
 
-static void redis_tools_are_clients(void **state)
+static void redis_tools_work_as_clients(void **state)
 {
     (void)state;
     be_patient();
@@ -278,7 +278,7 @@ static void redis_tools_are_clients(void **state)
     }
 }
 
-/* What a PING gets, or what a connection that is refused is told. */
+/* Reads the reply to a PING, or the error that a refused connection receives. */
 static bool ping(struct connection *connection, char *reply)
 {
     ssize_t sent = send(connection->fd, "PING\r\n", 6, MSG_NOSIGNAL);
@@ -290,7 +290,7 @@ static bool ping(struct connection *connection, char *reply)
     return true;
 }
 
-/* More clients than descriptors: the last are told so, and the peers keep theirs. */
+/* Excess clients get an error, so that descriptors remain for the peers. */
 static void clients_leave_descriptors_for_peers(void **state)
 {
     (void)state;
@@ -309,7 +309,7 @@ static void clients_leave_descriptors_for_peers(void **state)
     }
     assert_int_equal(served + refused, CLIENTS);
     assert_in_range(served, 8, LIMIT - 1);
-    unsigned other = (leader + 1) % NODES; /* a peer that comes back finds room */
+    unsigned other = (leader + 1) % NODES; /* A restarted peer must be able to connect. */
     kill_node(other, SIGKILL);
     start_node(other);
     await_reply(other, "SET found room", "OK");
@@ -327,7 +327,7 @@ static void kill_any_node_loses_nothing(void **state)
         unsigned victim = round % 2 ? round % NODES : await_leader(7);
         await_writes(first, 30);
         kill_node(victim, SIGKILL);
-        await_writes(second, 30); /* two of three go on */
+        await_writes(second, 30); /* The other two nodes keep serving. */
         start_node(victim);
         await_leader(7);
     }
@@ -407,7 +407,7 @@ static void a_torn_tail_is_cut_and_corruption_refused(void **state)
     free(load);
 }
 
-/* Errors are allowed for a while, an answer that isn't this one never: reads ask a majority. */
+/* Allows errors for a while, but never another value, because reads consult a majority. */
 static void never_older(unsigned i, const char *command, const char *wanted)
 {
     char reply[REPLY_MAX];
@@ -437,7 +437,7 @@ static void a_stopped_leader_is_replaced(void **state)
     never_older(old, "GET while", "stopped");
 }
 
-static void a_minority_refuses(void **state)
+static void a_minority_refuses_requests(void **state)
 {
     (void)state;
     char reply[REPLY_MAX];
@@ -459,14 +459,14 @@ static void a_minority_refuses(void **state)
     start_node((leader + 1) % NODES);
     start_node((leader + 2) % NODES);
     await_leader(7);
-    await_reply(leader, "GET k", "before"); /* what was refused did not happen */
+    await_reply(leader, "GET k", "before"); /* The refused write has had no effect. */
 }
 
-static void a_minority_exits_when_told_to(void **state)
+static void a_minority_exits_if_configured_to(void **state)
 {
     (void)state;
     int code = 0;
-    be_patient(); /* nor one of them leave for a hiccup */
+    be_patient(); /* A short stall must not make a node exit. */
     cluster.extra[2] = "--on-minority";
     cluster.extra[3] = "exit";
     unsigned leader = start_all();
@@ -494,8 +494,8 @@ static void half_quorum_lets_one_of_three_go_on(void **state)
     assert_string_equal(reply, "alone");
 }
 
-/* n1 alone acknowledges x; n2 and n3, who can't see it, acknowledge y. Together again, one of the
- * two is gone, on all three. With a correct quorum x would have been refused. */
+/* n1 acknowledges x alone, while n2 and n3 acknowledge y. After they reconnect, one write is lost
+ * on all nodes. A correct quorum would have refused x. */
 static void half_quorum_loses_an_acknowledged_write(void **state)
 {
     (void)state;
@@ -506,10 +506,11 @@ static void half_quorum_loses_an_acknowledged_write(void **state)
     start_node(0);
     await_reply(0, "SET x 1", "OK");
     cluster.extra[2] = "--peer-port";
-    cluster.extra[3] = "17000"; /* where n1 doesn't look */
+    cluster.extra[3] = "17000"; /* n1 does not know this port. */
     snprintf(cluster.peers, sizeof(cluster.peers), "n1=%s:1,n2=%s:17000,n3=%s:17000",
              cluster.host[0], cluster.host[1], cluster.host[2]);
-    for (unsigned start = 0; start < 2; start++) { /* twice, for a term that n1 has not had */
+    /* Two starts give them a term that n1 has not had. */
+    for (unsigned start = 0; start < 2; start++) {
         start_node(1);
         start_node(2);
         await_leader(6);
@@ -538,12 +539,12 @@ static void half_quorum_loses_an_acknowledged_write(void **state)
     if (only_x < NODES && only_y < NODES)
         show_logs();
     assert_true(only_x == NODES || only_y == NODES);
-    if (only_y == NODES) /* n1 has seen it happen, and made its state again */
+    if (only_y == NODES) /* n1 has detected the loss and rebuilt its state. */
         assert_true(log_has(0, "acknowledged writes are lost"));
     print_message("the acknowledged write that is gone: %s\n", only_y == NODES ? "x" : "y");
 }
 
-static void bad_command_lines_say_what_to_write(void **state)
+static void bad_command_lines_get_advice(void **state)
 {
     (void)state;
     static const char *const cases[][6] = {
@@ -569,17 +570,17 @@ int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
         CLUSTER_TEST(any_node_serves),
-        CLUSTER_TEST(redis_tools_are_clients),
+        CLUSTER_TEST(redis_tools_work_as_clients),
         CLUSTER_TEST(clients_leave_descriptors_for_peers),
         CLUSTER_TEST(kill_any_node_loses_nothing),
         CLUSTER_TEST(killing_all_at_once_loses_nothing),
         CLUSTER_TEST(a_torn_tail_is_cut_and_corruption_refused),
         CLUSTER_TEST(a_stopped_leader_is_replaced),
-        CLUSTER_TEST(a_minority_refuses),
-        CLUSTER_TEST(a_minority_exits_when_told_to),
+        CLUSTER_TEST(a_minority_refuses_requests),
+        CLUSTER_TEST(a_minority_exits_if_configured_to),
         CLUSTER_TEST(half_quorum_lets_one_of_three_go_on),
         CLUSTER_TEST(half_quorum_loses_an_acknowledged_write),
-        cmocka_unit_test(bad_command_lines_say_what_to_write),
+        cmocka_unit_test(bad_command_lines_get_advice),
     };
     files_find_built("bin/raftkv", program, sizeof(program));
     if (argc > 1)

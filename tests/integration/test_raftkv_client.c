@@ -1,4 +1,4 @@
-/* raftkv and one client that asks for much: a single node, and what it costs it. */
+/* Checks that one demanding client cannot exhaust a raftkv node's memory. */
 #include "tests/lib/test.h"
 
 #include <pthread.h>
@@ -17,7 +17,7 @@
 
 enum {
     PATIENCE_S = 20,
-    MEMORY_MAX_KIB = 200 << 10 /* of a node, whatever one client does */
+    MEMORY_MAX_KIB = 200 << 10 /* the limit for a node, whatever one client does */
 };
 
 static char program[512], directory[64], host[32];
@@ -99,7 +99,7 @@ static void write_set(struct text *text, size_t length)
     text_append(text, "\r\n");
 }
 
-/* A number of INFO, on a connection of its own. */
+/* Reads a numeric field of INFO on a new connection. */
 static uint64_t read_info(const char *name, char *info, size_t size)
 {
     int fd = dial();
@@ -134,7 +134,7 @@ static void set_big(size_t length)
     close(fd);
 }
 
-/* The most memory that the node has had. */
+/* Checks the node's peak memory use. */
 static void check_memory(void)
 {
     char path[64], line[256];
@@ -156,7 +156,7 @@ struct pipeline {
     const char *command; /* with its end of line */
 };
 
-/* The command, count times, and QUIT. NULL when not all could be sent. */
+/* Sends the command `count` times and then QUIT. Returns NULL if a send fails. */
 static void *send_pipeline(void *context)
 {
     struct pipeline *pipeline = context;
@@ -169,7 +169,7 @@ static void *send_pipeline(void *context)
     return whole ? pipeline : NULL;
 }
 
-/* How many bytes come until the node hangs up. */
+/* Returns the number of bytes that arrive before the node closes the connection. */
 static size_t read_all(int fd)
 {
     static char room[1 << 20];
@@ -181,7 +181,7 @@ static size_t read_all(int fd)
     return length;
 }
 
-/* Sends from a thread of its own and reads everything; the bytes of the answers. */
+/* Sends from another thread, and returns the total size of the replies. */
 static size_t run_pipeline(int fd, unsigned count, const char *command)
 {
     pthread_t sender;
@@ -197,8 +197,8 @@ static size_t run_pipeline(int fd, unsigned count, const char *command)
 
 /* --------------------------------------------------------------------------------- tests --- */
 
-/* Hundreds of megabytes of answers to one connection: its output stops its input over and over. */
-static void a_long_pipeline_comes_to_its_end(void **state)
+/* Hundreds of megabytes of replies cause backpressure on the connection many times. */
+static void a_long_pipeline_completes(void **state)
 {
     (void)state;
     enum { VALUE = 16500, COUNT = 20480 };
@@ -212,8 +212,8 @@ static void a_long_pipeline_comes_to_its_end(void **state)
     check_memory();
 }
 
-/* A gigabyte of answers, asked for with 9 KiB. */
-static void unread_answers_have_a_bound(void **state)
+/* 9 KiB of requests produce a gigabyte of replies. */
+static void unread_replies_use_bounded_memory(void **state)
 {
     (void)state;
     enum { VALUE = 1 << 20, COUNT = 1024 };
@@ -235,8 +235,8 @@ static void unread_answers_have_a_bound(void **state)
     close(other);
 }
 
-/* Those of transactions are made when they are applied, not when they can be sent. */
-static void unread_transactions_have_a_bound(void **state)
+/* A transaction's replies are built when it is applied, even if they cannot be sent yet. */
+static void unread_transaction_replies_use_bounded_memory(void **state)
 {
     (void)state;
     enum { VALUE = 1 << 20, COUNT = 100, READS = 4 };
@@ -258,11 +258,11 @@ static void unread_transactions_have_a_bound(void **state)
     close(fd);
 }
 
-/* Without a leader, writes wait until their time is over, and so does what comes after them. */
+/* Without a leader, writes wait until they time out, and later commands queue behind them. */
 static void check_waiting(unsigned count, const char *command)
 {
     char peers[128];
-    snprintf(peers, sizeof(peers), "n2=%s:1,n3=%s:2", host, host); /* nobody is there */
+    snprintf(peers, sizeof(peers), "n2=%s:1,n3=%s:2", host, host); /* These peers do not exist. */
     start_node(peers);
     int fd = dial();
     send_all(fd, "SET k v\r\n");
@@ -271,7 +271,7 @@ static void check_waiting(unsigned count, const char *command)
     close(fd);
 }
 
-static void waiting_writes_have_a_bound(void **state)
+static void waiting_writes_use_bounded_memory(void **state)
 {
     (void)state;
     struct text command = {0};
@@ -280,14 +280,13 @@ static void waiting_writes_have_a_bound(void **state)
     text_free(&command);
 }
 
-static void answers_behind_a_write_have_a_bound(void **state)
+static void replies_queued_behind_a_write_use_bounded_memory(void **state)
 {
     (void)state;
     check_waiting(400000, "INFO\r\n");
 }
 
-/* A client is answered in the middle of it. */
-static void a_start_answers_while_it_applies_its_log(void **state)
+static void a_starting_node_responds_while_it_replays_its_log(void **state)
 {
     (void)state;
     enum { COUNT = 500000 };
@@ -319,12 +318,12 @@ static void a_start_answers_while_it_applies_its_log(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        NODE_TEST(a_long_pipeline_comes_to_its_end),
-        NODE_TEST(unread_answers_have_a_bound),
-        NODE_TEST(unread_transactions_have_a_bound),
-        NODE_TEST(waiting_writes_have_a_bound),
-        NODE_TEST(answers_behind_a_write_have_a_bound),
-        NODE_TEST(a_start_answers_while_it_applies_its_log),
+        NODE_TEST(a_long_pipeline_completes),
+        NODE_TEST(unread_replies_use_bounded_memory),
+        NODE_TEST(unread_transaction_replies_use_bounded_memory),
+        NODE_TEST(waiting_writes_use_bounded_memory),
+        NODE_TEST(replies_queued_behind_a_write_use_bounded_memory),
+        NODE_TEST(a_starting_node_responds_while_it_replays_its_log),
     };
     files_find_built("bin/raftkv", program, sizeof(program));
     if (argc > 1)

@@ -1,4 +1,4 @@
-/* examples/raftkv/lease.yaml under virtual time: what its opening comment says. */
+/* Checks the claims in the opening comment of examples/raftkv/lease.yaml, in virtual time. */
 #include "tests/integration/examples.h"
 
 static void search(const char *bound, const char *seeds, int code, const char *words)
@@ -17,13 +17,13 @@ static void search(const char *bound, const char *seeds, int code, const char *w
     text_free(&output);
 }
 
-static void beyond_the_bound_a_lease_read_is_stale(void **state)
+static void a_lease_read_is_stale_beyond_the_drift_bound(void **state)
 {
     (void)state;
     search("10%", "1", FAIL, "FAIL     linearizable");
 }
 
-static void at_the_bound_none_is(void **state)
+static void no_lease_read_is_stale_at_the_drift_bound(void **state)
 {
     (void)state;
     search("80%", "8", PASS, "pass");
@@ -38,8 +38,8 @@ static void read_index_needs_no_clock(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(beyond_the_bound_a_lease_read_is_stale),
-        cmocka_unit_test(at_the_bound_none_is),
+        cmocka_unit_test(a_lease_read_is_stale_beyond_the_drift_bound),
+        cmocka_unit_test(no_lease_read_is_stale_at_the_drift_bound),
         cmocka_unit_test(read_index_needs_no_clock),
     };
     return cmocka_run_group_tests_name("raftkv_lease", tests, sever_set_up, sever_tear_down);

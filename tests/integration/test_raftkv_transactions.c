@@ -6,7 +6,7 @@
 
 #include "tests/integration/raftkv_cluster.h"
 
-/* Says all lines; the answers to all but the last are of no interest. */
+/* Sends all lines, and keeps only the last reply. */
 static bool ask_all(struct connection *connection, const char *const *lines, size_t count,
                     char *reply)
 {
@@ -34,7 +34,7 @@ static void expect_next(struct connection *connection, const char *wanted)
     assert_string_equal(reply, wanted);
 }
 
-static void a_write_on_another_node_is_noticed(void **state)
+static void watch_detects_a_write_on_another_node(void **state)
 {
     (void)state;
     be_patient();
@@ -60,7 +60,7 @@ static void a_write_on_another_node_is_noticed(void **state)
     }
 }
 
-/* A node that has made its state again from its log means the same by a version as the others. */
+/* A node that has replayed its log must assign the same versions as the others. */
 static void versions_outlive_a_restart(void **state)
 {
     (void)state;
@@ -87,13 +87,13 @@ static void versions_outlive_a_restart(void **state)
 struct writer {
     pthread_t thread;
     atomic_bool stop;
-    unsigned node;         /* where it begins */
+    unsigned node;         /* the first node that it connects to */
     _Atomic unsigned done; /* acknowledged increments */
     unsigned conflicts, refused, unknown;
-    unsigned others; /* answers that make no sense */
+    unsigned others; /* unexpected replies */
 };
 
-/* What a key counts; -1 when the answer is no number. */
+/* Parses a counter. Returns -1 if the reply is not a number. */
 static long read_count(const char *reply)
 {
     char *end;
@@ -103,7 +103,7 @@ static long read_count(const char *reply)
     return end != reply && *end == '\0' ? value : -1;
 }
 
-/* Adds one to each key as it was read. False: the connection or its node is of no use now. */
+/* Reads both keys and increments them. Returns false if the connection or its node is unusable. */
 static bool increment_both(struct writer *writer, struct connection *connection)
 {
     char x[REPLY_MAX], y[REPLY_MAX], reply[REPLY_MAX], set_x[64], set_y[64];
@@ -140,14 +140,15 @@ static void *write_on(void *context)
             continue;
         hang_up(&connection);
         at = (at + 1) % NODES;
-        monotonic_sleep_until(monotonic_now_ns() + 2 * NS_PER_MS); /* its own pace */
+        /* This limits the request rate. */
+        monotonic_sleep_until(monotonic_now_ns() + 2 * NS_PER_MS);
         connection = dial(at);
     }
     hang_up(&connection);
     return NULL;
 }
 
-/* Both keys, as one transaction reads them on this node; -1 when it can't tell now. */
+/* Reads both keys in one transaction. Returns their value, or -1 if the node is unavailable. */
 static long read_both(unsigned node)
 {
     char reply[REPLY_MAX], x[REPLY_MAX], y[REPLY_MAX];
@@ -163,7 +164,7 @@ static long read_both(unsigned node)
     return read_count(x);
 }
 
-/* Reads on all nodes until both writers got that much further; *seen grows. */
+/* Reads on all nodes until both writers have made `more` increments, and updates *seen. */
 static void read_on(struct writer *writers, unsigned more, long *seen)
 {
     unsigned goals[2];
@@ -184,7 +185,7 @@ static void read_on(struct writer *writers, unsigned more, long *seen)
     }
 }
 
-static void no_update_is_lost_and_keys_never_part(void **state)
+static void no_update_is_lost_and_both_keys_stay_equal(void **state)
 {
     (void)state;
     static struct writer writers[2];
@@ -198,7 +199,7 @@ static void no_update_is_lost_and_keys_never_part(void **state)
         read_on(writers, 20, &seen);
         leader = await_leader(7);
         kill_node(leader, SIGKILL);
-        read_on(writers, 20, &seen); /* two of three go on */
+        read_on(writers, 20, &seen); /* The other two nodes keep serving. */
         start_node(leader);
     }
     for (unsigned w = 0; w < 2; w++) {
@@ -222,9 +223,9 @@ static void no_update_is_lost_and_keys_never_part(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        CLUSTER_TEST(a_write_on_another_node_is_noticed),
+        CLUSTER_TEST(watch_detects_a_write_on_another_node),
         CLUSTER_TEST(versions_outlive_a_restart),
-        CLUSTER_TEST(no_update_is_lost_and_keys_never_part),
+        CLUSTER_TEST(no_update_is_lost_and_both_keys_stay_equal),
     };
     files_find_built("bin/raftkv", program, sizeof(program));
     if (argc > 1)

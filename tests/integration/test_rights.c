@@ -1,6 +1,6 @@
-/* Who can do what, as proxy/doc/SEVERD.md lists it: severd of one user, asked by another one
- * of the same machine. This process is root and becomes each of them to ask, which is what the
- * kernel notes on its sockets. */
+/* Tests the permissions that proxy/doc/SEVERD.md lists, with severd and its client under different
+ * users. The test runs as root and switches user for each request, because the kernel records a
+ * socket's owner. */
 #include "tests/conformance/server.h"
 
 #include <sys/stat.h>
@@ -36,7 +36,8 @@ static void skip_because(const char *reason)
     skip();
 }
 
-/* severd of this user; inside: in a user namespace where it is nobody, as all others are. */
+/* Starts severd as this user. If `inside` is set, it runs in a user namespace in which every user
+ * appears as nobody. */
 static void start_in(uid_t user, bool inside, const char *const extra[],
                      const char *const environment[])
 {
@@ -74,7 +75,7 @@ struct request {
     const char *method, *path, *body;
 };
 
-/* --- what anybody may --- */
+/* --- requests that are open to all users --- */
 
 static const struct request open_to_all[] = {
     {"GET", "/v1/status", NULL},
@@ -102,7 +103,7 @@ static const struct request open_to_all[] = {
     {"DELETE", "/v1/nodes/n1", NULL},
 };
 
-static void anybody_may_what_toxiproxys_clients_do(void **state)
+static void any_user_can_make_toxiproxy_requests(void **state)
 {
     (void)state;
     static const uid_t users[] = {OTHER, OWNER, ROOT};
@@ -116,7 +117,7 @@ static void anybody_may_what_toxiproxys_clients_do(void **state)
     server_stop(&server);
 }
 
-/* --- what needs the rights of severd's user --- */
+/* --- privileged requests --- */
 
 #define ROUTE(protocol, listen, upstream, more)                                                    \
     "{\"name\":\"r\",\"protocol\":\"" protocol "\",\"listen\":\"" listen                           \
@@ -148,7 +149,8 @@ static const struct request with_rights[] = {
     {"GET", "/v1/capture", NULL},
 };
 
-/* Each of them by this user; refused: with 403, what to do, and nothing changed. */
+/* Sends each privileged request as this user. If `refused` is set, each must return 403 with
+ * advice, and change nothing. */
 static void try_all(uid_t user, const char *headers, bool refused)
 {
     for (size_t i = 0; i < sizeof(with_rights) / sizeof(with_rights[0]); i++) {
@@ -167,7 +169,7 @@ static void try_all(uid_t user, const char *headers, bool refused)
     }
 }
 
-static void severds_rights_are_for_its_user_and_root(void **state)
+static void privileged_requests_need_severds_user_or_root(void **state)
 {
     (void)state;
     static const uid_t users[] = {ROOT, OWNER, NOBODY};
@@ -180,7 +182,7 @@ static void severds_rights_are_for_its_user_and_root(void **state)
     }
 }
 
-static void and_for_whoever_has_the_token(void **state)
+static void the_token_permits_privileged_requests(void **state)
 {
     (void)state;
     static const char *const environment[] = {"SEVER_TOKEN=s3cret", NULL};
@@ -191,7 +193,7 @@ static void and_for_whoever_has_the_token(void **state)
     server_stop(&server);
 }
 
-static void no_token_lets_everybody_in(void **state)
+static void the_no_token_option_permits_all_users(void **state)
 {
     (void)state;
     static const char *const extra[] = {"--no-token", NULL};
@@ -200,8 +202,7 @@ static void no_token_lets_everybody_in(void **state)
     server_stop(&server);
 }
 
-/* What its user has set may be switched by anybody, as proxies are, and not be led elsewhere. */
-static void what_is_there_may_be_switched(void **state)
+static void any_user_can_toggle_a_route_but_not_redirect_it(void **state)
 {
     (void)state;
     start_as(OWNER, NULL, NULL);
@@ -217,9 +218,9 @@ static void what_is_there_may_be_switched(void **state)
     server_stop(&server);
 }
 
-/* --- who looks like severd's user, and is not --- */
+/* --- clients that only appear to be severd's user --- */
 
-/* The port of this host that the log tells. */
+/* Returns the port that severd has logged for this address. */
 static int told_port(const char *host)
 {
     const char *told = strstr(text_get(&server.log), host);
@@ -227,8 +228,8 @@ static int told_port(const char *host)
     return (int)strtol(told + strlen(host), NULL, 10);
 }
 
-/* A route to the API, or to another severd's, is connected by severd itself. */
-static void a_route_to_the_api_lends_no_rights(void **state)
+/* The upstream connection of a route belongs to severd's user, even if it leads to an API. */
+static void a_route_to_the_api_grants_no_permissions(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "[::1]"};
@@ -254,8 +255,8 @@ static void a_route_to_the_api_lends_no_rights(void **state)
     server_stop(&server);
 }
 
-/* The kernel tells root as the owner of a socket that its process has closed. */
-static void who_does_not_wait_for_the_answer_is_nobody(void **state)
+/* The kernel reports root as the owner of a closed socket. */
+static void a_client_that_closes_early_is_unprivileged(void **state)
 {
     (void)state;
     static const char body[] = ROUTE("tcp", "127.0.0.1:0", "unix:/run/x", "");
@@ -279,8 +280,8 @@ static void who_does_not_wait_for_the_answer_is_nobody(void **state)
     server_stop(&server);
 }
 
-/* In a user namespace whoever has no number there is told as nobody, which severd may be. */
-static void nobody_of_a_user_namespace_is_anybody(void **state)
+/* Unmapped users appear as nobody in a user namespace, and severd may itself run as nobody. */
+static void an_unmapped_user_is_unprivileged(void **state)
 {
     (void)state;
     static const uid_t users[] = {OTHER, OWNER};
@@ -311,7 +312,7 @@ static int connect_unix(uid_t user, const char *path)
     return result;
 }
 
-static void the_unix_socket_is_its_users(void **state)
+static void the_unix_socket_is_private_to_its_user(void **state)
 {
     (void)state;
     char path[96], listen[128];
@@ -327,7 +328,8 @@ static void the_unix_socket_is_its_users(void **state)
     assert_int_equal(connect_unix(OWNER, path), 0);
     assert_int_equal(connect_unix(ROOT, path), 0);
     assert_int_equal(connect_unix(OTHER, path), -EACCES);
-    /* One that was killed has left its socket: its user's next one replaces it, root's does not. */
+    /* A killed severd leaves its socket. The same user's next severd replaces it, but root's does
+     * not. */
     assert_int_equal(kill(server.child.pid, SIGKILL), 0);
     assert_int_equal(child_finish(&server.child, NULL), 128 + SIGKILL);
     text_free(&server.log);
@@ -354,7 +356,7 @@ static int severctl(const char *const words[], struct text *output)
     return child_run(words, environment, NULL, output);
 }
 
-/* What another user may not do to it. */
+/* Another user may not make these requests for a lab. */
 static const struct request in_lab[] = {
     {"POST", "/v1/partitions", "{\"isolate\":\"n2\"}"},
     {"POST", "/v1/partitions", "{\"links\":[\"n1->n2\"]}"},
@@ -391,7 +393,7 @@ static void the_nodes_and_routes_of_a_lab_are_protected(void)
     assert_int_equal(ask_as(OTHER, "DELETE", "/proxies/r", "", NULL), 204);
 }
 
-/* What a fault of the lab draws from is the fault. */
+/* The table that a fault draws values from is protected like the fault itself. */
 static void other_values_are_refused_for_a_lab(void)
 {
     assert_int_equal(
@@ -448,8 +450,8 @@ static void a_node_does_not_lift_its_own_cut(void **state)
     server_stop(&server);
 }
 
-/* So many that the API ends those that have been silent for longest: first whose was there before,
- * then ours. */
+/* Opens so many connections that the API evicts idle ones, first the existing ones and then
+ * ours. */
 static void crowd(const char *path)
 {
     enum { COUNT = 300 };
@@ -466,8 +468,8 @@ static void crowd(const char *path)
         close(ours[i].fd);
 }
 
-/* sever's own threads stand in a node's network when they ask severd anew. */
-static void a_run_in_a_lab_may_lose_its_connection(void **state)
+/* sever's threads are inside a node's network namespace when they reconnect to severd. */
+static void a_run_in_a_lab_reconnects_to_severd(void **state)
 {
     (void)state;
     static const char experiment[] =
@@ -533,8 +535,8 @@ static void read_process(pid_t pid, struct text *text)
     }
 }
 
-/* severctl with the token in its URL, or in its environment, until it has said something. */
-static void the_token_is_not_handed_on(void **state)
+/* Runs severctl until its first output, with the token in its URL or its environment. */
+static void the_token_is_not_exposed_to_other_processes(void **state)
 {
     (void)state;
     char program[PATH_MAX], url[96], setting[128], line[1024];
@@ -563,7 +565,7 @@ static void the_token_is_not_handed_on(void **state)
     server_stop(&server);
 }
 
-/* --- root, and what another user's severd says --- */
+/* --- root as a client of another user's severd --- */
 
 static void expect_refusal(const char *url, const char *const command[], const char *reason)
 {
@@ -579,7 +581,7 @@ static void expect_refusal(const char *url, const char *const command[], const c
     text_free(&output);
 }
 
-static void root_is_led_nowhere_by_another_users_severd(void **state)
+static void root_does_not_trust_another_users_severd(void **state)
 {
     (void)state;
     char url[128], program[PATH_MAX];
@@ -607,19 +609,19 @@ static void root_is_led_nowhere_by_another_users_severd(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        RIGHTS_TEST(anybody_may_what_toxiproxys_clients_do),
-        RIGHTS_TEST(severds_rights_are_for_its_user_and_root),
-        RIGHTS_TEST(and_for_whoever_has_the_token),
-        RIGHTS_TEST(no_token_lets_everybody_in),
-        RIGHTS_TEST(what_is_there_may_be_switched),
-        RIGHTS_TEST(a_route_to_the_api_lends_no_rights),
-        RIGHTS_TEST(who_does_not_wait_for_the_answer_is_nobody),
-        RIGHTS_TEST(nobody_of_a_user_namespace_is_anybody),
-        RIGHTS_TEST(the_unix_socket_is_its_users),
+        RIGHTS_TEST(any_user_can_make_toxiproxy_requests),
+        RIGHTS_TEST(privileged_requests_need_severds_user_or_root),
+        RIGHTS_TEST(the_token_permits_privileged_requests),
+        RIGHTS_TEST(the_no_token_option_permits_all_users),
+        RIGHTS_TEST(any_user_can_toggle_a_route_but_not_redirect_it),
+        RIGHTS_TEST(a_route_to_the_api_grants_no_permissions),
+        RIGHTS_TEST(a_client_that_closes_early_is_unprivileged),
+        RIGHTS_TEST(an_unmapped_user_is_unprivileged),
+        RIGHTS_TEST(the_unix_socket_is_private_to_its_user),
         RIGHTS_TEST(a_node_does_not_lift_its_own_cut),
-        RIGHTS_TEST(a_run_in_a_lab_may_lose_its_connection),
-        RIGHTS_TEST(the_token_is_not_handed_on),
-        RIGHTS_TEST(root_is_led_nowhere_by_another_users_severd),
+        RIGHTS_TEST(a_run_in_a_lab_reconnects_to_severd),
+        RIGHTS_TEST(the_token_is_not_exposed_to_other_processes),
+        RIGHTS_TEST(root_does_not_trust_another_users_severd),
     };
     return cmocka_run_group_tests_name("rights", tests, NULL, NULL);
 }

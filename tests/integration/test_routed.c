@@ -30,7 +30,7 @@
 enum { NODES = 3, PATIENCE_S = 20, ROUNDS = 6, WRITES_PER_ROUND = 150 };
 
 static char folder[64], subnet[32], bin[512], ruleset_file[96], control[96];
-static const char *election_timeout; /* of the nodes */
+static const char *election_timeout;
 static struct child severd, nodes[NODES];
 
 static void write_ruleset(void)
@@ -90,7 +90,7 @@ static void start_node(int i)
     text_free(&command);
 }
 
-/* A connection from the client's address to the public address of node i; -1 when refused. */
+/* Connects from the client's address to node i's route. Returns -1 if that is refused. */
 static int dial(int i)
 {
     struct address to, from;
@@ -107,7 +107,7 @@ static int dial(int i)
     return -1;
 }
 
-/* One inline command and the first line of its answer, within a second. False: no answer. */
+/* Sends an inline command and reads one line. Returns false if none arrives within a second. */
 static bool ask(int fd, const char *command, char *line, size_t size)
 {
     char request[256];
@@ -146,7 +146,7 @@ static bool set_key(int *fd, int i, unsigned number)
     return ok;
 }
 
-/* Until node i takes a write through severd. */
+/* Waits until node i accepts a write through severd. */
 static void await_service(int i)
 {
     uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
@@ -160,8 +160,7 @@ static void await_service(int i)
     close(fd);
 }
 
-/* The first line of the answer to GET, of the connection *fd to node 1: asks until it has one that
- * is no error. */
+/* Repeats a GET on the connection *fd until it succeeds, and stores the reply's first line. */
 static void await_header(int *fd, unsigned number, char *line, size_t size)
 {
     char command[64];
@@ -210,7 +209,7 @@ static int tear_down(void **state)
     return files_end(folder);
 }
 
-/* It takes no error, so a busy machine's hiccup must not look like a leader that is gone. */
+/* redis-benchmark tolerates no error, so a stall of a busy machine must not cause an election. */
 static void redis_benchmark_completes(void **state)
 {
     (void)state;
@@ -239,7 +238,7 @@ static void redis_benchmark_completes(void **state)
         child_kill(&nodes[i]);
 }
 
-/* All that node i answers to request until the end, which QUIT asks for. */
+/* Sends a request that ends with QUIT to node i, and reads all replies. */
 static void talk(int i, const char *request, size_t length, char *answer, size_t size)
 {
     int fd = dial(i);
@@ -302,7 +301,7 @@ static void write_across_a_kill(int at, struct child *victim, int number, bool *
             assert_int_equal(kill(victim->pid, SIGKILL), 0);
             child_kill(victim);
         }
-        if (i == WRITES_PER_ROUND * 2 / 3) { /* a third of the writes has met the hole */
+        if (i == WRITES_PER_ROUND * 2 / 3) { /* A third of the writes fell into the outage. */
             if (number == 0)
                 start_severd();
             else
@@ -336,7 +335,7 @@ static void no_acknowledged_write_is_lost(void **state)
         snprintf(header, sizeof(header), "$%zu", strlen(expected));
         await_header(&fd, i, line, sizeof(line));
         bool there = strcmp(line, header) == 0;
-        if (there) { /* the value's own line */
+        if (there) { /* The value follows on its own line. */
             assert_int_equal(recv(fd, line, strlen(expected) + 2, MSG_WAITALL),
                              strlen(expected) + 2);
             assert_memory_equal(line, expected, strlen(expected));

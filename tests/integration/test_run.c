@@ -55,7 +55,7 @@ static const char every_step[] =
     "  - {at: 6800ms, heal: all}\n"
     "expect: [linearizable, availability at least 1%]\n";
 
-/* A paused node says nothing that could be delayed; and the run must not claim that it was. */
+/* A paused node sends nothing, so the run must not claim that the delay had an effect. */
 static const char no_effect[] = "duration: 1500ms\n"
                                 "timeline:\n"
                                 "  - {at: 200ms, pause: n1}\n"
@@ -107,7 +107,7 @@ static void expect_history(const char *run_name, size_t at_least)
     free(text);
 }
 
-/* Two at once: their subnets must not collide. */
+/* The subnets of concurrent runs must not collide. */
 static void split_brain_passes_twice_at_the_same_time(void **state)
 {
     (void)state;
@@ -156,7 +156,7 @@ static void the_checker_agrees_with_the_run(const char *run_name, int expected)
     text_free(&output);
 }
 
-static void half_a_quorum_is_found(void **state)
+static void the_half_quorum_bug_is_found(void **state)
 {
     (void)state;
     static const char *const bug[] = {"--", "--bug", "half-quorum", NULL};
@@ -174,7 +174,7 @@ static void half_a_quorum_is_found(void **state)
     text_free(&output);
 }
 
-static void a_minority_that_exits_has_stopped(void **state)
+static void an_exiting_minority_counts_as_stopped(void **state)
 {
     (void)state;
     static const char *const leave[] = {
@@ -196,8 +196,8 @@ static void a_minority_that_exits_has_stopped(void **state)
     text_free(&output);
 }
 
-/* Without a majority, too: raftkv's leader in a shell that ends otherwise than raftkv does.
- * more: further expectations, each after a comma. */
+/* Runs raftkv in a shell that changes how the node exits when it loses its majority. `more` holds
+ * further expectations, each after a comma. */
 static void start_leaving(struct child *child, const char *name, const char *end, const char *key,
                           const char *more)
 {
@@ -266,7 +266,7 @@ static void without_severd_the_run_ends(void **state)
     text_free(&output);
 }
 
-static void every_kind_of_step_is_proved(void **state)
+static void every_kind_of_step_has_evidence(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -311,7 +311,7 @@ static void a_fault_without_effect_is_no_pass(void **state)
     text_free(&output);
 }
 
-static void a_bad_file_is_refused_at_its_place(void **state)
+static void a_bad_file_is_refused_with_the_error_location(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -330,7 +330,7 @@ static void a_bad_file_is_refused_at_its_place(void **state)
     text_free(&output);
 }
 
-static void what_no_stream_can_have_is_refused_before_anything_starts(void **state)
+static void packet_only_faults_are_refused_on_routes(void **state)
 {
     (void)state;
     static const char *const json[] = {"--json", NULL};
@@ -388,7 +388,7 @@ static void expect_text(const struct text *output, const char *expected)
         fail_msg("nothing of '%s' in:\n%s", expected, text_get(output));
 }
 
-static void a_verdict_that_nobody_was_told_is_no_pass(void **state)
+static void a_verdict_that_cannot_be_written_is_no_pass(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -405,7 +405,7 @@ static void a_verdict_that_nobody_was_told_is_no_pass(void **state)
     text_free(&output);
 }
 
-/* As under nohup, and in the background of a shell. */
+/* nohup and background jobs start programs with ignored signals. */
 static void an_ignored_signal_stays_ignored(void **state)
 {
     (void)state;
@@ -420,7 +420,7 @@ static void an_ignored_signal_stays_ignored(void **state)
     text_free(&output);
 }
 
-static void a_failure_outranks_a_later_obstacle(void **state)
+static void a_failure_outranks_a_later_run_error(void **state)
 {
     (void)state;
     static const char *const bug[] = {"--", "--bug", "half-quorum", NULL};
@@ -438,8 +438,8 @@ static void a_failure_outranks_a_later_obstacle(void **state)
     text_free(&output);
 }
 
-/* The files are there before the checks begin, and again with the verdict. */
-static void what_is_known_is_written_before_the_checks(void **state)
+/* The files are written before the checks begin, and again with the verdict. */
+static void results_are_saved_before_the_checks(void **state)
 {
     (void)state;
     char path[256], buffer[8192];
@@ -463,9 +463,9 @@ static void what_is_known_is_written_before_the_checks(void **state)
     text_free(&output);
 }
 
-/* Whoever may write to the folder above can put a link in place of the run's: what the run writes
- * stays in the folder that it made. */
-static void a_swapped_folder_leads_nowhere(void **state)
+/* A user who can write to the parent could replace the run directory with a symbolic link. The run
+ * must keep writing to the directory that it created. */
+static void a_replaced_run_directory_does_not_redirect_writes(void **state)
 {
     (void)state;
     char path[256], moved[256], victim[256];
@@ -487,7 +487,7 @@ static void a_swapped_folder_leads_nowhere(void **state)
     text_free(&output);
 }
 
-static void a_node_that_does_not_start_is_an_obstacle(void **state)
+static void a_node_that_does_not_start_is_a_run_error(void **state)
 {
     (void)state;
     static const char *const wrong[] = {"--", "--no-such-option", NULL};
@@ -521,8 +521,8 @@ static void an_interrupted_run_leaves_nothing(void **state)
     }
 }
 
-/* A node that is a shell with the server as its child, out of its group and session: the
- * parent-death signal ends the shell, only the guard ends the child. */
+/* Each node is a shell whose server has left its process group and session. The parent-death signal
+ * kills only the shell, so the reaper must kill the server. */
 static bool is_whole(size_t count)
 {
     return count == 12;
@@ -539,14 +539,15 @@ static void a_killed_run_leaves_nothing(void **state)
     write_experiment("shell.yaml", text_get(&shell), endless);
     start(&child, "shell.yaml", "killed", NULL);
     await_line(&child, " paused");
-    /* sever, severd, three shells and three servers, and a guard for each but sever and servers */
+    /* These are sever, severd, three shells, three servers, and a reaper for severd and each
+     * shell. */
     assert_int_equal(await_processes("killed", is_whole), 12);
     child_kill(&child);
     expect_no_process("killed");
     text_free(&shell);
 }
 
-/* Redis servers that hide: each way was once enough to pass a step that did nothing. */
+/* Starts Redis servers that detach from their node's process, so that a step could miss them. */
 static void start_hiding(struct child *child, const char *name, const char *command,
                          const char *step)
 {
@@ -576,7 +577,7 @@ static void expect_of_hiding(const char *name, const char *command, const char *
     expect_no_process(name);
 }
 
-static void who_hides_is_hit_all_the_same(void **state)
+static void steps_reach_detached_processes(void **state)
 {
     (void)state;
     static const struct {
@@ -614,7 +615,7 @@ static void who_hides_is_hit_all_the_same(void **state)
     }
 }
 
-/* Where the kernel tells how somebody else's child ended. */
+/* This needs a kernel that reports the exit status of another process's child. */
 static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
 {
     (void)state;
@@ -628,10 +629,10 @@ static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
         told ? "no step of the timeline caused this: n1 had a process crash: redis-server" : "");
 }
 
-static void a_node_that_ends_unasked_is_no_pass(void **state)
+static void a_node_that_exits_unexpectedly_is_no_pass(void **state)
 {
     (void)state;
-    /* when its clock has been set: then it has begun */
+    /* The node waits for its clock to change, which shows that the timeline has begun. */
     expect_of_hiding("quitter",
                      "[sh, -c, '$SERVER & n=$(date +%s);\n"
                      "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
@@ -640,8 +641,8 @@ static void a_node_that_ends_unasked_is_no_pass(void **state)
                      "no step of the timeline caused this: n1 ended by itself, exit status 5");
 }
 
-/* While the set is read, which waits for the server here. */
-static void who_ends_after_the_timeline_is_no_pass(void **state)
+/* The node exits while the final read of the set waits for it. */
+static void a_node_that_exits_after_the_timeline_is_no_pass(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -663,7 +664,7 @@ static void who_ends_after_the_timeline_is_no_pass(void **state)
     text_free(&output);
 }
 
-static void usage_is_told(void **state)
+static void usage_is_printed(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -680,8 +681,8 @@ static void usage_is_told(void **state)
     text_free(&output);
 }
 
-/* The last: all runs had TMPDIR here, and must have written to their folders only. */
-static void nothing_was_written_elsewhere(void **state)
+/* This must run last. All runs had this TMPDIR, and must have left it empty. */
+static void runs_write_only_to_their_directories(void **state)
 {
     (void)state;
     static const char *const runs[] = {"pass-one",     "pass-two",     "bug",
@@ -711,30 +712,30 @@ static void nothing_was_written_elsewhere(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(usage_is_told),
-        cmocka_unit_test(a_bad_file_is_refused_at_its_place),
-        cmocka_unit_test(what_no_stream_can_have_is_refused_before_anything_starts),
+        cmocka_unit_test(usage_is_printed),
+        cmocka_unit_test(a_bad_file_is_refused_with_the_error_location),
+        cmocka_unit_test(packet_only_faults_are_refused_on_routes),
         cmocka_unit_test(loss_is_real_or_refused),
-        cmocka_unit_test(a_verdict_that_nobody_was_told_is_no_pass),
+        cmocka_unit_test(a_verdict_that_cannot_be_written_is_no_pass),
         cmocka_unit_test(an_ignored_signal_stays_ignored),
-        cmocka_unit_test(a_failure_outranks_a_later_obstacle),
-        cmocka_unit_test(what_is_known_is_written_before_the_checks),
-        cmocka_unit_test(a_swapped_folder_leads_nowhere),
-        cmocka_unit_test(a_node_that_does_not_start_is_an_obstacle),
+        cmocka_unit_test(a_failure_outranks_a_later_run_error),
+        cmocka_unit_test(results_are_saved_before_the_checks),
+        cmocka_unit_test(a_replaced_run_directory_does_not_redirect_writes),
+        cmocka_unit_test(a_node_that_does_not_start_is_a_run_error),
         cmocka_unit_test(split_brain_passes_twice_at_the_same_time),
-        cmocka_unit_test(half_a_quorum_is_found),
-        cmocka_unit_test(a_minority_that_exits_has_stopped),
+        cmocka_unit_test(the_half_quorum_bug_is_found),
+        cmocka_unit_test(an_exiting_minority_counts_as_stopped),
         cmocka_unit_test(a_minority_that_crashes_is_no_pass),
         cmocka_unit_test(without_severd_the_run_ends),
-        cmocka_unit_test(every_kind_of_step_is_proved),
+        cmocka_unit_test(every_kind_of_step_has_evidence),
         cmocka_unit_test(a_fault_without_effect_is_no_pass),
         cmocka_unit_test(an_interrupted_run_leaves_nothing),
         cmocka_unit_test(a_killed_run_leaves_nothing),
-        cmocka_unit_test(who_hides_is_hit_all_the_same),
-        cmocka_unit_test(a_node_that_ends_unasked_is_no_pass),
-        cmocka_unit_test(who_ends_after_the_timeline_is_no_pass),
+        cmocka_unit_test(steps_reach_detached_processes),
+        cmocka_unit_test(a_node_that_exits_unexpectedly_is_no_pass),
+        cmocka_unit_test(a_node_that_exits_after_the_timeline_is_no_pass),
         cmocka_unit_test(a_server_that_crashes_and_is_started_again_is_no_pass),
-        cmocka_unit_test(nothing_was_written_elsewhere),
+        cmocka_unit_test(runs_write_only_to_their_directories),
     };
     return cmocka_run_group_tests_name("run", tests, sever_set_up_in_memory, sever_tear_down);
 }

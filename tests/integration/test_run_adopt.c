@@ -14,7 +14,7 @@
     "'redis-cli -e -h {address} set {prefix}k{key} {value}', refused: 'NOQUORUM|NOTDONE|Could "    \
     "not'}"
 
-static bool inside; /* of those namespaces */
+static bool inside; /* whether the test has entered its namespaces */
 static char runtime[128], paths[512];
 static struct text output;
 
@@ -50,14 +50,14 @@ static void start_cluster(const char *options)
           " $OPTIONS >$ENGINE/options; for n in 1 2 3; do podman container start -- $n; done");
 }
 
-/* Each server is reached, and reaches a majority. */
+/* Checks that each server is reachable and has a majority. */
 static void expect_whole(void)
 {
     shell("for n in 1 2 3; do until redis-cli -h 10.78.0.$n set k1 mine 2>&1 | grep OK; do sleep "
           "0.05; done; done");
 }
 
-/* adopt: with what else the cluster has. */
+/* `adopt` holds the adoption target and any other keys of the cluster. */
 static void begin(struct child *child, const char *name, const char *adopt, const char *rest)
 {
     char top[1024];
@@ -128,7 +128,7 @@ static void clients_follow_a_node_into_its_new_network(void **state)
     expect_to_follow("theirs", "shop" BY_COMMANDS);
 }
 
-static void after_kill_9_the_cluster_is_whole(void **state)
+static void the_cluster_heals_after_sever_is_killed(void **state)
 {
     (void)state;
     struct child child;
@@ -143,7 +143,7 @@ static void after_kill_9_the_cluster_is_whole(void **state)
     expect_whole();
 }
 
-static void what_can_not_be_undone_is_told(void **state)
+static void a_fault_that_cannot_be_undone_is_reported(void **state)
 {
     (void)state;
     struct child child;
@@ -162,7 +162,7 @@ static void what_can_not_be_undone_is_told(void **state)
     expect_said("resume: n1: the request had no effect");
 }
 
-static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
+static void an_interrupted_run_heals_while_the_runtime_hangs(void **state)
 {
     (void)state;
     struct child child;
@@ -178,7 +178,7 @@ static void an_interrupted_run_heals_while_its_engine_hangs(void **state)
 }
 
 /* The engine answers neither request before it has both, and before the cut has been healed. */
-static void containers_change_together_and_hold_back_no_end(void **state)
+static void container_steps_run_concurrently_and_do_not_delay_a_heal(void **state)
 {
     (void)state;
     struct child child;
@@ -202,7 +202,7 @@ static void containers_change_together_and_hold_back_no_end(void **state)
 #define PAUSE "{at: 1ms, pause: n3}"
 #define BRIEFLY LOAD "duration: 100ms\nexpect: [linearizable]\n"
 
-/* script: runs in $ENGINE, while sever waits for the step PAUSE. */
+/* Runs `script` in $ENGINE while sever waits for the step PAUSE. */
 static void expect_no_pass(const char *adopt, const char *rest, const char *script,
                            const char *text)
 {
@@ -248,7 +248,7 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
 }
 
 /* The step `run` keeps the restart from overtaking the pause. */
-static void what_others_do_to_a_node_is_no_pass(void **state)
+static void outside_interference_with_a_node_is_no_pass(void **state)
 {
     (void)state;
     start_cluster("");
@@ -260,7 +260,7 @@ static void what_others_do_to_a_node_is_no_pass(void **state)
                    "n2 was disconnected from a network");
 }
 
-static void a_cut_that_has_lapsed_is_no_pass(void **state)
+static void a_cut_that_failed_open_is_no_pass(void **state)
 {
     (void)state;
     struct child child;
@@ -292,7 +292,7 @@ static void a_connection_that_may_bypass_a_partition_is_no_pass(void **state)
     child_kill(&dialler);
 }
 
-static void what_can_not_be_done_is_refused_before_the_load(void **state)
+static void unsupported_steps_are_refused_before_the_load(void **state)
 {
     (void)state;
     struct child child;
@@ -314,7 +314,8 @@ static void what_can_not_be_done_is_refused_before_the_load(void **state)
     expect_said("where the nodes are started");
 }
 
-/* Returns where that is not allowed. The shell is the first process there, and reaps. */
+/* Executes the test again in new namespaces, with a shell as init. Returns if that is not
+ * allowed. */
 static void go_inside(const char *self)
 {
     static const char script[] =
@@ -333,16 +334,16 @@ int main(int argc, char **argv)
         cmocka_unit_test(each_run_has_keys_of_its_own),
         cmocka_unit_test(a_split_brain_is_caught),
         cmocka_unit_test(clients_follow_a_node_into_its_new_network),
-        cmocka_unit_test(after_kill_9_the_cluster_is_whole),
-        cmocka_unit_test(what_can_not_be_undone_is_told),
-        cmocka_unit_test(an_interrupted_run_heals_while_its_engine_hangs),
-        cmocka_unit_test(containers_change_together_and_hold_back_no_end),
+        cmocka_unit_test(the_cluster_heals_after_sever_is_killed),
+        cmocka_unit_test(a_fault_that_cannot_be_undone_is_reported),
+        cmocka_unit_test(an_interrupted_run_heals_while_the_runtime_hangs),
+        cmocka_unit_test(container_steps_run_concurrently_and_do_not_delay_a_heal),
         cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
         cmocka_unit_test(a_server_that_a_script_starts_again_is_no_pass),
-        cmocka_unit_test(what_others_do_to_a_node_is_no_pass),
-        cmocka_unit_test(a_cut_that_has_lapsed_is_no_pass),
+        cmocka_unit_test(outside_interference_with_a_node_is_no_pass),
+        cmocka_unit_test(a_cut_that_failed_open_is_no_pass),
         cmocka_unit_test(a_connection_that_may_bypass_a_partition_is_no_pass),
-        cmocka_unit_test(what_can_not_be_done_is_refused_before_the_load),
+        cmocka_unit_test(unsupported_steps_are_refused_before_the_load),
     };
     inside = argc > 1 && getppid() == 1;
     if (!inside && getenv("SEVER_SOURCE_DIR"))

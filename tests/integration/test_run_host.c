@@ -158,7 +158,7 @@ static void a_private_directory_does_not_hide_the_experiment_silently(void **sta
 }
 
 /* `once` leaves a process behind that writes to its log after `once` has ended. */
-static void logs_are_bounded_and_nobody_dies_of_writing_to_them(void **state)
+static void logs_are_bounded_and_writers_are_not_killed(void **state)
 {
     (void)state;
     char path[256];
@@ -230,7 +230,7 @@ int main(void)
         cmocka_unit_test(nodes_that_share_a_socket_or_a_file_get_a_warning),
         cmocka_unit_test(wrap_quotes_its_directory_and_warns_too),
         cmocka_unit_test(a_private_directory_does_not_hide_the_experiment_silently),
-        cmocka_unit_test(logs_are_bounded_and_nobody_dies_of_writing_to_them),
+        cmocka_unit_test(logs_are_bounded_and_writers_are_not_killed),
         cmocka_unit_test(all_outputs_agree_when_the_disk_is_full),
         cmocka_unit_test(the_files_agree_when_standard_output_is_full),
     };

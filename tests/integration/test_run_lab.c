@@ -1,8 +1,5 @@
-/* `sever run` in a lab, from end to end: what test_run tests on routes, where a lab is another
- * matter. As root and as an ordinary user.
- *
- *     test -> sever -> severd -> keeper -> first process of each node and client
- *                  `-> raftkv in n1 n2 n3, asked from client-1 ... */
+/* Tests the parts of `sever run` that differ between a lab and routes (see test_run.c), as root and
+ * as an ordinary user. */
 #include "tests/integration/sever.h"
 
 #include <signal.h>
@@ -19,7 +16,7 @@ static const char split_brain[] = "duration: " SPLIT_DURATION "\n"
                                   "  - recovers within " SPLIT_RECOVERS "\n"
                                   "  - availability of majority at least 20%\n";
 
-/* What streams can't have is in it, too. */
+/* This includes faults that apply only to packets. */
 static const char every_step[] =
     "duration: 8s\n"
     "timeline:\n"
@@ -48,14 +45,14 @@ static const char endless[] = "duration: 10m\n"
                               "  - {at: 1ms, pause: n2}\n"
                               "expect: [linearizable]\n";
 
-/* Each way a folder of its own, which must not be there. */
+/* Returns a different directory name for each user, because a run needs a new directory. */
 static const char *name_of(const char *name, char *buffer, size_t size)
 {
     snprintf(buffer, size, "%s%s", name, as_nobody ? "-nobody" : "");
     return buffer;
 }
 
-static void the_verdict_is_that_of_routes(void **state)
+static void a_lab_gives_the_same_verdict_as_routes(void **state)
 {
     become_as_asked(state);
     static const char *const bug[] = {"--network", "lab", "--", "--bug", "half-quorum", NULL};
@@ -77,7 +74,7 @@ static void the_verdict_is_that_of_routes(void **state)
     text_free(&output);
 }
 
-static void every_kind_of_step_is_proved(void **state)
+static void every_kind_of_step_has_evidence(void **state)
 {
     become_as_asked(state);
     char name[64];
@@ -95,7 +92,7 @@ static void every_kind_of_step_is_proved(void **state)
     text_free(&output);
 }
 
-static void what_packets_can_not_have_is_refused(void **state)
+static void stream_only_faults_are_refused_in_a_lab(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -109,7 +106,7 @@ static void what_packets_can_not_have_is_refused(void **state)
 }
 
 /* Two masters that know nothing of each other. */
-static void who_is_not_ready_is_told_and_why(void **state)
+static void an_unready_cluster_is_reported_with_the_reason(void **state)
 {
     become_as_asked(state);
     char name[64];
@@ -137,7 +134,7 @@ static void who_is_not_ready_is_told_and_why(void **state)
     text_free(&output);
 }
 
-/* As people have them in containers: names, and servers that listen on 0.0.0.0. */
+/* As is usual in containers, the servers listen on 0.0.0.0 and use host names. */
 static void servers_of_ipv4_find_each_other_by_name(void **state)
 {
     become_as_asked(state);
@@ -164,8 +161,8 @@ static void servers_of_ipv4_find_each_other_by_name(void **state)
     text_free(&output);
 }
 
-/* A server that its shell leaves to the node's first process: it is the node's all the same, and no
- * business of `once`, which ends beside it. */
+/* The server is reparented to the node's init. It still belongs to the node, and must survive the
+ * end of `once`. */
 static void an_orphan_lives_and_dies_with_its_node(void **state)
 {
     become_as_asked(state);
@@ -236,10 +233,10 @@ static void without_severd_the_run_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_packets_can_not_have_is_refused),
-        AS_BOTH(the_verdict_is_that_of_routes),
-        AS_BOTH(every_kind_of_step_is_proved),
-        AS_BOTH(who_is_not_ready_is_told_and_why),
+        cmocka_unit_test(stream_only_faults_are_refused_in_a_lab),
+        AS_BOTH(a_lab_gives_the_same_verdict_as_routes),
+        AS_BOTH(every_kind_of_step_has_evidence),
+        AS_BOTH(an_unready_cluster_is_reported_with_the_reason),
         cmocka_unit_test(servers_of_ipv4_find_each_other_by_name),
         AS_BOTH(an_orphan_lives_and_dies_with_its_node),
         AS_BOTH(an_ended_run_leaves_nothing),

@@ -62,7 +62,7 @@ static int set_up(void **state)
     fixture->environment[3] = "LC_ALL=C.UTF-8";
     snprintf(fixture->source_setting, sizeof(fixture->source_setting), "SOURCE=%s", source);
     fixture->environment[4] = fixture->source_setting;
-    /* Without socket filters, which not every machine allows: the same words everywhere. */
+    /* Socket filters are off, so that the output is the same on machines that forbid them. */
     const char *argv[] = {
         severd, "--listen",          listen,      "--seed",           "42",           "--workers",
         "2",    "--die-with-parent", "--run-dir", fixture->directory, "--stall-only", NULL};
@@ -88,7 +88,7 @@ static int tear_down(void **state)
     return result;
 }
 
-/* expected with "{}" for any text, the empty one too. */
+/* In `expected`, "{}" matches any text, including none. */
 static bool line_matches(const char *expected, const char *seen)
 {
     const char *hole = strstr(expected, "{}");
@@ -105,7 +105,7 @@ static bool line_matches(const char *expected, const char *seen)
     }
 }
 
-/* Line by line; cuts both texts up. */
+/* Compares line by line, and modifies both strings. */
 static bool text_matches(char *expected, char *seen)
 {
     while (*expected && *seen) {
@@ -152,7 +152,7 @@ static bool run_step(struct fixture *fixture, const char *file, struct step *ste
     return matches;
 }
 
-/* All steps are run, so that one reading shows all that differs. Returns how many there were. */
+/* Runs all steps even after a mismatch, to show every difference. Returns the number of steps. */
 static size_t play(struct fixture *fixture, const char *file)
 {
     char path[4096], line[2048];
@@ -243,7 +243,8 @@ static void start_watch(struct fixture *fixture, struct child *watch, const char
     snprintf(program, sizeof(program), "%s/severctl", bin_directory());
     argv[0] = program;
     child_start(watch, argv, fixture->environment);
-    assert_true(child_read_line(watch, line, sizeof(line))); /* the version there is */
+    /* The first line has the current version. */
+    assert_true(child_read_line(watch, line, sizeof(line)));
     assert_non_null(strstr(line, "ruleset"));
 }
 
@@ -262,10 +263,10 @@ static void test_watch_shows_changes_as_they_come(void **state)
     assert_non_null(strstr(line, "\"event\":\"ruleset\""));
     assert_non_null(strstr(line, "n1"));
     assert_int_equal(line[strlen(line) - 1], '}');
-    /* Asked to end, it ends well. */
+    /* It exits successfully on SIGTERM. */
     kill(plain.pid, SIGTERM);
     assert_int_equal(child_finish(&plain, NULL), 0);
-    /* Left by severd, it says so. */
+    /* It reports that severd has exited. */
     kill(fixture->severd.pid, SIGTERM);
     assert_int_equal(child_finish(&fixture->severd, NULL), 0);
     struct text output = {0};
@@ -274,7 +275,7 @@ static void test_watch_shows_changes_as_they_come(void **state)
     text_free(&output);
 }
 
-static void test_nobody_there(void **state)
+static void test_an_unreachable_severd_is_reported(void **state)
 {
     struct fixture *fixture = *state;
     kill(fixture->severd.pid, SIGTERM);

@@ -5,7 +5,7 @@
 
 enum { SEEDS = 400 };
 
-/* Runs `sever sim` of an example; out: the run's folder, or NULL. */
+/* Simulates an example. `out` is the run directory, or NULL. */
 static int simulate(const char *name, const char *out, const char *const more[],
                     struct text *output)
 {
@@ -60,7 +60,7 @@ static json_t *read_verdict(const struct text *output)
     return verdict;
 }
 
-static void a_search_finds_what_then_comes_again(void **state)
+static void a_failure_from_a_search_is_reproducible(void **state)
 {
     (void)state;
     char count[16], seed[32];
@@ -110,7 +110,7 @@ static void seeds_that_all_pass_are_counted(void **state)
     text_free(&output);
 }
 
-static void what_cannot_be_simulated_says_so(void **state)
+static void an_experiment_that_cannot_be_simulated_is_refused(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -173,9 +173,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_split_brain_passes),
-        cmocka_unit_test(a_search_finds_what_then_comes_again),
+        cmocka_unit_test(a_failure_from_a_search_is_reproducible),
         cmocka_unit_test(seeds_that_all_pass_are_counted),
-        cmocka_unit_test(what_cannot_be_simulated_says_so),
+        cmocka_unit_test(an_experiment_that_cannot_be_simulated_is_refused),
         cmocka_unit_test(a_search_ends_when_it_is_interrupted),
         cmocka_unit_test(a_real_run_never_passes_the_invariants),
         cmocka_unit_test(a_long_simulation_shows_its_progress),

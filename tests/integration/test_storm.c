@@ -1,7 +1,6 @@
-/* examples/storm in a few seconds: more clients than a process has descriptors for by default ask
- * again and again, and a database that can do little more than it is usually asked stays down.
- * That backoff lets it come back is shown in virtual time (tests/unit/chaos/workload/test_retry.c),
- * where no busy machine can be in the way. */
+/* Runs a short version of examples/storm, with more clients than the default descriptor limit.
+ * Their retries keep down a database that has little spare capacity.
+ * tests/unit/chaos/workload/test_retry.c shows in virtual time that backoff lets it recover. */
 #include "tests/integration/sever.h"
 
 static const char storm[] =
@@ -19,7 +18,7 @@ static const char storm[] =
     "timeline: [{at: 1s, kill: db}, {at: 3s, restart: db}]\n"
     "expect: [recovers within 2s, availability before faults at least 1%]\n";
 
-static void a_database_stays_down_while_all_ask_again(void **state)
+static void a_retry_storm_keeps_the_database_down(void **state)
 {
     (void)state;
     char directory[256], file[256];
@@ -47,7 +46,7 @@ static void a_database_stays_down_while_all_ask_again(void **state)
     free(page);
 }
 
-/* A busy machine makes the database slower: the lesson must not stand at the edge of a storm. */
+/* A busy machine slows the database, so the lesson needs a safety margin. */
 static void backoff_has_room_for_a_slower_database(void **state)
 {
     (void)state;
@@ -115,7 +114,7 @@ static void a_write_that_is_resent_to_another_node_counts_once_in_a_session(void
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_database_stays_down_while_all_ask_again),
+        cmocka_unit_test(a_retry_storm_keeps_the_database_down),
         cmocka_unit_test(backoff_has_room_for_a_slower_database),
         cmocka_unit_test(a_write_that_is_resent_to_another_node_counts_once_in_a_session),
     };

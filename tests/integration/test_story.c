@@ -1,5 +1,5 @@
-/* severd --log-level debug tells the story of each connection, UDP session and link of a lab,
- * whose lines have its number, and the fate of each packet. */
+/* Tests severd's debug log, which has numbered events for each connection, UDP session and lab
+ * link, and the outcome of each packet. */
 #include "tests/integration/net.h"
 #include "tests/integration/severd.h"
 
@@ -25,7 +25,7 @@ static int tear_down(void **state)
     return 0;
 }
 
-/* Waits for this text; the lines of #1 until then are these patterns, in order, and no more. */
+/* Waits for `until`. The lines for #1 up to then must be exactly these patterns, in order. */
 static void check_story(struct severd *severd, const char *until, const char *const *patterns)
 {
     severd_await_log(severd, until);
@@ -55,7 +55,7 @@ static void heal(struct severd *severd)
     severd_tell(severd, "DELETE", "/v1/partitions", NULL);
 }
 
-static void of_a_connection_that_is_cut_and_healed(void **state)
+static void a_cut_and_a_heal_of_a_connection_are_logged(void **state)
 {
     struct severd *severd = *state;
     int port, listener = net_listen(4, &port);
@@ -81,7 +81,7 @@ static void of_a_connection_that_is_cut_and_healed(void **state)
     close(listener);
 }
 
-static void of_a_connection_that_faults_delay_and_end(void **state)
+static void faults_that_delay_and_end_a_connection_are_logged(void **state)
 {
     struct severd *severd = *state;
     int port, listener = net_listen(4, &port);
@@ -104,7 +104,7 @@ static void of_a_connection_that_faults_delay_and_end(void **state)
     close(listener);
 }
 
-static void of_a_connection_whose_upstream_refuses(void **state)
+static void a_refusal_by_the_upstream_is_logged(void **state)
 {
     struct severd *severd = *state;
     int port, listener = net_listen(4, &port);
@@ -119,7 +119,7 @@ static void of_a_connection_whose_upstream_refuses(void **state)
     close(listener);
 }
 
-static void of_a_session(void **state)
+static void a_udp_session_is_logged(void **state)
 {
     struct severd *severd = *state;
     struct sockaddr_in address = net_address(0);
@@ -143,7 +143,7 @@ static void of_a_session(void **state)
     close(far);
 }
 
-static void of_a_link_of_a_lab(void **state)
+static void a_lab_link_is_logged(void **state)
 {
     struct severd *severd = *state;
     severd_tell(severd, "PUT", "/v1/lab", json_pack("{s:[s,s]}", "nodes", "n1", "n2"));
@@ -169,7 +169,7 @@ static void send_in_lab(const struct severd *severd, const char *bytes)
 }
 
 /* A frame has 42 bytes of headers. The last one is still held when severd ends. */
-static void of_a_packet(void **state)
+static void the_outcome_of_each_packet_is_logged(void **state)
 {
     struct severd *severd = *state;
     severd_tell(severd, "PUT", "/v1/lab", json_pack("{s:[s,s]}", "nodes", "n1", "n2"));
@@ -189,12 +189,12 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(of_a_connection_that_is_cut_and_healed),
-        TEST(of_a_connection_that_faults_delay_and_end),
-        TEST(of_a_connection_whose_upstream_refuses),
-        TEST(of_a_session),
-        TEST(of_a_link_of_a_lab),
-        TEST(of_a_packet),
+        TEST(a_cut_and_a_heal_of_a_connection_are_logged),
+        TEST(faults_that_delay_and_end_a_connection_are_logged),
+        TEST(a_refusal_by_the_upstream_is_logged),
+        TEST(a_udp_session_is_logged),
+        TEST(a_lab_link_is_logged),
+        TEST(the_outcome_of_each_packet_is_logged),
     };
     return cmocka_run_group_tests_name("the story of a connection", tests, NULL, NULL);
 }

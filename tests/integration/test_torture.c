@@ -1,11 +1,10 @@
-/* Torture: severd is led through everything it does, and in each run one call of one function
- * fails: the first, the second, and so on until there is none left. Whatever it was: severd does
- * not crash or hang, answers each request with success or a reason, and when all is over it serves
- * again, holds no descriptor too many, and ends when told to. (When memory for control has run out,
- * it says so and aborts.)
+/* Runs severd through all its features while one library call fails: the first call of a function,
+ * then the second, and so on. severd must not crash, hang or leak a descriptor, and must give a
+ * reason for each error. Afterwards it must serve again and exit on request. It may abort with a
+ * message if the control plane runs out of memory.
  *
- * All of it takes long: `make torture`. By itself the test takes a few calls of each function. A
- * failure prints the call; `test_torture FUNCTION NUMBER [LAST]` repeats that one (or those). */
+ * By default the test samples a few calls of each function, and `make torture` tries them all.
+ * `test_torture FUNCTION NUMBER [LAST]` repeats the calls that a failure names. */
 #include "tests/integration/torture.h"
 
 #include <arpa/inet.h>
@@ -14,12 +13,11 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#define SLOW_NS (2 * NS_PER_S) /* worth a word */
+#define SLOW_NS (2 * NS_PER_S) /* Slower runs are reported. */
 
 enum { SAMPLES = 3, BYTES = 100000, DATAGRAMS = 3 };
 
-/* The far ends of the routes; they outlive all runs but for the unix one, which is in the run's
- * directory. */
+/* All runs share the upstream servers, except the Unix socket, which is in the run's directory. */
 enum way { WAY_TCP, WAY_UNIX, WAYS };
 struct far {
     int listeners[WAYS], udp;
@@ -119,7 +117,7 @@ static void add_faults(struct torture *torture)
         torture_tell(torture, "POST", "/v1/faults", json_loads(faults[i], 0, NULL));
 }
 
-/* Over a connection of its own, and whatever comes; enough: no more is read than this. */
+/* Sends a request on a new connection, and discards up to `enough` bytes of the response. */
 static void ask_raw(struct torture *torture, const char *method, const char *path, const char *body,
                     size_t enough)
 {
@@ -157,7 +155,7 @@ static void drop_backlog(int listener)
         close(fd);
 }
 
-/* A connection in the test's hands: the near end sends the pattern, the far one reads it. */
+/* The near end of this connection sends the pattern, and the far end reads it. */
 struct relay {
     int near, far;
     size_t sent, received;
@@ -176,7 +174,7 @@ static void relay_send(struct relay *relay)
         shutdown(relay->near, SHUT_WR);
 }
 
-/* False at the end. */
+/* Returns false at the end of the stream. */
 static bool relay_receive(struct relay *relay)
 {
     unsigned char bytes[8192];
@@ -190,7 +188,7 @@ static bool relay_receive(struct relay *relay)
     return got > 0;
 }
 
-/* True when the near end has seen the end of the connection, however. */
+/* Returns whether the near end has seen a close or an error. */
 static bool relay_near_ended(const struct relay *relay)
 {
     char byte;
@@ -198,7 +196,7 @@ static bool relay_near_ended(const struct relay *relay)
     return got == 0 || (got < 0 && errno != EAGAIN);
 }
 
-/* One step of waiting; false when the connection is over. */
+/* Polls once. Returns false when the connection has ended. */
 static bool relay_step(struct relay *relay, int listener)
 {
     struct pollfd polled[2] = {
@@ -240,8 +238,8 @@ static void note_broken(struct torture *torture, const char *what)
         fail_msg("%s, and nothing has failed", what);
 }
 
-/* All bytes, or an end of the connection for which there is a reason. between: what is done when
- * some have arrived; may be NULL. */
+/* All bytes must arrive unless the injected failure ends the connection. `between` may be NULL, and
+ * is called after the first bytes. */
 static void relay(struct torture *torture, const struct far *far, enum way way,
                   void (*between)(struct torture *torture))
 {
@@ -265,7 +263,7 @@ static void relay(struct torture *torture, const struct far *far, enum way way,
         close(relay.far);
 }
 
-/* failing: something may still fail, and a datagram be lost by it. */
+/* If `failing` is set, the injected failure may still drop a datagram. */
 static void send_datagrams(struct torture *torture, const struct far *far, bool failing)
 {
     struct sockaddr_in address = {.sin_family = AF_INET};
@@ -280,7 +278,7 @@ static void send_datagrams(struct torture *torture, const struct far *far, bool 
     address.sin_port = htons((uint16_t)port_of(torture, "udp"));
     for (int i = 0; i < DATAGRAMS; i++)
         sendto(fd, "datagram", 8, 0, (struct sockaddr *)&address, sizeof(address));
-    while (got < DATAGRAMS) { /* lost ones don't come, so there is an end to waiting */
+    while (got < DATAGRAMS) { /* The wait is limited, because datagrams may be lost. */
         struct pollfd poll_fd = {.fd = far->udp, .events = POLLIN};
         if (poll(&poll_fd, 1, 50) <= 0)
             waited_ms += 50;
@@ -346,7 +344,7 @@ static json_t *empty_ruleset(void)
     return json_pack("{s:i}", "seed", 7);
 }
 
-/* Nothing fails any more: it serves as if nothing had ever failed. */
+/* Checks that severd serves normally once no more calls fail. */
 static void check_health(struct torture *torture, const struct far *far)
 {
     unsigned refused = torture->refused, broken = torture->broken;
@@ -362,9 +360,10 @@ static void check_health(struct torture *torture, const struct far *far)
         fail_msg("it does not serve after the failure");
 }
 
-static uint64_t totals[FAILING_CALLS_END]; /* of each call, in a run without failures */
+/* the calls of each function in a run without failures */
+static uint64_t totals[FAILING_CALLS_END];
 
-/* With an empty ruleset and one client. */
+/* This is severd's descriptor count with an empty ruleset and one client. */
 static size_t descriptors;
 
 static void count_descriptors(void)
@@ -378,7 +377,7 @@ static void count_descriptors(void)
     torture_clean(&torture);
 }
 
-/* One run. True when the call was there to fail. */
+/* Runs the script once. Returns whether the failing call was reached. */
 static bool run(enum failing_call call, uint64_t at)
 {
     static struct torture torture;
@@ -407,7 +406,7 @@ static bool run(enum failing_call call, uint64_t at)
 static int only_call = -1;
 static uint64_t only_at, only_last;
 
-/* One call of this function after the other; all: until there is none left. */
+/* Fails a sample of the function's calls in turn, or every call if `all` is set. */
 static void fail_in_turn(enum failing_call call, bool all)
 {
     uint64_t total = totals[call], failed = 0;
@@ -426,7 +425,7 @@ static void fail_in_turn(enum failing_call call, bool all)
                   (unsigned long long)total, (unsigned long long)failed);
 }
 
-static void whatever_fails_severd_goes_on_or_says_why(void **state)
+static void severd_survives_or_reports_every_failed_call(void **state)
 {
     (void)state;
     count_descriptors();
@@ -443,7 +442,7 @@ static void whatever_fails_severd_goes_on_or_says_why(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(whatever_fails_severd_goes_on_or_says_why, torture_end)};
+        cmocka_unit_test_teardown(severd_survives_or_reports_every_failed_call, torture_end)};
     struct rlimit no_core = {0};
     setrlimit(RLIMIT_CORE, &no_core);
     for (int i = 0; argc >= 3 && i < FAILING_CALLS_END; i++)

@@ -1,4 +1,4 @@
-/* Each workload of client programs, on a store that does it right, and on one that doesn't. */
+/* Runs each workload with a client program, on a correct store and on a faulty one. */
 #include "tests/integration/sever.h"
 
 static void write_kind(const char *kind, const char *way, const char *more, const char *expect,
@@ -26,7 +26,7 @@ static void write_kind(const char *kind, const char *way, const char *more, cons
     text_free(&text);
 }
 
-static void right_ones_pass_and_wrong_ones_fail(void **state)
+static void correct_stores_pass_and_faulty_stores_fail(void **state)
 {
     (void)state;
     static const struct {
@@ -78,7 +78,7 @@ static void a_queue_may_be_busy_while_it_is_emptied(void **state)
     text_free(&event_log);
 }
 
-/* It takes longer than one node is asked at a time. */
+/* Draining the queue takes longer than the time limit for one node. */
 static void a_slow_queue_loses_nothing_while_it_is_emptied(void **state)
 {
     (void)state;
@@ -102,8 +102,7 @@ static void a_slow_queue_loses_nothing_while_it_is_emptied(void **state)
     text_free(&event_log);
 }
 
-/* What the shell prints stands for the same. */
-static void commands_speak_of_logs_and_banks(void **state)
+static void shell_clients_support_log_and_bank_workloads(void **state)
 {
     (void)state;
     static const char cluster[] =
@@ -156,10 +155,10 @@ static void write_raftkv(const char *file, const char *kind, const char *expect)
     text_free(&text);
 }
 
-/* Of what a half takes for a majority two leaders acknowledge. */
+/* With this bug, two leaders can acknowledge writes. */
 static const char *const half[] = {"--", "--bug", "half-quorum", NULL};
 
-static void transactions_of_raftkv_have_one_order(void **state)
+static void raftkv_transactions_are_serializable(void **state)
 {
     (void)state;
     struct child lists, lists_with_bug, bank, forks;
@@ -193,7 +192,7 @@ static void each_workload_of_raftkv_recovers(void **state)
     }
 }
 
-/* Under virtual time: on a busy machine another anomaly may have the shorter circle. */
+/* This uses virtual time, because on a busy machine another anomaly may have a shorter cycle. */
 static void two_leaders_make_a_long_fork(void **state)
 {
     (void)state;
@@ -211,8 +210,7 @@ static void two_leaders_make_a_long_fork(void **state)
     text_free(&event_log);
 }
 
-/* What the run said of its history, `sever check` says of the file, in the same words. */
-static void strings_of_raftkv_are_judged_as_sever_check_does(void **state)
+static void a_string_run_and_sever_check_report_the_same_result(void **state)
 {
     (void)state;
     static const char *const names[] = {"strings-right", "strings-half"};
@@ -240,8 +238,8 @@ static void strings_of_raftkv_are_judged_as_sever_check_does(void **state)
     }
 }
 
-/* And what is not taken out is told. */
-static void commands_take_elements_out(void **state)
+/* An element that survives its removal is reported. */
+static void shell_clients_can_remove_set_elements(void **state)
 {
     (void)state;
     static const char cluster[] = "name: commands\nduration: 2s\n"
@@ -268,7 +266,7 @@ static void commands_take_elements_out(void **state)
     }
 }
 
-static void who_is_alone_leads(void **state)
+static void a_single_node_is_the_leader(void **state)
 {
     (void)state;
     struct text event_log = {0};
@@ -287,16 +285,16 @@ static void who_is_alone_leads(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(right_ones_pass_and_wrong_ones_fail),
+        cmocka_unit_test(correct_stores_pass_and_faulty_stores_fail),
         cmocka_unit_test(a_slow_queue_loses_nothing_while_it_is_emptied),
         cmocka_unit_test(a_queue_may_be_busy_while_it_is_emptied),
-        cmocka_unit_test(commands_speak_of_logs_and_banks),
-        cmocka_unit_test(commands_take_elements_out),
-        cmocka_unit_test(who_is_alone_leads),
-        cmocka_unit_test(transactions_of_raftkv_have_one_order),
+        cmocka_unit_test(shell_clients_support_log_and_bank_workloads),
+        cmocka_unit_test(shell_clients_can_remove_set_elements),
+        cmocka_unit_test(a_single_node_is_the_leader),
+        cmocka_unit_test(raftkv_transactions_are_serializable),
         cmocka_unit_test(each_workload_of_raftkv_recovers),
         cmocka_unit_test(two_leaders_make_a_long_fork),
-        cmocka_unit_test(strings_of_raftkv_are_judged_as_sever_check_does),
+        cmocka_unit_test(a_string_run_and_sever_check_report_the_same_result),
     };
     return cmocka_run_group_tests_name("workloads", tests, sever_set_up_in_memory, sever_tear_down);
 }

@@ -1,17 +1,17 @@
-/* `sever wrap` from end to end: clusters that know nothing of it, in labs; cut and healed from
- * outside with severctl; published on this host; and nothing left, whatever ends it. */
+/* Tests `sever wrap` from end to end: unmodified clusters in labs, cuts by severctl, published
+ * ports, and cleanup after every kind of exit. */
 #include "tests/integration/sever.h"
 
 #include <signal.h>
 
-/* A wrap that is up, as it told. */
+/* Holds what a running `sever wrap` has printed. */
 struct wrapped {
     struct child child;
-    char url[512], port[128];         /* of severd; where this host publishes n1's first port */
+    char url[512], port[128];         /* severd's URL, and the host address of n1's first port */
     char warning[1024], advice[1024]; /* what it printed if n1's usual address was in use */
 };
 
-/* The first word of the line that is "address:number"; "" when there is none. */
+/* Copies the first word of the form "address:number", or "" if there is none. */
 static void take_port(const char *line, char *port, size_t size)
 {
     const char *colon = strchr(line, ':'), *begin = colon;
@@ -80,7 +80,7 @@ static void expect_severctl(const struct wrapped *wrapped, const char *words, co
     text_free(&output);
 }
 
-/* Until it says so. */
+/* Repeats the command until its output contains `expected`. */
 static void await_severctl(const struct wrapped *wrapped, const char *words, const char *expected)
 {
     uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
@@ -143,7 +143,7 @@ static void a_cluster_is_cut_from_outside(void **state)
     expect_severctl(&wrapped, "isolate n1", "isolated n1");
     expect_code(severctl(&wrapped, "lab exec n2 -- timeout 1 redis-cli -h n1 ping", &output), 124,
                 &output);
-    assert_true(answers(wrapped.port)); /* whoever isn't a member reaches it still */
+    assert_true(answers(wrapped.port)); /* Clients outside the cluster still reach the node. */
     expect_severctl(&wrapped, "lab connections", "both");
     expect_severctl(&wrapped, "heal", "healed");
     expect_severctl(&wrapped, "lab exec n2 -- redis-cli -h n1 ping", "PONG");
@@ -161,8 +161,8 @@ static void a_killed_wrap_leaves_nothing(void **state)
     expect_end(&wrapped, SIGKILL, 128 + SIGKILL, name);
 }
 
-/* The nodes go with severd; what is told is why. */
-static void a_killed_severd_is_told(void **state)
+/* The nodes exit with severd, but the message must name severd as the cause. */
+static void a_killed_severd_is_reported(void **state)
 {
     become_as_asked(state);
     const char *name = as_nobody ? "severd-nobody" : "severd";
@@ -180,8 +180,8 @@ static void a_killed_severd_is_told(void **state)
     text_free(&output);
 }
 
-/* Addresses are the same in both; each sees its own only. */
-static void two_labs_are_no_trouble_to_each_other(void **state)
+/* Both labs use the same addresses. */
+static void two_labs_are_independent(void **state)
 {
     become_as_asked(state);
     const char *names[] = {as_nobody ? "one-nobody" : "one", as_nobody ? "two-nobody" : "two"};
@@ -202,7 +202,7 @@ static void two_labs_are_no_trouble_to_each_other(void **state)
     expect_end(&two, SIGTERM, 0, names[1]);
 }
 
-/* The cluster of an experiment, and nothing else of it. */
+/* Only the experiment's cluster is used. */
 static void the_cluster_of_a_file_is_wrapped(void **state)
 {
     become_as_asked(state);
@@ -234,9 +234,9 @@ static void the_cluster_of_a_file_is_wrapped(void **state)
     expect_end(&wrapped, SIGINT, 0, name);
 }
 
-/* What examples/etcd tells to try by hand: a linearizable read needs the majority, a serializable
- * one nobody. */
-static void a_minority_of_etcd_reads_what_is_old(void **state)
+/* This follows the manual steps of examples/etcd. A linearizable read needs a majority, but a
+ * serializable read does not. */
+static void an_etcd_minority_serves_stale_reads(void **state)
 {
     (void)state;
     void *ordinary = geteuid() == 0 ? &as_nobody : NULL;
@@ -256,7 +256,7 @@ static void a_minority_of_etcd_reads_what_is_old(void **state)
     expect_severctl(&wrapped, "lab exec n1 -- etcdctl --command-timeout=25s get greeting", "old");
     expect_severctl(&wrapped, "isolate n1", "isolated n1");
     expect_severctl(&wrapped, "lab exec n2 -- sh -c 'until etcdctl put greeting new; do :; done'",
-                    "OK"); /* when it has a leader again */
+                    "OK"); /* This succeeds once there is a new leader. */
     expect_code(
         severctl(&wrapped, "lab exec n1 -- etcdctl --command-timeout=2s get greeting", &output), 1,
         &output);
@@ -282,7 +282,7 @@ static int wrap_shell(const char *script, const char *name, struct text *output)
     return child_finish(&child, output);
 }
 
-static void commands_that_end_are_told(void **state)
+static void commands_that_exit_are_reported(void **state)
 {
     become_as_asked(state);
     struct text output = {0};
@@ -360,8 +360,8 @@ static void a_node_that_exits_is_shown_and_restarted(void **state)
     expect_end(&wrapped, SIGINT, 0, name);
 }
 
-/* A configuration file, /dev/shm and /tmp of its own; {dir} is below /tmp, and stays. */
-static void a_node_has_what_it_is_given(void **state)
+/* {dir} is below /tmp, and must stay visible although /tmp is private. */
+static void a_node_gets_its_config_file_and_private_directories(void **state)
 {
     become_as_asked(state);
     const char *name = as_nobody ? "given-nobody" : "given";
@@ -387,7 +387,7 @@ static void a_node_has_what_it_is_given(void **state)
     text_free(&output);
 }
 
-static void a_folder_that_is_closed_to_the_user_is_named(void **state)
+static void an_inaccessible_directory_is_reported(void **state)
 {
     (void)state;
     char closed[256], out[256], file[256];
@@ -454,8 +454,8 @@ static void mistakes_are_refused(void **state)
     }
 }
 
-/* It can't begin for what shows only when the lab is made: nothing of it is left. */
-static void what_did_not_begin_leaves_no_results(void **state)
+/* The error appears only while the lab is being created. */
+static void a_failed_start_leaves_no_results(void **state)
 {
     become_as_asked(state);
     char out[256];
@@ -480,15 +480,15 @@ int main(void)
         cmocka_unit_test(mistakes_are_refused),
         AS_BOTH(a_cluster_is_cut_from_outside),
         AS_BOTH(a_killed_wrap_leaves_nothing),
-        AS_BOTH(two_labs_are_no_trouble_to_each_other),
+        AS_BOTH(two_labs_are_independent),
         AS_BOTH(the_cluster_of_a_file_is_wrapped),
-        AS_BOTH(commands_that_end_are_told),
+        AS_BOTH(commands_that_exit_are_reported),
         AS_BOTH(a_node_that_exits_is_shown_and_restarted),
-        AS_BOTH(a_node_has_what_it_is_given),
-        cmocka_unit_test(a_folder_that_is_closed_to_the_user_is_named),
-        AS_BOTH(a_killed_severd_is_told),
-        AS_BOTH(what_did_not_begin_leaves_no_results),
-        cmocka_unit_test(a_minority_of_etcd_reads_what_is_old),
+        AS_BOTH(a_node_gets_its_config_file_and_private_directories),
+        cmocka_unit_test(an_inaccessible_directory_is_reported),
+        AS_BOTH(a_killed_severd_is_reported),
+        AS_BOTH(a_failed_start_leaves_no_results),
+        cmocka_unit_test(an_etcd_minority_serves_stale_reads),
     };
     return cmocka_run_group_tests_name("wrap", tests, sever_set_up, sever_tear_down);
 }

@@ -84,8 +84,8 @@ void torture_clean(struct torture *torture)
     text_free(&torture->said);
 }
 
-/* It has ended by itself: only when it could not start, or by the abort that is documented for
- * memory that has run out. */
+/* severd may exit by itself only if it could not start, or with the documented out-of-memory
+ * abort. */
 static void torture_check_end(struct torture *torture, bool started)
 {
     enum failing_call call = (enum failing_call)atomic_load(&torture->page->call);
@@ -93,7 +93,7 @@ static void torture_check_end(struct torture *torture, bool started)
     bool memory = call == FAILING_malloc || call == FAILING_calloc || call == FAILING_realloc;
     const char *said = text_get(&torture->said);
     bool aborted = code == 128 + SIGABRT && memory && strstr(said, "out of memory");
-    /* libpcap exits, or worse, when it has no memory while it compiles; nothing can be done */
+    /* libpcap exits or crashes if an allocation fails while it compiles a filter. */
     aborted |= memory && strstr(torture->page->where, "libpcap");
     bool refused = code == EXIT_FAILURE && !started && torture->said.length > 0;
     torture->running = false;
@@ -101,7 +101,8 @@ static void torture_check_end(struct torture *torture, bool started)
         fail_msg("severd ended with %d", code);
 }
 
-/* Until it says so, or, when writing is what fails, until it can be asked. False: it ended. */
+/* Waits for the ready message, or for the API if writes are failing. Returns false if severd
+ * exits. */
 static bool torture_await_ready(struct torture *torture)
 {
     char line[2048];
@@ -156,7 +157,7 @@ bool torture_is_running(struct torture *torture)
     return false;
 }
 
-/* Whether somebody listens on the control socket. */
+/* Returns whether the control socket accepts connections. */
 static bool torture_listens(const struct torture *torture)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};

@@ -1,6 +1,5 @@
-/* A severd of which one call fails (preload/failing.h): how it is started, asked and ended, and
- * what is never to happen whatever fails: a crash, a hang, an answer without a reason, a descriptor
- * that stays open. */
+/* Starts, queries and stops a severd in which one call fails (preload/failing.h). A crash, a hang,
+ * an error without a reason or a leaked descriptor fails the test. */
 #ifndef SEVER_TESTS_INTEGRATION_TORTURE_H
 #define SEVER_TESTS_INTEGRATION_TORTURE_H
 
@@ -34,38 +33,37 @@ struct torture {
     unsigned broken;  /* connections that were refused or reset, datagrams that were lost */
 };
 
-/* After the test. */
+/* This is the test's teardown. */
 int torture_end(void **state);
 
 bool torture_has_failed(const struct torture *torture);
 
-/* call, at: what is to fail; at 0: nothing. */
+/* Makes call number `at` of the function fail. If `at` is 0, nothing fails. */
 void torture_prepare(struct torture *torture, enum failing_call call, uint64_t at);
 
-/* But for loaded socket filters and pipes, which severd keeps a bounded number of. say: on the
- * test's output.
- */
+/* Counts severd's descriptors, except its bounded cache of socket filters and pipes. It can also
+ * print them. */
 size_t torture_list_descriptors(const struct torture *torture, bool say);
 
-/* What is left when severd was aborted, too. */
+/* Removes the run's files, including those that an aborted severd has left. */
 void torture_clean(struct torture *torture);
 
-/* False: it did not start, for a good reason. */
+/* Returns false if the injected failure kept severd from starting. */
 bool torture_start(struct torture *torture);
 
-/* Whether it still runs; what became of it is checked. */
+/* If severd has exited, this also checks that it had a valid reason. */
 bool torture_is_running(struct torture *torture);
 
-/* One request; takes over body. The answer is the caller's, NULL when there is none or it was
- * refused. A connection that was broken by the failure is tried once more. */
+/* Sends a request and frees `body`. The caller owns the response, which is NULL if it is empty or
+ * an error. Retries once if the failure broke the connection. */
 json_t *torture_ask(struct torture *torture, const char *method, const char *path, json_t *body);
 
 void torture_tell(struct torture *torture, const char *method, const char *path, json_t *body);
 
-/* The ruleset is empty: it must come to have at most `wanted` descriptors. */
+/* Waits until severd has at most `wanted` descriptors. The ruleset must be empty. */
 void torture_check_descriptors(struct torture *torture, size_t wanted);
 
-/* With SIGTERM. */
+/* Stops severd with SIGTERM. */
 void torture_stop(struct torture *torture);
 
 #endif

@@ -1,5 +1,4 @@
-/* Packets that are under way after their sender has sent them: another processor brings them in, as
- * on a machine that spreads what it receives (RPS). */
+/* Keeps packets in flight after send returns, by steering them to another processor (RPS). */
 #ifndef SEVER_TESTS_BACKLOG_H
 #define SEVER_TESTS_BACKLOG_H
 
@@ -13,9 +12,9 @@
 #include <sys/mount.h>
 #include <unistd.h>
 
-/* What comes in by the device is another processor's from now on, of this thread's network
- * namespace, which is the test's own. The thread stays on the processor that it is on. False, with
- * the reason: that can't be had here. */
+/* Steers the device's incoming packets to another processor, and pins the calling thread. The
+ * network namespace must be private to the test. If that is impossible, prints why and returns
+ * false. */
 bool backlog_begin(const char *device);
 
 #endif

@@ -91,8 +91,8 @@ void child_write(struct child *child, const char *text)
     }
 }
 
-/* At most size bytes; 0 at the end. Fails when the child is silent for so long: what says something
- * now and then may be slow. */
+/* Reads at most `size` bytes, and returns 0 at the end. The timeout applies to each read, so a slow
+ * child passes as long as it keeps printing. */
 static size_t read_some(struct child *child, char *buffer, size_t size, const char *so_far)
 {
     unsigned patience_s = getenv("SEVER_EMULATED") ? 10 * PATIENCE_S : PATIENCE_S;

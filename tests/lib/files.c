@@ -10,7 +10,7 @@
 
 #include "tests/lib/files.h"
 
-enum { OPEN_FOLDERS = 16 }; /* at a time */
+enum { OPEN_FOLDERS = 16 }; /* the most that nftw keeps open */
 
 void files_find_built(const char *name, char *path, size_t size)
 {

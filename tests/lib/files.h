@@ -1,22 +1,21 @@
-/* The files of the build that a test belongs to, and the folder that it works in. */
+/* Finds built files, and manages a test's temporary directory. */
 #ifndef SEVER_TESTS_LIB_FILES_H
 #define SEVER_TESTS_LIB_FILES_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
-/* The path of a file of this build, such as "bin/severd": from SEVER_BIN_DIR when that is set, else
- * from where the test is, which is two folders below the build's. Fails the running test when it
- * can't be told. */
+/* Finds a built file such as "bin/severd", relative to SEVER_BIN_DIR or else to the test program,
+ * which is two levels below the build directory. Fails the test on error. */
 void files_find_built(const char *name, char *path, size_t size);
 
-/* Removes the folder and all that is in it. 0, or not 0 when something is left. */
+/* Removes a directory recursively. Returns 0 on success. */
 int files_remove_folder(const char *folder);
 
-/* A folder for what a test writes, and its end. SEVER_KEEP=1 keeps it, and the test's output says
- * where it is. path: as mkdtemp has it, which also says what is returned. */
+/* files_begin works like mkdtemp, and files_end removes the directory. With SEVER_KEEP=1, the
+ * directory is kept and its path is printed. */
 char *files_begin(char *path);
-int files_end(const char *path); /* as files_remove_folder */
+int files_end(const char *path); /* Returns 0 on success. */
 bool files_are_kept(void);
 
 #endif

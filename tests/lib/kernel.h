@@ -1,12 +1,11 @@
-/* What a test may expect of the kernel that it runs on. */
+/* Simulates a kernel that lacks or forbids a system call. */
 #ifndef SEVER_TESTS_LIB_KERNEL_H
 #define SEVER_TESTS_LIB_KERNEL_H
 
 #include "proxy/base/kernel.h"
 
-/* From here on this process, and all that it starts, gets `code` for the system call of this
- * number: ENOSYS as of a kernel that is older than the call, EPERM as of a container whose profile
- * is. 0 or -errno. */
+/* Makes a system call fail with `code` in this process and its descendants. ENOSYS imitates an old
+ * kernel, and EPERM an old container profile. Returns 0 or -errno. */
 int kernel_refuse_call(unsigned number, unsigned code);
 
 #endif

@@ -2,7 +2,7 @@
 
 static struct {
     uint64_t first, count;
-    uint64_t running; /* 0: none */
+    uint64_t running; /* the current seed, or 0 */
     const char *program;
 } seeds;
 

@@ -1,5 +1,5 @@
-/* A test that goes through its seeds, one after the other. Its teardown tells the seed that failed;
- * `test SEED [COUNT]` runs COUNT (1) seeds from that one. */
+/* Runs a test with consecutive seeds. `test SEED [COUNT]` runs COUNT seeds (1 by default), starting
+ * at SEED. */
 #ifndef SEVER_TESTS_LIB_SEEDS_H
 #define SEVER_TESTS_LIB_SEEDS_H
 
@@ -7,12 +7,12 @@
 
 #include <stdlib.h>
 
-/* count: of seeds, from 1, when the command line names none. */
+/* Without arguments, the seeds are 1 to `count`. */
 void seeds_read(int argc, char **argv, uint64_t count);
 
 void seeds_run(void (*run)(uint64_t seed));
 
-/* A teardown. */
+/* This teardown prints the seed that failed. */
 int seeds_tell(void **state);
 
 #endif

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-/* assert_compare(got, <, limit): assert_true of it, which says both numbers when it fails. */
+/* assert_compare(got, <, limit) asserts the comparison, and prints both numbers if it fails. */
 #define assert_compare(left, operator, right)                                                      \
     do {                                                                                           \
         __typeof__((left) + (right)) left_ = (left), right_ = (right);                             \

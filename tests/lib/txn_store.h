@@ -26,10 +26,10 @@ enum store_layout {
 
 struct store_options {
     uint64_t seed;
-    uint32_t count; /* of transactions that do not fail */
+    uint32_t count; /* the number of transactions that do not fail */
     uint32_t clients;
-    uint32_t keys;       /* in use at a time */
-    uint32_t writes_max; /* to a key before a new key replaces it; 0: no limit */
+    uint32_t keys;       /* the number of keys in use at a time */
+    uint32_t writes_max; /* A key is replaced after this many writes, unless this is 0. */
     uint32_t operations_max;
     uint32_t write_percent, unknown_percent;
     bool skewed; /* A few keys get most of the operations. */

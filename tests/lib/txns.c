@@ -1,6 +1,6 @@
 #include "tests/lib/txns.h"
 
-/* One operation of the notation below; returns what is behind it. */
+/* Parses one operation in the notation of txns.h, and returns the rest of the text. */
 static const char *txns_add_operation(struct txn_history *history, const char *text)
 {
     char name[] = {text[1], '\0'}, *end = NULL;

@@ -1,5 +1,5 @@
-/* The workload's drivers and real servers of Debian's, one of each: strings, who wants a password,
- * and what a PostgreSQL means whose commit waits for a standby that is not there. */
+/* Tests the drivers against Debian's servers: string operations, authentication, and PostgreSQL
+ * commits that wait for a missing standby. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -50,10 +50,10 @@ static void log_in(const char *user, const char *password)
     setenv("SEVER_USER", user, 1);
     setenv("SEVER_PASSWORD", password, 1);
     driver_take_login();
-    assert_null(getenv("SEVER_PASSWORD")); /* who is started later does not inherit it */
+    assert_null(getenv("SEVER_PASSWORD")); /* Child processes must not inherit it. */
 }
 
-/* What it says of itself, asked by a new client; until that has `wanted` in it. */
+/* Queries the server's status with a new client until it contains `wanted`. */
 static void expect_told(const struct driver *driver, const struct driver_place *place,
                         const char *wanted)
 {
@@ -82,7 +82,7 @@ static void expect_prepared(const struct driver *driver, const struct driver_pla
     driver->close(client);
 }
 
-/* Strings begin as "", and are what was put and appended. found: what a get then finds. */
+/* Checks put and append on a string that starts empty. `found` is the expected result of a get. */
 static void expect_strings(const struct driver *driver, struct driver_place place)
 {
     static const struct experiment_workload strings = {.kind = EXPERIMENT_KV, .keys = 1};
@@ -115,7 +115,7 @@ static void expect_strings(const struct driver *driver, struct driver_place plac
     driver->close(client);
 }
 
-/* Elements are added and removed; whoever comes too late learns that. */
+/* Adds and removes elements. Removing an absent element must be reported. */
 static void expect_removals(const struct driver *driver, const struct driver_place *place)
 {
     static const struct {
@@ -143,7 +143,7 @@ static void expect_removals(const struct driver *driver, const struct driver_pla
 
 /* ---- redis ----------------------------------------------------------------------------------- */
 
-static void redis_wants_a_password(void **state)
+static void the_redis_driver_authenticates(void **state)
 {
     (void)state;
     child_needs("redis-server");
@@ -173,7 +173,7 @@ static void redis_wants_a_password(void **state)
     child_kill(&server);
 }
 
-/* Sentinels have users of their own, and mostly none. */
+/* Sentinels have separate accounts, and usually need no login. */
 static void sentinels_are_asked_without_a_login(void **state)
 {
     (void)state;
@@ -215,7 +215,7 @@ static void ask_etcd(const char *endpoint, const char *const words[3])
     text_free(&output);
 }
 
-static void etcd_wants_a_password(void **state)
+static void the_etcd_driver_authenticates(void **state)
 {
     (void)state;
     child_needs("etcd");
@@ -249,12 +249,13 @@ static void etcd_wants_a_password(void **state)
                     "n1 answers 'etcdserver: user name is empty' (set SEVER_PASSWORD");
     log_in("", "wrong");
     void *client = driver_etcd.open(&place);
-    assert_true(driver_etcd.ping(client, within(PATIENCE_NS))); /* which waits for no login */
+    assert_true(driver_etcd.ping(client, within(PATIENCE_NS))); /* A ping needs no login. */
     expect_prepared(&driver_etcd, &place, 0, "authentication failed");
     log_in("root", "secret");
     expect_prepared(&driver_etcd, &place, 1, "");
     expect_strings(&driver_etcd, place);
-    for (int i = 0; i < 2; i++) { /* without a token, and with one that was taken back */
+    /* The first round has no token, and the second has a revoked one. */
+    for (int i = 0; i < 2; i++) {
         struct history_operation write = {.function = HISTORY_WRITE, .key = "k2", .value = 1};
         assert_int_equal(driver_etcd.operate(client, &write, within(PATIENCE_NS)), 0);
         assert_string_equal(write.reason, "");
@@ -276,7 +277,7 @@ struct postgres {
     PGconn *control;
 };
 
-/* Runs a program of PostgreSQL's, which is nobody's to run as root. */
+/* Builds the command line of a PostgreSQL program, which refuses to run as root. */
 static void postgres_words(const char *argv[], const char *const words[])
 {
     static const char *const ordinary[] = {"setpriv", "--reuid=postgres", "--regid=postgres",
@@ -296,7 +297,7 @@ static PGconn *connect_to(const struct postgres *self, const char *password)
     return PQconnectdbParams(names, values, 0);
 }
 
-/* The first value of the answer, in a buffer of its own. */
+/* Returns the first value of the result in a static buffer. */
 static const char *ask(PGconn *control, const char *statement)
 {
     static char value[128];
@@ -378,7 +379,7 @@ static void insert(struct insert *insert, int64_t value)
     "FROM pg_stat_activity WHERE application_name LIKE 'sever-client-%' AND wait_event = "         \
     "'SyncRep'"
 
-/* Somebody cancels the wait: the server answers that it is done, and warns. */
+/* If the wait is cancelled, the server reports success with a warning. */
 static void a_commit_that_no_standby_has_is_unknown(struct postgres *postgres)
 {
     struct insert one = {.postgres = postgres, .timeout_ns = PATIENCE_NS};
@@ -392,7 +393,7 @@ static void a_commit_that_no_standby_has_is_unknown(struct postgres *postgres)
     driver_postgres.close(one.client);
 }
 
-/* A client that times out leaves one session at the server, not one each time; in the end none. */
+/* Repeated timeouts leave at most one session on the server, and none after the client closes. */
 static void sessions_that_are_given_up_end(struct postgres *postgres)
 {
     struct insert late = {.postgres = postgres, .timeout_ns = NS_PER_S};
@@ -417,7 +418,7 @@ static void sessions_that_are_given_up_end(struct postgres *postgres)
     driver_postgres.close(late.client);
 }
 
-static void who_is_not_there_answers_nothing(void **state)
+static void an_absent_server_does_not_count_as_responding(void **state)
 {
     (void)state;
     static const struct driver *const drivers[] = {&driver_redis, &driver_etcd, &driver_postgres};
@@ -447,7 +448,7 @@ static void postgres_waits_for_a_standby(void **state)
     a_commit_that_no_standby_has_is_unknown(&postgres);
     sessions_that_are_given_up_end(&postgres);
     PQfinish(postgres.control);
-    kill(postgres.server.pid, SIGINT); /* killed, it leaves its shared memory */
+    kill(postgres.server.pid, SIGINT); /* SIGKILL would leak its shared memory. */
     child_finish(&postgres.server, NULL);
 }
 
@@ -467,10 +468,10 @@ static int tear_down(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_is_not_there_answers_nothing),
-        cmocka_unit_test(redis_wants_a_password),
+        cmocka_unit_test(an_absent_server_does_not_count_as_responding),
+        cmocka_unit_test(the_redis_driver_authenticates),
         cmocka_unit_test(sentinels_are_asked_without_a_login),
-        cmocka_unit_test(etcd_wants_a_password),
+        cmocka_unit_test(the_etcd_driver_authenticates),
         cmocka_unit_test(postgres_waits_for_a_standby),
     };
     return cmocka_run_group_tests_name("drivers", tests, set_up, tear_down);
