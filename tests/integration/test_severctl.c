@@ -368,7 +368,7 @@ int main(void)
         TEST(severd_man_page_has_its_options),
         TEST(sever_manuals_have_its_options),
         TEST(watch_shows_changes_as_they_come),
-        TEST(nobody_there),
+        TEST(an_unreachable_severd_is_reported),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
