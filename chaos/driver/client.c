@@ -15,14 +15,14 @@
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
-#define DEQUEUE_NS (10 * NS_PER_S) /* for each message that is taken out at the end */
+#define DEQUEUE_NS (10 * NS_PER_S) /* the timeout for each dequeue of the final read */
 
 struct client {
     struct driver_place place;
     struct program_asker asker;
     char name[16];
-    struct program *program; /* of a client of the workload; NULL: it could not be started */
-    struct error error;      /* why */
+    struct program *program; /* a workload client's program, or NULL if it could not start */
+    struct error error;      /* why it could not start */
 };
 
 static void *open_client(const struct driver_place *place)
@@ -60,9 +60,9 @@ static int await(void *client, uint64_t deadline_ns, struct error *error)
     return self->error.code;
 }
 
-/* 0 with the answer, which the caller frees. */
-static int ask_program(struct client *self, json_t *request, uint64_t deadline_ns, json_t **answer,
-                       bool *sent, struct error *error)
+/* Consumes the request. On success, the caller frees the response. */
+static int call_program(struct client *self, json_t *request, uint64_t deadline_ns, json_t **answer,
+                        bool *sent, struct error *error)
 {
     *error = self->error;
     if (!self->place.client)
@@ -80,7 +80,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     json_t *answer = NULL;
     bool sent = false;
     int code =
-        ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
+        call_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
     driver_interpret_response(operation, sent, answer, error.message);
     operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
     json_decref(answer);
@@ -94,7 +94,7 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
     json_t *answer = NULL;
     bool sent = false;
     int code =
-        ask_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
+        call_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
     driver_interpret_list(operation, answer, error.message, elements, count);
     operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
     json_decref(answer);
@@ -107,8 +107,8 @@ static int transact(void *client, struct history_operation *operation, struct tx
     struct error error;
     json_t *answer = NULL;
     bool sent = false;
-    int code = ask_program(client, driver_build_txn(txns, txns->count - 1), deadline_ns, &answer,
-                           &sent, &error);
+    int code = call_program(client, driver_build_txn(txns, txns->count - 1), deadline_ns, &answer,
+                            &sent, &error);
     driver_interpret_txn(operation, sent, answer, error.message, txns);
     json_decref(answer);
     return code;
@@ -130,9 +130,10 @@ static bool ping(void *client, uint64_t deadline_ns)
     return ready;
 }
 
-/* ---- before and after ------------------------------------------------------------------------ */
+/* ---- Setup and the final read --------------------------------------------------------------- */
 
-/* 0 with the answer; an answer that is an error is -EAGAIN, and told. */
+/* Sends a request without arguments. Returns -EAGAIN with the reason if the response is an
+ * error. */
 static int ask(struct client *self, const char *request, uint64_t deadline_ns, json_t **answer,
                struct error *error)
 {
@@ -149,7 +150,7 @@ static int ask(struct client *self, const char *request, uint64_t deadline_ns, j
                                      node, (long long)number);
 }
 
-/* 1: nothing is there. */
+/* Returns 1 if the key is empty. All of these checks have the results of a driver's `prepare`. */
 static int check_key(struct client *self, const char *key, const char *node, uint64_t deadline_ns,
                      struct error *error)
 {
@@ -162,7 +163,8 @@ static int check_key(struct client *self, const char *key, const char *node, uin
     driver_interpret_response(&read, code == 0, answer, error->message);
     json_decref(answer);
     bool empty = strings ? read.string && !*read.string
-                         : read.value == HISTORY_NIL || read.value == 0; /* 0: of a counter */
+                         /* A counter starts at 0. */
+                         : read.value == HISTORY_NIL || read.value == 0;
     free(read.string);
     if (code < 0)
         return code == -ECANCELED ? code : 0;
@@ -176,8 +178,8 @@ static int check_key(struct client *self, const char *key, const char *node, uin
         key);
 }
 
-/* A queue without `final`: one message after the other, until there is none. The deadline ends it
- * between two questions: one that is given up may take a message with it. */
+/* Dequeues until the queue is empty, for a client that has no `final`. The deadline applies only
+ * between requests, because an abandoned request may remove a message. */
 static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, size_t *count,
                  struct error *error)
 {
@@ -223,7 +225,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     return code;
 }
 
-/* By what is read at the end, too: what takes messages out takes none out of an empty queue. */
+/* Uses the final read. That drains a queue, which is harmless if the queue is empty. */
 static int check_set(struct client *self, const char *node, uint64_t deadline_ns,
                      struct error *error)
 {
@@ -247,7 +249,7 @@ static int check_set(struct client *self, const char *node, uint64_t deadline_ns
                      node, count);
 }
 
-/* Each from its beginning. */
+/* Polls each log from its beginning. */
 static int check_logs(struct client *self, const char *node, uint64_t deadline_ns,
                       struct error *error)
 {
@@ -275,8 +277,8 @@ static int check_logs(struct client *self, const char *node, uint64_t deadline_n
                                   node);
 }
 
-/* Whether somebody has written before; of a bank, whether its accounts don't begin as they must. */
-static bool has_begun(const struct txn_history *txns)
+/* Returns whether a key has been written, or an account lacks its initial balance. */
+static bool has_data(const struct txn_history *txns)
 {
     for (size_t i = 0; i < txns->operation_count; i++) {
         const struct txn_operation *read = &txns->operations[i];
@@ -286,7 +288,7 @@ static bool has_begun(const struct txn_history *txns)
     return false;
 }
 
-/* The first keys, by a transaction that reads them. */
+/* Reads the workload's first keys in one transaction. */
 static int check_keys(struct client *self, const char *node, uint64_t deadline_ns,
                       struct error *error)
 {
@@ -304,7 +306,7 @@ static int check_keys(struct client *self, const char *node, uint64_t deadline_n
     int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
                                  driver_build_txn(&txns, 0), deadline_ns, &answer, error);
     driver_interpret_txn(&operation, code == 0, answer, error->message, &txns);
-    bool begun = has_begun(&txns), bank = txns.balances;
+    bool begun = has_data(&txns), bank = txns.balances;
     json_decref(answer);
     txn_history_free(&txns);
     if (code < 0)
@@ -333,7 +335,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         json_t *answer = NULL;
         int code = ask(self, "setup", deadline_ns, &answer, error);
         json_decref(answer);
-        if (code < 0 && code != -EAGAIN && code != -ECANCELED) { /* there was no response */
+        if (code < 0 && code != -EAGAIN && code != -ECANCELED) { /* There was no response. */
             struct error cause = *error;
             error_set(error, code, "'setup' failed on %s: %s", node, cause.message);
         }
@@ -352,7 +354,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     if (self->place.workload->kind == EXPERIMENT_LOG)
         return check_logs(self, node, deadline_ns, error);
     if (!can->answers[EXPERIMENT_REQUEST_READ])
-        return 1; /* nobody will see what was there, either */
+        return 1; /* Without reads, existing data cannot affect the history. */
     int result = 1;
     for (unsigned k = 1; k <= keys && result == 1; k++) {
         char key[HISTORY_KEY_MAX];
@@ -382,8 +384,8 @@ static int send_probe(void *client, struct history_operation *operation, uint64_
     struct error error;
     json_t *answer = NULL;
     bool sent = false;
-    int code = ask_program(client, json_pack("{s:s}", "type", "ready"), deadline_ns, &answer, &sent,
-                           &error);
+    int code = call_program(client, json_pack("{s:s}", "type", "ready"), deadline_ns, &answer,
+                            &sent, &error);
     const char *type = json_string_value(json_object_get(answer, "type"));
     const char *text = json_string_value(json_object_get(answer, "text"));
     const char *reason = code < 0 ? error.message : text && *text ? text : "no output";

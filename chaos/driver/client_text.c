@@ -10,7 +10,7 @@
 
 enum { KEY_DOES_NOT_EXIST = 20, PRECONDITION_FAILED = 22 };
 
-/* By what they promise, an operation did not happen. */
+/* These error codes guarantee that the operation did not happen. */
 static const struct {
     int code;
     const char *name;
@@ -24,18 +24,18 @@ static const struct {
                 {22, "precondition-failed"},
                 {30, "txn-conflict"}};
 
-/* "k3" is 3 to them, as Maelstrom's keys are numbers. */
+/* Returns 3 for "k3", because Maelstrom's keys are numbers. */
 static json_int_t number_of(const char *key)
 {
     return strtoll(key + strcspn(key, "0123456789"), NULL, 10);
 }
 
-static bool is_of_counter(const struct history_operation *operation)
+static bool is_counter(const struct history_operation *operation)
 {
     return strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;
 }
 
-/* Keys of logs are texts to Maelstrom. */
+/* Maelstrom uses strings as the keys of logs. */
 static json_t *build_of_log(const struct history_operation *operation)
 {
     char key[24];
@@ -69,8 +69,8 @@ json_t *driver_build_request(const struct history_operation *operation)
     switch (operation->function) {
     case HISTORY_READ:
     case HISTORY_GET:
-        return is_of_counter(operation) ? json_pack("{s:s}", "type", type)
-                                        : json_pack("{s:s, s:I}", "type", type, "key", key);
+        return is_counter(operation) ? json_pack("{s:s}", "type", type)
+                                     : json_pack("{s:s, s:I}", "type", type, "key", key);
     case HISTORY_WRITE:
         return json_pack("{s:s, s:I, s:I}", "type", type, "key", key, "value", value);
     case HISTORY_CAS:
@@ -80,7 +80,7 @@ json_t *driver_build_request(const struct history_operation *operation)
     case HISTORY_APPEND:
         return build_of_strings(operation, type);
     case HISTORY_ADD:
-        return json_pack("{s:s, s:I}", "type", type, is_of_counter(operation) ? "delta" : "element",
+        return json_pack("{s:s, s:I}", "type", type, is_counter(operation) ? "delta" : "element",
                          value);
     case HISTORY_REMOVE:
         return json_pack("{s:s, s:I}", "type", type, "element", value);
@@ -101,9 +101,8 @@ json_t *driver_build_request(const struct history_operation *operation)
     return json_pack("{s:s}", "type", type);
 }
 
-/* Also as a text, for many clients have nothing else. */
-/* Reads an integer, or a string that holds one. */
-static bool driver_read_number(const json_t *value, int64_t *number)
+/* Reads an integer, or a string that holds one, because many clients return only strings. */
+static bool read_number(const json_t *value, int64_t *number)
 {
     const char *text = json_string_value(value);
     char *end;
@@ -118,7 +117,7 @@ static bool driver_read_number(const json_t *value, int64_t *number)
     return errno == 0 && *end == '\0' && *number != HISTORY_NIL;
 }
 
-static void set_strange(struct history_operation *operation, const json_t *answer)
+static void set_garbage(struct history_operation *operation, const json_t *answer)
 {
     char reason[200];
     char *text = json_dumps(answer, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS);
@@ -129,20 +128,20 @@ static void set_strange(struct history_operation *operation, const json_t *answe
     free(text);
 }
 
-/* Of a read, or a message that was taken. */
+/* Interprets the value of a read or a dequeue. */
 static void interpret_value(struct history_operation *operation, const json_t *answer)
 {
     const json_t *value = json_object_get(answer, "value");
     if (json_is_null(value))
         operation->value = HISTORY_NIL;
-    else if (!driver_read_number(value, &operation->value) ||
-             operation->value < (is_of_counter(operation) ? 0 : 1)) {
+    else if (!read_number(value, &operation->value) ||
+             operation->value < (is_counter(operation) ? 0 : 1)) {
         operation->value = HISTORY_GARBAGE;
-        set_strange(operation, value ? value : answer);
+        set_garbage(operation, value ? value : answer);
     }
 }
 
-/* Of a string; what is none is told as it is. */
+/* A value that is not a string is recorded as its JSON text. */
 static void interpret_string(struct history_operation *operation, const json_t *answer)
 {
     const json_t *value = json_object_get(answer, "value");
@@ -156,14 +155,15 @@ static void interpret_string(struct history_operation *operation, const json_t *
     free(text);
 }
 
-/* Any JSON. What is no whole number has its hash for one, and its text beside it. */
+/* An identifier may be any JSON value. Unless it is an integer, the operation gets its hash as the
+ * value and its text as the reason. */
 static void interpret_id(struct history_operation *operation, const json_t *answer)
 {
     const json_t *id = json_object_get(answer, "id");
     char *text = id ? json_dumps(id, JSON_ENCODE_ANY | JSON_COMPACT | JSON_SORT_KEYS) : NULL;
     if (!text || json_is_null(id)) {
         operation->outcome = HISTORY_UNKNOWN;
-        set_strange(operation, answer);
+        set_garbage(operation, answer);
     } else if (json_is_integer(id) && json_integer_value(id) != HISTORY_NIL) {
         operation->value = json_integer_value(id);
     } else {
@@ -173,19 +173,19 @@ static void interpret_id(struct history_operation *operation, const json_t *answ
     free(text);
 }
 
-/* Not every log tells where a message has gone. */
+/* Some logs do not report the offset of a message. */
 static void interpret_offset(struct history_operation *operation, const json_t *answer)
 {
-    if (!driver_read_number(json_object_get(answer, "offset"), &operation->expected))
+    if (!read_number(json_object_get(answer, "offset"), &operation->expected))
         operation->expected = HISTORY_NIL;
 }
 
 static void interpret_echo(struct history_operation *operation, const json_t *answer)
 {
     int64_t value;
-    if (!driver_read_number(json_object_get(answer, "echo"), &value) || value != operation->value) {
+    if (!read_number(json_object_get(answer, "echo"), &value) || value != operation->value) {
         operation->outcome = HISTORY_MISMATCH;
-        set_strange(operation, json_object_get(answer, "echo"));
+        set_garbage(operation, json_object_get(answer, "echo"));
     }
 }
 
@@ -207,7 +207,7 @@ static void interpret_error(struct history_operation *operation, const json_t *a
         return;
     }
     if (operation->function == HISTORY_REMOVE && code == KEY_DOES_NOT_EXIST) {
-        operation->outcome = HISTORY_MISMATCH; /* somebody was faster */
+        operation->outcome = HISTORY_MISMATCH; /* Another client has removed it first. */
         return;
     }
     char number[40];
@@ -228,7 +228,7 @@ static void interpret_response(struct history_operation *operation, const json_t
         interpret_error(operation, answer);
     } else if (!type || strncmp(type, name, length) != 0 || strcmp(type + length, "_ok") != 0) {
         operation->outcome = history_reads(operation->function) ? HISTORY_FAIL : HISTORY_UNKNOWN;
-        set_strange(operation, answer);
+        set_garbage(operation, answer);
     } else if (operation->function == HISTORY_READ || operation->function == HISTORY_DEQUEUE) {
         interpret_value(operation, answer);
     } else if (operation->function == HISTORY_GET) {
@@ -258,8 +258,8 @@ void driver_interpret_response(struct history_operation *operation, bool sent, c
         sent && !history_reads(operation->function) ? HISTORY_UNKNOWN : HISTORY_FAIL;
 }
 
-/* Of a bank: the only thing that reads is all accounts, and the only one that writes a transfer. */
-static json_t *build_of_bank(const struct txn_history *txns, const struct txn *txn)
+/* A bank has only two transactions: a read of all accounts, and a transfer. */
+static json_t *build_bank_request(const struct txn_history *txns, const struct txn *txn)
 {
     const struct txn_operation *steps = &txns->operations[txn->operation];
     if (txn->count != 2 || steps[0].length != TXN_WRITES)
@@ -274,7 +274,7 @@ json_t *driver_build_txn(const struct txn_history *txns, size_t index)
 {
     const struct txn *txn = &txns->txns[index];
     if (txns->balances)
-        return build_of_bank(txns, txn);
+        return build_bank_request(txns, txn);
     json_t *steps = json_array();
     for (uint32_t i = 0; i < txn->count; i++) {
         const struct txn_operation *step = &txns->operations[txn->operation + i];
@@ -287,15 +287,16 @@ json_t *driver_build_txn(const struct txn_history *txns, size_t index)
     return json_pack("{s:s, s:o}", "type", "txn", "txn", steps);
 }
 
-/* What is no number is one that nobody writes. */
+/* Stores HISTORY_GARBAGE and returns false if the value is not a number. */
 static bool take_number(const json_t *value, int64_t *number)
 {
-    bool fine = driver_read_number(value, number);
+    bool fine = read_number(value, number);
     *number = fine ? *number : HISTORY_GARBAGE;
     return fine;
 }
 
-/* What is no list has one element, a strange one. False when there is any. */
+/* Returns false if the list contains garbage. A value that is not a list counts as one such
+ * element. */
 static bool take_list(const json_t *list, struct txn_history *txns, struct txn_operation *read)
 {
     bool fine = json_is_array(list) || json_is_null(list);
@@ -309,7 +310,7 @@ static bool take_list(const json_t *list, struct txn_history *txns, struct txn_o
     return fine;
 }
 
-/* What the i-th step read. */
+/* Returns the result of step `i` of the transaction. */
 static const json_t *found_by(const json_t *answer, const struct txn_history *txns, size_t i)
 {
     const json_t *all = json_object_get(answer, txns->balances ? "value" : "txn");
@@ -317,7 +318,7 @@ static const json_t *found_by(const json_t *answer, const struct txn_history *tx
     return txns->balances ? part : json_array_get(part, 2);
 }
 
-/* False when something isn't what was asked for. An account that is not told isn't there. */
+/* Returns false if a result is malformed. An account that the response omits counts as missing. */
 static bool take_reads(const json_t *answer, struct txn_history *txns)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
@@ -342,7 +343,8 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
                           const char *message, struct txn_history *txns)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
-    struct history_operation bank = {.function = HISTORY_LIST}; /* its questions have other names */
+    /* A bank's read is sent as "read". */
+    struct history_operation bank = {.function = HISTORY_LIST};
     bool reads = txns->balances && txns->operations[txn->operation].length != TXN_WRITES;
     const char *type = json_string_value(json_object_get(answer, "type"));
     if (reads) {
@@ -363,9 +365,9 @@ void driver_interpret_txn(struct history_operation *operation, bool sent, const 
         return;
     size_t returned = json_array_size(json_object_get(answer, txns->balances ? "value" : "txn"));
     if (returned > txn->count || (returned < txn->count && !txns->balances))
-        operation->outcome = HISTORY_UNKNOWN; /* it was done, but nobody knows what it saw */
+        operation->outcome = HISTORY_UNKNOWN; /* It committed, but its reads are unknown. */
     if (operation->outcome != HISTORY_OK || !take_reads(answer, txns))
-        set_strange(operation, answer);
+        set_garbage(operation, answer);
 }
 
 static size_t count_numbers(const json_t *value)
@@ -381,7 +383,7 @@ static void take_numbers(const json_t *value, int64_t *numbers, size_t *count,
                          struct history_operation *read)
 {
     if (!json_is_array(value) && !take_number(value, &numbers[(*count)++]) && !read->is_garbage)
-        set_strange(read, value);
+        set_garbage(read, value);
     for (size_t i = 0; i < json_array_size(value); i++)
         take_numbers(json_array_get(value, i), numbers, count, read);
 }
@@ -402,8 +404,8 @@ int driver_read_elements(const json_t *answer, int64_t **values, size_t *count, 
     return read.is_garbage ? error_set(error, -EBADMSG, "%s", read.reason) : 0;
 }
 
-/* The log that was asked for, [[OFFSET, MESSAGE], ...]: where others are told and it isn't, nothing
- * is in it. The shell has a list alone. */
+/* Returns the polled log as [[OFFSET, MESSAGE], ...]. If the response lists only other logs, this
+ * one is empty. A shell client returns a bare list. */
 static const json_t *find_messages(const struct history_operation *operation, const json_t *answer,
                                    const json_t *none)
 {
@@ -433,14 +435,15 @@ void driver_interpret_list(struct history_operation *operation, const json_t *an
     if (pairs && *count % 2 != 0) {
         (*elements)[(*count)++] = HISTORY_GARBAGE;
         if (!operation->is_garbage)
-            set_strange(operation, list);
+            set_garbage(operation, list);
     }
     json_decref(none);
 }
 
 int driver_check_client(const struct history *history, struct error *error)
 {
-    const char *same[HISTORY_FUNCTIONS] = {NULL}; /* reason of all so far; "": they differ */
+    /* This has the reason that all operations of a function share, or "" if they differ. */
+    const char *same[HISTORY_FUNCTIONS] = {NULL};
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *operation = &history->operations[i];
         const char **reason = &same[operation->function];
@@ -451,7 +454,7 @@ int driver_check_client(const struct history *history, struct error *error)
             *reason = operation->reason;
     }
     for (unsigned f = 0; f < HISTORY_FUNCTIONS; f++)
-        if (f != HISTORY_CAS && same[f] && *same[f]) /* that may never find what it expects */
+        if (f != HISTORY_CAS && same[f] && *same[f]) /* A cas may never find its expected value. */
             return error_set(error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s",
                              request_of(f), same[f],
                              strstr(same[f], HISTORY_TIMED_OUT) /* libcurl has these words too. */

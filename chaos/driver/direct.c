@@ -8,7 +8,7 @@
 
 #include "proxy/base/monotonic.h"
 
-#define ASK_TIMEOUT_NS NS_PER_S
+#define REQUEST_TIMEOUT_NS NS_PER_S
 #define SLOW_ROLE_NS (5 * NS_PER_S) /* A client's `role` may have to start a program. */
 #define REPORT_NS (2 * NS_PER_S)
 enum { PAUSE_MS = 50 };
@@ -18,7 +18,7 @@ struct visit {
     const struct driver *driver;
     size_t node;
     int abort_fd;
-    uint64_t since_ns; /* as driver_place has it */
+    uint64_t since_ns; /* See struct driver_place. */
     uint64_t deadline_ns;
     int code;
     struct error error;
@@ -33,9 +33,10 @@ static const struct address *direct_address(const struct workload_setup *setup, 
     return setup->direct ? &setup->direct[node] : &setup->targets[node];
 }
 
-/* timeout_ns: at most, and not beyond the deadline. Returns visit->code. */
-static int make_visit(struct visit *visit, size_t node, uint64_t timeout_ns, uint64_t deadline_ns,
-                      void (*ask)(struct visit *visit, void *client))
+/* Connects to the node and calls the function, which gets `timeout_ns` but no time beyond the
+ * deadline. Returns visit->code. */
+static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uint64_t deadline_ns,
+                      void (*action)(struct visit *visit, void *client))
 {
     const struct workload_setup *setup = visit->setup;
     uint64_t until_ns = monotonic_now_ns() + timeout_ns;
@@ -56,37 +57,38 @@ static int make_visit(struct visit *visit, size_t node, uint64_t timeout_ns, uin
     if (visit->code < 0)
         return visit->code;
     void *client = visit->driver->open(&place);
-    ask(visit, client);
+    action(visit, client);
     visit->driver->close(client);
     return visit->code;
 }
 
-/* 0, or -ECANCELED. */
+/* Returns 0, or -ECANCELED if it is interrupted. */
 static int pause_between(int abort_fd)
 {
     struct pollfd wait = {.fd = abort_fd, .events = POLLIN};
     return poll(&wait, 1, PAUSE_MS) == 1 ? -ECANCELED : 0;
 }
 
-/* What was said before the time ran out tells more than that it did. */
-static void note(struct error *said, const struct error *now, uint64_t deadline_ns)
+/* Keeps the latest error. An error from before the deadline is more informative than the
+ * timeout. */
+static void keep_error(struct error *last_error, const struct error *now, uint64_t deadline_ns)
 {
-    if (now->message[0] && (!said->message[0] || monotonic_now_ns() < deadline_ns))
-        *said = *now;
+    if (now->message[0] && (!last_error->message[0] || monotonic_now_ns() < deadline_ns))
+        *last_error = *now;
 }
 
-static void report_when_due(const struct workload_setup *setup, const struct error *said,
+static void report_when_due(const struct workload_setup *setup, const struct error *last_error,
                             uint64_t *reported_ns)
 {
     if (!setup->on_waiting || monotonic_now_ns() - *reported_ns < REPORT_NS)
         return;
     *reported_ns = monotonic_now_ns();
-    setup->on_waiting(setup->waiting_context, said);
+    setup->on_waiting(setup->waiting_context, last_error);
 }
 
-/* ---- before ---------------------------------------------------------------------------------- */
+/* ---- Before the load ------------------------------------------------------------------------ */
 
-static void ask_prepare(struct visit *visit, void *client)
+static void prepare_node(struct visit *visit, void *client)
 {
     const struct experiment_workload *workload = visit->setup->workload;
     bool keyed = workload->kind == EXPERIMENT_REGISTER || workload->kind == EXPERIMENT_KV;
@@ -99,32 +101,34 @@ int direct_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int
                    struct error *error)
 {
     struct visit visit = {.setup = setup, .driver = driver_of(setup->system), .abort_fd = abort_fd};
-    uint64_t patience_ns = visit.driver->patience_ns ? visit.driver->patience_ns : ASK_TIMEOUT_NS;
-    struct error said = {0};
+    uint64_t patience_ns =
+        visit.driver->patience_ns ? visit.driver->patience_ns : REQUEST_TIMEOUT_NS;
+    struct error last_error = {0};
     uint64_t reported_ns = monotonic_now_ns();
     for (;;) {
         for (size_t i = 0; i < setup->node_count; i++) {
-            int code = make_visit(&visit, i, patience_ns, deadline_ns, ask_prepare);
+            int code = visit_node(&visit, i, patience_ns, deadline_ns, prepare_node);
             if (code == -ECANCELED)
                 return error_set(error, code, "interrupted");
             if (code == -EEXIST)
                 return error_set(error, code, "%s", visit.error.message);
             if (code == 1)
                 return 0;
-            note(&said, &visit.error, deadline_ns);
+            keep_error(&last_error, &visit.error, deadline_ns);
         }
-        report_when_due(setup, &said, &reported_ns);
+        report_when_due(setup, &last_error, &reported_ns);
         if (monotonic_now_ns() >= deadline_ns)
             return error_set(error, -ETIMEDOUT, "the workload could not start: %s",
-                             said.message[0] ? said.message : "no node answered the initial read");
+                             last_error.message[0] ? last_error.message
+                                                   : "no node answered the initial read");
         if (pause_between(abort_fd) < 0)
             return error_set(error, -ECANCELED, "interrupted");
     }
 }
 
-/* ---- after ----------------------------------------------------------------------------------- */
+/* ---- After the load ------------------------------------------------------------------------- */
 
-static void ask_role(struct visit *visit, void *client)
+static void query_role(struct visit *visit, void *client)
 {
     visit->code = visit->driver->read_status(client, visit->deadline_ns, &visit->status);
 }
@@ -139,13 +143,13 @@ int direct_send(const struct workload_setup *setup, const struct driver *driver,
 {
     struct visit visit = {
         .setup = setup, .driver = driver, .abort_fd = setup->abort_fd, .request = request};
-    int code = make_visit(&visit, node, deadline_ns, deadline_ns, perform);
+    int code = visit_node(&visit, node, deadline_ns, deadline_ns, perform);
     if (visit.error.code)
         driver_refuse(&request->operation, visit.error.message);
     return code;
 }
 
-static void ask_to_end(struct visit *visit, void *client)
+static void end_abandoned(struct visit *visit, void *client)
 {
     visit->code = visit->driver->end_given_up(client, visit->deadline_ns);
 }
@@ -156,11 +160,12 @@ void direct_end_abandoned(const struct workload_setup *setup, node_set nodes)
         .setup = setup, .driver = driver_of(setup->system), .abort_fd = setup->abort_fd};
     for (size_t i = 0; visit.driver->end_given_up && i < setup->node_count; i++)
         if (node_set_has(nodes, i))
-            make_visit(&visit, i, ASK_TIMEOUT_NS, UINT64_MAX, ask_to_end);
+            visit_node(&visit, i, REQUEST_TIMEOUT_NS, UINT64_MAX, end_abandoned);
 }
 
-/* By its name, too: sentinels can be told to go by names. */
-static bool means(const struct workload_setup *setup, const char *status, size_t node)
+/* Returns whether a sentinel's address is that of the node. Sentinels may be set to use host
+ * names. */
+static bool refers_to_node(const struct workload_setup *setup, const char *status, size_t node)
 {
     struct address address;
     size_t length = strlen(setup->nodes[node]);
@@ -176,7 +181,7 @@ static int check_sentinels(const struct workload_setup *setup, node_set answered
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {
     for (size_t i = 0; i < setup->node_count; i++)
-        if (node_set_has(answered, i) && !means(setup, masters[i], leader))
+        if (node_set_has(answered, i) && !refers_to_node(setup, masters[i], leader))
             return error_set(error, -EAGAIN, "the sentinel of %s does not name %s as master",
                              setup->nodes[i], setup->nodes[leader]);
     if (2 * node_set_count(answered) <= setup->node_count)
@@ -194,10 +199,11 @@ int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint
                           .since_ns = since_ns};
     char masters[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX];
     node_set answered = 0;
-    uint64_t timeout_ns = visit.driver->patience_ns ? SLOW_ROLE_NS : ASK_TIMEOUT_NS;
+    uint64_t timeout_ns = visit.driver->patience_ns ? SLOW_ROLE_NS : REQUEST_TIMEOUT_NS;
     for (size_t i = 0; i < setup->node_count && visit.code != -ECANCELED; i++) {
         text_clear(&visit.status);
-        if (!node_set_has(nodes, i) || make_visit(&visit, i, timeout_ns, UINT64_MAX, ask_role) < 0)
+        if (!node_set_has(nodes, i) ||
+            visit_node(&visit, i, timeout_ns, UINT64_MAX, query_role) < 0)
             continue;
         const char *status = text_get(&visit.status);
         answered |= node_set_of(i);

@@ -1,5 +1,5 @@
 /* Sends Sever's own requests before and after the load. Each goes to one node from that node's own
- * place in the network, so no fault affects it. A function returns -ECANCELED if it is interrupted. */
+ * network namespace, so no fault affects it. A function returns -ECANCELED if it is interrupted. */
 #ifndef SEVER_CHAOS_DRIVER_DIRECT_H
 #define SEVER_CHAOS_DRIVER_DIRECT_H
 

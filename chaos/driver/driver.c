@@ -10,7 +10,7 @@
 
 static char *user, *password;
 
-static void take(const char *name, char **taken)
+static void take_secret(const char *name, char **taken)
 {
     const char *value = getenv(name);
     free(*taken);
@@ -20,8 +20,8 @@ static void take(const char *name, char **taken)
 
 void driver_take_login(void)
 {
-    take("SEVER_USER", &user);
-    take("SEVER_PASSWORD", &password);
+    take_secret("SEVER_USER", &user);
+    take_secret("SEVER_PASSWORD", &password);
 }
 
 const char *driver_user(void)
@@ -39,9 +39,9 @@ const char *driver_prefix(const struct driver_place *place)
     return place->prefix ? place->prefix : "";
 }
 
-/* Redis: NOAUTH, WRONGPASS; PostgreSQL: "no password supplied", "password authentication failed";
- * etcd: "user name is empty", "authentication failed". */
-static bool asks_for_login(const char *line)
+/* Recognizes NOAUTH and WRONGPASS of Redis, "no password supplied" and "password authentication
+ * failed" of PostgreSQL, and "user name is empty" and "authentication failed" of etcd. */
+static bool requires_login(const char *line)
 {
     return strstr(line, "AUTH") || strstr(line, "auth") || strstr(line, "assword") ||
            strstr(line, "PASS") || strstr(line, "user name is empty");
@@ -49,7 +49,7 @@ static bool asks_for_login(const char *line)
 
 const char *driver_advise_login(const char *refusal)
 {
-    if (!asks_for_login(refusal))
+    if (!requires_login(refusal))
         return "";
     return password ? " (sever used the password in SEVER_PASSWORD)"
                     : " (set SEVER_PASSWORD in sever's environment to supply a password)";

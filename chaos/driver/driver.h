@@ -28,146 +28,152 @@ struct exchange_session;
 struct programs;
 
 struct driver_place {
-    const struct address *target;               /* the workload's port of a node; borrowed */
-    const struct address *source;               /* NULL: any. postgres can't choose it */
-    int abort_fd;                               /* readable: calls end with -ECANCELED. -1: none */
-    size_t node_count;                          /* of the cluster */
-    uint16_t sentinel_port;                     /* redis: beside the target, 0: none */
-    struct programs *programs;                  /* client: those of the cluster; borrowed */
-    size_t node;                                /* whose place it is */
-    const struct experiment_workload *workload; /* for `prepare`; elsewhere NULL */
-    unsigned client;    /* of the workload, from 1; 0: who asks the node itself */
+    const struct address *target; /* the node's address with the workload's port (borrowed) */
+    const struct address *source; /* the local address, or NULL for any; postgres ignores it */
+    int abort_fd;                 /* Calls return -ECANCELED once this is readable. It may be -1. */
+    size_t node_count;            /* the size of the cluster */
+    uint16_t sentinel_port;       /* the port of the node's Redis Sentinel, or 0 */
+    struct programs *programs;    /* the external client programs (borrowed) */
+    size_t node;                  /* the index of the node */
+    const struct experiment_workload *workload; /* This is set only for Sever's direct requests. */
+    unsigned client;    /* the workload's client, from 1, or 0 for a direct request */
     uint64_t since_ns;  /* read_status ignores what a node reported before this time. */
-    const char *prefix; /* of the cluster (experiment.h), borrowed; NULL: none */
+    const char *prefix; /* the cluster's key prefix (borrowed), or NULL */
     struct exchange_session *session; /* raftkv sends writes in it, unless it is NULL. Borrowed. */
 };
 
-/* What the server has before each key; "" where all of it is ours, and has to be empty. */
+/* Returns the prefix of each key. It is "" if the run owns the whole server, which must be
+ * empty. */
 const char *driver_prefix(const struct driver_place *place);
 
 struct driver {
-    void *(*open)(const struct driver_place *place); /* not connected yet */
+    void *(*open)(const struct driver_place *place); /* This does not connect yet. */
     void (*close)(void *client);
-    /* Until it could operate; NULL: it always can. 0, -ETIMEDOUT, -ECANCELED, ... */
+    /* Waits until the client can send requests, and returns 0 or a negative errno. It is NULL if
+     * the client is always ready. */
     int (*await)(void *client, uint64_t deadline_ns, struct error *error);
-    /* Does the operation, whose function, key, value and expected are set, and fills outcome, value
-     * and reason. 0, or the negative errno for which there was no answer. */
+    /* Performs the operation, whose function, key and arguments are set, and fills in its outcome,
+     * value and reason. Returns 0, or a negative errno if there was no response. */
     int (*operate)(void *client, struct history_operation *operation, uint64_t deadline_ns);
-    /* The same of a transaction, the last of txns, whose reads it fills in; NULL: it has none. */
+    /* Performs the last transaction of `txns` like `operate`, and fills in its reads. It is NULL if
+     * the system has no transactions. */
     int (*transact)(void *client, struct history_operation *operation, struct txn_history *txns,
                     uint64_t deadline_ns);
-    /* The same of what is answered with a list (HISTORY_LIST, HISTORY_POLL), which the caller
-     * frees; NULL: `read_set` does it. */
+    /* Performs an operation that returns a list, which the caller frees. If this is NULL,
+     * `read_set` is used instead. */
     int (*list)(void *client, struct history_operation *operation, int64_t **elements,
                 size_t *count, uint64_t deadline_ns);
-    /* Appends what the node says of itself as lines "name:value" (experiment.h). Beside role, term
-     * and leader: ready:1 when it is at work (not raftkv, of which an answer is enough), or ready:0
-     * and waiting:FOR WHAT, sentinel_master:HOST:PORT. 0 or negative errno: -ETIMEDOUT, -ECANCELED,
-     * -ECONNREFUSED, ...; when it was answered with an error, that is the line refused:ERROR. */
+    /* Appends the node's status as lines of "name:value". They are `role`, `term`, `leader` and
+     * `sentinel_master`, and either "ready:1", or "ready:0" with "waiting:REASON". raftkv needs no
+     * `ready`, because any response shows that it is ready. Returns 0 or a negative errno. If the
+     * node responds with an error, the line is "refused:ERROR". */
     int (*read_status)(void *client, uint64_t deadline_ns, struct text *out);
-    /* Whether it answers at all. */
+    /* Returns whether the node responds. */
     bool (*ping)(void *client, uint64_t deadline_ns);
-    /* Makes what the workload needs, and finds it empty. keys: 0 for what isn't registers. 1: done;
-     * 0: not by this node, or not now; -EEXIST when something is there, -ECANCELED. node: its name,
-     * for messages. error: also of 0, when the node said why. */
+    /* Creates what the workload needs, and checks that it is empty. `keys` is the number of
+     * registers or strings, and `node` is the name for messages. Returns 1 on success, -EEXIST if
+     * there is data, or -ECANCELED. Returns 0 if this node cannot do it now, with the reason if
+     * there is one. */
     int (*prepare)(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error);
-    /* The elements of the set on this node, with all that it has been sent so far; NULL where there
-     * are no sets. 0 or negative errno; the caller frees *values. error: of what says more. Of a
-     * queue all messages are taken out, and *values has those before an error, too: -EINPROGRESS
-     * when one more may be gone. -EBADMSG means garbage, which `error` quotes. Any other error leaves *values NULL. */
+    /* Reads the node's set, including all updates that the node has received. It is NULL if the
+     * system has no sets. Returns 0 or a negative errno, and the caller frees *values. -EBADMSG
+     * means garbage, which `error` quotes. Any other error leaves *values NULL, except for a queue.
+     * A queue is drained, so *values keeps the messages from before an error, and -EINPROGRESS
+     * means that one more may have been removed. */
     int (*read_set)(void *client, uint64_t deadline_ns, int64_t **values, size_t *count,
                     struct error *error);
-    /* Ends what clients have given up and the server may still be at, so that none of it is done
-     * after this; NULL where nothing lasts longer than its answer. */
+    /* Ends abandoned requests that the server may still be processing, so that none takes effect
+     * later. It is NULL if the system has no such requests. */
     int (*end_given_up)(void *client, uint64_t deadline_ns);
-    uint64_t patience_ns; /* with `prepare`, where it takes more than a second */
+    uint64_t patience_ns; /* If this is 0, `prepare` gets one second. */
 };
 
 const struct driver *driver_of(enum experiment_system system);
-/* Performs the request with the driver's function for it. With `is_final`, a read of all elements is
- * the final read. Returns 0, or the negative errno that explains why there was no response. */
+/* Performs the request with the driver's function for it. With `is_final`, a read of all elements
+ * is the final read. Returns 0, or the negative errno that explains why there was no response. */
 int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
                    bool is_final, uint64_t deadline_ns);
 
 #define DRIVER(NAME, name) driver_##name
 extern const struct driver EXPERIMENT_SYSTEM_LIST(DRIVER);
 #undef DRIVER
-/* Sends the request of a probe, which is `ready` to the programs of its place. */
+/* This driver sends a probe, which is a `ready` request to the probe's client program. */
 extern const struct driver driver_probe;
 
-/* Takes SEVER_USER and SEVER_PASSWORD out of the environment, before anything is started that would
- * inherit them. Call first of all, with one thread. */
+/* Removes SEVER_USER and SEVER_PASSWORD from the environment, so that no child process inherits
+ * them. Call it at startup, before any thread is created. */
 void driver_take_login(void);
-/* NULL when it is not given. */
+/* These return NULL if the variable was not set. */
 const char *driver_user(void);
 const char *driver_password(void);
 
-/* ---- pure parts ------------------------------------------------------------------------------ */
+/* ---- Pure functions ------------------------------------------------------------------------- */
 
-/* How to give a password, to follow a server's error that asks for one; else "". */
+/* Returns advice on passwords if the server's error is about authentication, and otherwise "". */
 const char *driver_advise_login(const char *refusal);
-/* Appends the line of an answer that was an error, with that advice. */
+/* Appends the status line "refused:ERROR", with advice on passwords if that applies. */
 void driver_describe_refusal(const char *text, size_t length, struct text *out);
 
-/* Whether a client that isn't ours ever did what it was asked: -EOPNOTSUPP when each read, write or
- * add ended with the same words. */
+/* Returns -EOPNOTSUPP if an external client failed all operations of one kind with the same
+ * reason. */
 int driver_check_client(const struct history *history, struct error *error);
 
-/* Completes what redis says (INFO replication) and its sentinel (INFO sentinel; "" when there is
- * none or it does not answer). */
+/* Builds a node's status from INFO replication and INFO sentinel. `sentinel` is "" if the node has
+ * no sentinel or it does not respond. */
 void driver_describe_redis(const char *info, const char *sentinel, bool has_sentinel,
                            size_t node_count, struct text *out);
 
-/* Standard base64, of what has few bytes. decode: false when it is not, or does not fit. */
+/* Encodes and decodes standard base64. Decoding returns false if the text is invalid or too
+ * long. */
 void driver_append_base64(struct text *out, const void *bytes, size_t length);
 bool driver_decode_base64(const char *text, char *bytes, size_t size, size_t *length);
-/* The request for an operation: path ("/v3/kv/put") and JSON body. Returns the path. prefix: as
- * driver_prefix, here and below. */
+/* Appends the JSON body of the operation's request, and returns its path, such as "/v3/kv/put". In
+ * all of these functions, `prefix` is put before each key. */
 const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
                               struct text *body);
-/* What an answer means. status: of HTTP. */
+/* Sets the operation's outcome from the HTTP status and the body. */
 void driver_interpret_etcd(struct history_operation *operation, long status, const char *body,
                            size_t length);
-/* A transaction, the last of txns, is a request to /v3/kv/txn that reads its keys, and one that
- * writes them if none has changed since. take: fills in what it read, and appends the second one;
- * nothing, when it only reads. 0; -EPROTO: this is no answer to the first; -ERANGE as driver_play.
- */
+/* The last transaction of `txns` takes two requests to /v3/kv/txn. The first reads its keys, and
+ * the second writes them if none has changed. The second function fills in the reads and appends
+ * the second request, unless the transaction is read-only. It returns 0, -EPROTO for a malformed
+ * response, or -ERANGE for an overdraft. */
 void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body);
 int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
                            size_t length, struct text *writes);
-/* The same of a get, whose string is taken, and of an append, which writes. */
+/* These do the same for a string. A get stores the value, and an append makes a second request. */
 void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
                            struct text *body);
 int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
                          size_t length, struct text *write);
-/* The text of an answer that is an error, or its HTTP status. */
+/* Appends the message of an error response, or else its HTTP status. */
 void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out);
-/* What the status answer says, as lines. -EPROTO. */
+/* Converts a status response into status lines. Returns -EPROTO if it is malformed. */
 int driver_describe_etcd(const char *body, size_t length, struct text *out);
 
-/* What an operation is to a program, as the body of a message; a new reference. */
+/* Returns the body of the operation's request, as a new reference. */
 json_t *driver_build_request(const struct history_operation *operation);
-/* The same of a transaction, and of its answer, whose reads are filled in. */
+/* These build a transaction's request, and interpret its response, which fills in its reads. */
 json_t *driver_build_txn(const struct txn_history *txns, size_t index);
 void driver_interpret_txn(struct history_operation *operation, bool sent, const json_t *answer,
                           const char *message, struct txn_history *txns);
-/* What its answer means. answer: the body; NULL: none came, and message tells why. */
+/* Sets the outcome from the body of the response. If that is NULL, `message` is the reason. */
 void driver_interpret_response(struct history_operation *operation, bool sent, const json_t *answer,
                                const char *message);
-/* Reads the elements in a response to `read` or `final`. Returns -EBADMSG if it holds garbage, which
- * `error` quotes. The caller always frees *values. */
+/* Reads the elements in a response to `read` or `final`. Returns -EBADMSG if it holds garbage,
+ * which `error` quotes. The caller always frees *values. */
 int driver_read_elements(const json_t *answer, int64_t **values, size_t *count,
                          struct error *error);
-/* As driver_interpret_response, of an operation that is answered with a list. */
+/* Interprets the response to an operation that returns a list. The caller frees *elements. */
 void driver_interpret_list(struct history_operation *operation, const json_t *answer,
                            const char *message, int64_t **elements, size_t *count);
 
-struct driver_insert {    /* how an INSERT ended */
-    bool done, sent;      /* carried out; the server may have seen it */
-    const char *warning;  /* that came with it, NULL: none */
-    const char *sqlstate; /* of an error, NULL when the connection failed instead */
-    bool fatal;           /* the error ended the session */
+struct driver_insert {    /* the result of a statement in PostgreSQL */
+    bool done, sent;      /* whether it succeeded, and whether the server may have seen it */
+    const char *warning;  /* the server's warning, or NULL */
+    const char *sqlstate; /* the error's code, or NULL if the connection failed */
+    bool fatal;           /* The error ended the session. */
     const char *message;
 };
 void driver_interpret_insert(struct history_operation *operation,

@@ -29,7 +29,7 @@ enum { RESPONSE_MAX = 16 * 1024 * 1024, HTTP_OK = 200, HTTP_UNAUTHORIZED = 401 }
 struct etcd_client {
     struct driver_place place;
     CURL *curl;
-    struct curl_slist *headers; /* the last may be the token's */
+    struct curl_slist *headers; /* After a login, the last one holds the token. */
     char base[ADDRESS_TEXT_MAX + 8], interface[ADDRESS_TEXT_MAX + 8];
     struct text answer;
 };
@@ -41,7 +41,7 @@ static void start_curl(void)
     curl_global_init(CURL_GLOBAL_DEFAULT);
 }
 
-/* token: NULL without. */
+/* The token is NULL before a login. */
 static void set_headers(struct etcd_client *self, const char *token)
 {
     struct text authorization = {0};
@@ -85,7 +85,7 @@ static void close_client(void *client)
     free(self);
 }
 
-static size_t take(char *data, size_t size, size_t count, void *context)
+static size_t collect_body(char *data, size_t size, size_t count, void *context)
 {
     struct text *answer = context;
     if (answer->length + size * count > RESPONSE_MAX)
@@ -133,7 +133,7 @@ static void set_options(struct etcd_client *self, const char *url, const char *b
     curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, self->headers);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
-    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, take);
+    curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, collect_body);
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &self->answer);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, look_for_abort);
@@ -145,8 +145,8 @@ static void set_options(struct etcd_client *self, const char *url, const char *b
         curl_easy_setopt(curl, CURLOPT_INTERFACE, self->interface);
 }
 
-/* One request; the answer is in self->answer, its HTTP status in *status. once: on a connection of
- * its own, so that it can't be sent twice. *sent: whether the server may have seen it. */
+/* Sends one request, and stores the body of the response in the client. With `once` it uses a new
+ * connection, so that it can't be sent twice. *sent is set if the server may have seen it. */
 static int request(struct etcd_client *self, const char *path, const char *body, bool once,
                    uint64_t deadline_ns, long *status, bool *sent)
 {
@@ -167,13 +167,13 @@ static int request(struct etcd_client *self, const char *path, const char *body,
     return code;
 }
 
-/* Fetches a token. Unless *status is 200, the answer says why we are not let in. */
+/* Fetches a token. Unless *status is 200, the response explains why the login failed. */
 static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
 {
     bool sent;
-    json_t *who = json_pack("{s:s, s:s}", "name", driver_user() ? driver_user() : "root",
-                            "password", driver_password());
-    char *body = json_dumps(who, JSON_COMPACT);
+    json_t *credentials = json_pack("{s:s, s:s}", "name", driver_user() ? driver_user() : "root",
+                                    "password", driver_password());
+    char *body = json_dumps(credentials, JSON_COMPACT);
     set_headers(self, NULL);
     int code = body ? request(self, "/v3/auth/authenticate", body, true, deadline_ns, status, &sent)
                     : -EINVAL;
@@ -183,18 +183,18 @@ static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
         json_decref(answer);
     }
     free(body);
-    json_decref(who);
+    json_decref(credentials);
     return code;
 }
 
-/* Of the last answer; what it refuses did not happen. */
+/* Returns whether the last request was refused for lack of a token. It then had no effect. */
 static bool wants_token(const struct etcd_client *self, long status)
 {
     return status == HTTP_UNAUTHORIZED ||
            (status != HTTP_OK && strstr(text_get(&self->answer), "user name is empty"));
 }
 
-/* As request, by who we are. */
+/* Sends the request, and logs in if etcd requires it. */
 static int post(struct etcd_client *self, const char *path, const char *body, bool once,
                 uint64_t deadline_ns, long *status, bool *sent)
 {
@@ -208,9 +208,9 @@ static int post(struct etcd_client *self, const char *path, const char *body, bo
     return request(self, path, body, once, deadline_ns, status, sent);
 }
 
-/* As operate, with the request made. */
-static int ask(struct etcd_client *self, const char *path, const struct text *body,
-               struct history_operation *operation, uint64_t deadline_ns)
+/* Sends the operation's request, and sets its outcome. */
+static int send_operation(struct etcd_client *self, const char *path, const struct text *body,
+                          struct history_operation *operation, uint64_t deadline_ns)
 {
     long status;
     bool sent;
@@ -229,8 +229,8 @@ static int ask(struct etcd_client *self, const char *path, const struct text *bo
     return code;
 }
 
-/* What is made of the answer to `reads`, which it appends to *writes when something is to be
- * written. A negative errno: nothing can be. */
+/* Processes the response to the reads, and appends a request to *writes if there is anything to
+ * write. It returns a negative errno if the operation cannot continue. */
 typedef int (*response_fn)(const char *prefix, void *context, const char *body, size_t length,
                            struct text *writes);
 
@@ -241,7 +241,7 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     static const char path[] = "/v3/kv/txn";
     struct history_operation step = {.function = HISTORY_READ};
     struct text writes = {0};
-    int code = ask(self, path, reads, &step, deadline_ns);
+    int code = send_operation(self, path, reads, &step, deadline_ns);
     int taken = 0;
     if (step.outcome == HISTORY_OK)
         taken = on_response(driver_prefix(&self->place), context, text_get(&self->answer),
@@ -250,7 +250,7 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
         driver_refuse(&step, "unexpected answer");
     if (step.outcome == HISTORY_OK && writes.length > 0) {
         step.function = HISTORY_CAS;
-        code = ask(self, path, &writes, &step, deadline_ns);
+        code = send_operation(self, path, &writes, &step, deadline_ns);
     }
     if (step.outcome == HISTORY_MISMATCH)
         driver_refuse(&step, DRIVER_OVERTAKEN);
@@ -281,7 +281,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
         code = read_and_write(client, operation, &body, take_string, operation, deadline_ns);
     } else {
         const char *path = driver_build_etcd(driver_prefix(&self->place), operation, &body);
-        code = ask(client, path, &body, operation, deadline_ns);
+        code = send_operation(client, path, &body, operation, deadline_ns);
     }
     text_free(&body);
     return code;
@@ -311,10 +311,10 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     bool sent;
     int code = post(self, STATUS_PATH, "{}", false, deadline_ns, &status, &sent);
     if (code == 0 && status != HTTP_OK) {
-        struct text said = {0};
-        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &said);
-        driver_describe_refusal(text_get(&said), said.length, out);
-        text_free(&said);
+        struct text message = {0};
+        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &message);
+        driver_describe_refusal(text_get(&message), message.length, out);
+        text_free(&message);
         return -EPROTO;
     }
     return code < 0 ? code
@@ -332,7 +332,7 @@ static bool ping(void *client, uint64_t deadline_ns)
 static int prepare(void *client, unsigned keys, const char *node, uint64_t deadline_ns,
                    struct error *error)
 {
-    /* Every key there is: from "\0" to the end. */
+    /* This range covers all keys, from "\0" to the end. */
     static const char all[] = "{\"key\":\"AA==\",\"range_end\":\"AA==\",\"limit\":1}";
     struct etcd_client *self = client;
     long status;
@@ -340,18 +340,18 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     struct text first = {0};
     const char *prefix = driver_prefix(&self->place);
     (void)keys;
-    if (*prefix) /* other keys are not ours to read */
+    if (*prefix) /* Keys without the prefix belong to the user, and are not read. */
         driver_build_etcd(
             prefix, &(struct history_operation){.function = HISTORY_READ, .key = "k1"}, &first);
     int code = post(self, "/v3/kv/range", *prefix ? text_get(&first) : all, false, deadline_ns,
                     &status, &sent);
     text_free(&first);
     if (code == 0 && status != HTTP_OK) {
-        struct text said = {0};
-        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &said);
-        error_set(error, 0, "%s answers '%s'%s", node, text_get(&said),
-                  driver_advise_login(text_get(&said)));
-        text_free(&said);
+        struct text message = {0};
+        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &message);
+        error_set(error, 0, "%s answers '%s'%s", node, text_get(&message),
+                  driver_advise_login(text_get(&message)));
+        text_free(&message);
     }
     if (code < 0 || status != HTTP_OK)
         return code == -ECANCELED ? code : 0;

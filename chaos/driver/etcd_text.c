@@ -112,7 +112,7 @@ const char *driver_build_etcd(const char *prefix, const struct history_operation
     }
 }
 
-/* A number from 1, as driver_build_etcd writes it. */
+/* Decodes a positive decimal number, as clients write it. */
 static bool read_value(const char *base64, int64_t *value)
 {
     char digits[24];
@@ -146,8 +146,8 @@ static void interpret_read(struct history_operation *operation, json_t *answer)
     driver_set_garbage(operation, is_decoded ? bytes : text, is_decoded ? length : strlen(text));
 }
 
-/* Until 3.5 {"error": TEXT, "message": TEXT, "code": 14}, from 3.6 on {"code": 14, "message": TEXT,
- * "details": []}. */
+/* Up to etcd 3.5, an error has the fields "error", "message" and "code". From 3.6 on, it has
+ * "code", "message" and "details". */
 static const char *error_text_of(json_t *answer)
 {
     const char *message = json_string_value(json_object_get(answer, "message"));
@@ -157,33 +157,33 @@ static const char *error_text_of(json_t *answer)
 void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out)
 {
     json_t *answer = json_loadb(body, length, 0, NULL);
-    const char *said = error_text_of(answer);
-    if (said)
-        text_append(out, "%s", said);
+    const char *message = error_text_of(answer);
+    if (message)
+        text_append(out, "%s", message);
     else
         text_append(out, "HTTP status %ld", status);
     json_decref(answer);
 }
 
-/* Codes of gRPC with which etcd refuses before anything is written: an argument, a permission, a
- * token. With others, "database space exceeded" among them, the write may have been applied. */
+/* etcd rejects an invalid argument, permission or token before it writes anything. With other gRPC
+ * codes, including that of "database space exceeded", the write may have been applied. */
 static bool is_refusal(json_t *answer)
 {
     enum { INVALID_ARGUMENT = 3, PERMISSION_DENIED = 7, UNAUTHENTICATED = 16 };
-    static const char busy[] = "etcdserver: too many requests"; /* not proposed */
+    static const char busy[] = "etcdserver: too many requests"; /* The write was not proposed. */
     json_int_t code = json_integer_value(json_object_get(answer, "code"));
-    const char *said = error_text_of(answer);
+    const char *message = error_text_of(answer);
     return code == INVALID_ARGUMENT || code == PERMISSION_DENIED || code == UNAUTHENTICATED ||
-           (said && strcmp(said, busy) == 0);
+           (message && strcmp(message, busy) == 0);
 }
 
 static void interpret_error(struct history_operation *operation, long status, json_t *answer,
                             const char *body, size_t length)
 {
-    struct text said = {0};
-    driver_append_etcd_error(status, body, length, &said);
-    driver_set_reason(operation, text_get(&said), said.length);
-    text_free(&said);
+    struct text message = {0};
+    driver_append_etcd_error(status, body, length, &message);
+    driver_set_reason(operation, text_get(&message), message.length);
+    text_free(&message);
     operation->outcome =
         operation->function == HISTORY_READ || is_refusal(answer) ? HISTORY_FAIL : HISTORY_UNKNOWN;
 }
@@ -219,8 +219,8 @@ void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns,
     text_append(body, "]}");
 }
 
-/* What is under the key that the i-th operation is about: its value, "" when there is none, and the
- * revision that wrote it, 0 then. */
+/* Reads the value of the key of step `i`, and the revision that wrote it. They are "" and 0 if the
+ * key is missing. */
 static bool read_found(const json_t *answer, uint32_t i, struct text *text, int64_t *revision)
 {
     const json_t *response = json_array_get(json_object_get(answer, "responses"), i);

@@ -25,24 +25,24 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
 
-#define CLIENT_PREFIX "sever-client-" /* of the names of sessions that write */
+#define CLIENT_PREFIX "sever-client-" /* Sessions that write have this prefix in their names. */
 enum { LAG_PAUSE_MS = 20, NAME_BYTES = 48 };
 
 struct postgres_client {
     struct driver_place place;
-    PGconn *connection; /* NULL: none */
+    PGconn *connection; /* This is NULL while it is not connected. */
     char host[ADDRESS_TEXT_MAX], port[8];
-    char name[NAME_BYTES]; /* of its sessions */
-    const char *tables;    /* how their names begin */
-    bool given_up;         /* one that may still be at work */
-    char warning[256];     /* of the last statement, "": none */
+    char name[NAME_BYTES]; /* the application_name of its sessions */
+    const char *tables;    /* the prefix of the names of tables */
+    bool has_abandoned;    /* An abandoned session may still be running. */
+    char warning[256];     /* the last statement's warning, or "" */
     char refusal[256];     /* why there is no connection */
-    bool answered;         /* by the server, which says so itself */
+    bool answered;         /* The refusal came from the server itself. */
 };
 
-/* An ERROR that does not tell whether it is done: of a connection's (class 08), 40003, or of the
- * server's own (class XX). Servers in PostgreSQL's clothes and poolers have them: YugabyteDB says
- * XX000 when a write within it timed out. */
+/* Returns whether the error leaves the outcome unknown. That holds for connection errors (class
+ * 08), internal errors (class XX) and 40003. Poolers and compatible servers send these. For
+ * example, YugabyteDB returns XX000 when an internal write times out. */
 static bool is_undecided(const char *sqlstate)
 {
     return strncmp(sqlstate, "08", 2) == 0 || strncmp(sqlstate, "XX", 2) == 0 ||
@@ -75,7 +75,7 @@ static void *open_client(const struct driver_place *place)
     if (colon)
         *colon = '\0';
     char *bracket = strchr(self->host, ']');
-    if (bracket) { /* IPv6: libpq has it bare */
+    if (bracket) { /* libpq expects an IPv6 address without brackets. */
         *bracket = '\0';
         memmove(self->host, self->host + 1, strlen(self->host));
     }
@@ -110,7 +110,7 @@ static int wait_for(struct postgres_client *self, short events, uint64_t deadlin
     return wait_ready(PQsocket(self->connection), events, self->place.abort_fd, deadline_ns);
 }
 
-/* "connection to server at ... failed: FATAL:  no ..." */
+/* Keeps the reason from libpq's message "connection to server at ... failed: REASON". */
 static int keep_refusal(struct postgres_client *self)
 {
     const char *message = self->connection ? PQerrorMessage(self->connection) : "out of memory";
@@ -126,7 +126,7 @@ static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
                                  "application_name", "password", NULL};
     const char *const values[] = {
         self->host, self->port, driver_user() ? driver_user() : "postgres",
-        "postgres", self->name, driver_password(), /* NULL: as libpq finds it */
+        "postgres", self->name, driver_password(), /* If it is NULL, libpq looks for one. */
         NULL};
     self->refusal[0] = '\0';
     self->answered = false;
@@ -147,7 +147,7 @@ static int connect_now(struct postgres_client *self, uint64_t deadline_ns)
     return PQsetnonblocking(self->connection, 1) == 0 ? 0 : -ECONNREFUSED;
 }
 
-/* Until nothing is left to send. */
+/* Waits until all buffered output has been sent. */
 static int flush(struct postgres_client *self, uint64_t deadline_ns)
 {
     int left;
@@ -161,7 +161,7 @@ static int flush(struct postgres_client *self, uint64_t deadline_ns)
     return left < 0 ? -ECONNRESET : 0;
 }
 
-/* The last result of the statement. */
+/* Waits for all results of the statement, and keeps the last. */
 static int receive(struct postgres_client *self, uint64_t deadline_ns, PGresult **result)
 {
     for (;;) {
@@ -180,7 +180,7 @@ static int receive(struct postgres_client *self, uint64_t deadline_ns, PGresult 
     }
 }
 
-/* On the connection that there is. */
+/* Runs a statement on the existing connection. */
 static int send_and_receive(struct postgres_client *self, const char *statement,
                             const char *parameter, uint64_t deadline_ns, PGresult **result)
 {
@@ -192,7 +192,7 @@ static int send_and_receive(struct postgres_client *self, const char *statement,
     return code == 0 ? receive(self, deadline_ns, result) : code;
 }
 
-/* Whoever may not end sessions leaves them. */
+/* Terminates the client's earlier sessions. They remain if the user lacks the permission. */
 static int end_earlier(struct postgres_client *self, uint64_t deadline_ns)
 {
     PGresult *result = NULL;
@@ -201,11 +201,11 @@ static int end_earlier(struct postgres_client *self, uint64_t deadline_ns)
                                 "application_name = $1 AND pid <> pg_backend_pid()",
                                 self->name, deadline_ns, &result);
     PQclear(result);
-    self->given_up = code < 0;
+    self->has_abandoned = code < 0;
     return code;
 }
 
-/* One statement; the result is the caller's to clear, also of an error that the server tells. */
+/* Runs one statement, and connects if necessary. The caller clears the result, even of an error. */
 static int run(struct postgres_client *self, const char *statement, const char *parameter,
                uint64_t deadline_ns, PGresult **result, bool *sent)
 {
@@ -216,7 +216,7 @@ static int run(struct postgres_client *self, const char *statement, const char *
         drop(self);
     if (!self->connection) {
         code = connect_now(self, deadline_ns);
-        if (code == 0 && self->given_up)
+        if (code == 0 && self->has_abandoned)
             code = end_earlier(self, deadline_ns);
     }
     if (code < 0)
@@ -237,7 +237,7 @@ static bool is_fatal(const PGresult *result)
     return !severity || strcmp(severity, "ERROR") != 0;
 }
 
-/* As run, for what must succeed: any other result is -EAGAIN. */
+/* Runs a statement that must succeed. Returns -EAGAIN if the server reports an error. */
 static int query(struct postgres_client *self, const char *statement, uint64_t deadline_ns,
                  PGresult **result)
 {
@@ -290,9 +290,9 @@ static void interpret_get(struct history_operation *operation, const PGresult *r
         operation->outcome = HISTORY_FAIL;
 }
 
-/* In one statement, which is a transaction of its own. */
-static int carry_out(struct postgres_client *self, struct history_operation *operation,
-                     const char *statement, const char *parameter, uint64_t deadline_ns)
+/* Performs the operation as one statement, which is its own transaction. */
+static int execute(struct postgres_client *self, struct history_operation *operation,
+                   const char *statement, const char *parameter, uint64_t deadline_ns)
 {
     PGresult *result;
     struct driver_insert insert = {0};
@@ -309,10 +309,10 @@ static int carry_out(struct postgres_client *self, struct history_operation *ope
         interpret_get(operation, result);
     if (operation->function == HISTORY_REMOVE && operation->outcome == HISTORY_OK &&
         strcmp(PQcmdTuples(result), "0") == 0)
-        operation->outcome = HISTORY_MISMATCH; /* it was not there */
+        operation->outcome = HISTORY_MISMATCH; /* The element was not in the set. */
     bool keep = answered && PQstatus(self->connection) == CONNECTION_OK;
     PQclear(result);
-    self->given_up |= !keep && insert.sent;
+    self->has_abandoned |= !keep && insert.sent;
     if (!keep)
         drop(self);
     return code;
@@ -325,7 +325,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     if (operation->function == HISTORY_GET) {
         snprintf(statement, sizeof(statement), "SELECT value FROM %sstrings WHERE key = $1",
                  self->tables);
-        return carry_out(client, operation, statement, operation->key, deadline_ns);
+        return execute(client, operation, statement, operation->key, deadline_ns);
     }
     if (!history_has_strings(operation->function)) {
         snprintf(value, sizeof(value), "%lld", (long long)operation->value);
@@ -333,18 +333,18 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
                  operation->function == HISTORY_REMOVE ? "DELETE FROM %sset WHERE value = $1"
                                                        : "INSERT INTO %sset (value) VALUES ($1)",
                  self->tables);
-        return carry_out(client, operation, statement, value, deadline_ns);
+        return execute(client, operation, statement, value, deadline_ns);
     }
-    history_piece(operation->value, piece); /* a number, as we have made it */
+    history_piece(operation->value, piece); /* Sever generated it, so it needs no quoting. */
     snprintf(statement, sizeof(statement),
              "INSERT INTO %sstrings AS t VALUES ($1, '%s') ON CONFLICT (key) DO UPDATE SET "
              "value = %s'%s'",
              self->tables, piece, operation->function == HISTORY_APPEND ? "t.value || " : "",
              piece);
-    return carry_out(client, operation, statement, operation->key, deadline_ns);
+    return execute(client, operation, statement, operation->key, deadline_ns);
 }
 
-/* As run, within a transaction; -EAGAIN when it is an error, which *result then is. */
+/* Runs a statement within a transaction. Returns -EAGAIN if *result is an error. */
 static int run_step(struct postgres_client *self, const char *statement, const char *key,
                     uint64_t deadline_ns, PGresult **result)
 {
@@ -352,7 +352,7 @@ static int run_step(struct postgres_client *self, const char *statement, const c
     return code == 0 && !is_done(*result) ? -EAGAIN : code;
 }
 
-/* One read or write. *result: of an error, the caller's. */
+/* Performs one read or write. After an error, the caller clears *result. */
 static int take_step(struct postgres_client *self, struct txn_history *txns, uint32_t step,
                      uint64_t deadline_ns, PGresult **result)
 {
@@ -378,7 +378,7 @@ static int take_step(struct postgres_client *self, struct txn_history *txns, uin
         if (!writes || code < 0)
             return code;
     }
-    snprintf(insert, sizeof(insert), /* numbers, as we have made them */
+    snprintf(insert, sizeof(insert), /* The values are numbers, which need no quoting. */
              "INSERT INTO %slists AS t VALUES ($1, ARRAY[%lld]) ON CONFLICT (key) DO UPDATE SET "
              "elements = %sARRAY[%lld::bigint]",
              self->tables, (long long)value, txns->lists ? "t.elements || " : "", (long long)value);
@@ -390,7 +390,7 @@ static int take_step(struct postgres_client *self, struct txn_history *txns, uin
     return code;
 }
 
-/* From BEGIN up to where only COMMIT is left. */
+/* Sends BEGIN and all steps, but not COMMIT. */
 static int take_steps(struct postgres_client *self, struct txn_history *txns, uint64_t deadline_ns,
                       PGresult **result)
 {
@@ -431,13 +431,14 @@ static int transact(void *client, struct history_operation *operation, struct tx
         driver_decline(operation);
     PQclear(result);
     result = NULL;
-    bool whole = end.done;
-    bool goes_on = (answered && !end.fatal) || code == -ERANGE; /* without the transaction */
-    if (!whole && goes_on)
-        whole = send_and_receive(self, "ROLLBACK", NULL, deadline_ns, &result) == 0;
+    bool is_usable = end.done;
+    /* The session outlives the transaction. */
+    bool survives = (answered && !end.fatal) || code == -ERANGE;
+    if (!is_usable && survives)
+        is_usable = send_and_receive(self, "ROLLBACK", NULL, deadline_ns, &result) == 0;
     PQclear(result);
-    self->given_up |= !whole && self->connection;
-    if (!whole)
+    self->has_abandoned |= !is_usable && self->connection;
+    if (!is_usable)
         drop(self);
     return code == -EAGAIN || code == -ERANGE ? 0 : code;
 }
@@ -535,9 +536,9 @@ static int catch_up(struct postgres_client *self, uint64_t deadline_ns)
                          deadline_ns, &result);
         if (code < 0)
             return code;
-        bool even = PQgetvalue(result, 0, 0)[0] == 't';
+        bool has_caught_up = PQgetvalue(result, 0, 0)[0] == 't';
         PQclear(result);
-        if (even)
+        if (has_caught_up)
             return 0;
         code = pause_briefly(self, deadline_ns);
         if (code < 0)
@@ -554,7 +555,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     char select[64];
     snprintf(select, sizeof(select), "SELECT value FROM %sset", self->tables);
     int code =
-        self->place.client ? 0 : catch_up(self, deadline_ns); /* clients read what is there */
+        self->place.client ? 0 : catch_up(self, deadline_ns); /* Clients may read stale data. */
     if (code == 0)
         code = query(self, select, deadline_ns, &result);
     if (code < 0)
@@ -567,7 +568,8 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     return 0;
 }
 
-/* Until none is left: one that waits for a standby commits as it ends, here. */
+/* Terminates sessions until none is left. One that waits for a standby commits locally as it
+ * ends. */
 static int end_given_up(void *client, uint64_t deadline_ns)
 {
     struct postgres_client *self = client;

@@ -17,9 +17,9 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     return resp_client_ask(client, words, 1, deadline_ns, out);
 }
 
-/* One key: 1 answered and empty, 0 no answer, -EEXIST or -ECANCELED. */
-static int ask_empty(struct resp_client *self, const char *name, const char *node,
-                     uint64_t deadline_ns, struct error *error)
+/* Returns 1 if the key is empty, 0 if it could not be read, -EEXIST or -ECANCELED. */
+static int check_empty(struct resp_client *self, const char *name, const char *node,
+                       uint64_t deadline_ns, struct error *error)
 {
     char key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
     snprintf(key, sizeof(key), "%s%s", driver_prefix(&self->place), name);
@@ -43,16 +43,17 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                    struct error *error)
 {
     const struct resp_client *self = client;
-    unsigned first = keys ? keys : self->place.workload->keys; /* of transactions */
+    /* Transactions begin with these keys. */
+    unsigned first = keys ? keys : self->place.workload->keys;
     int result = 1;
     if (self->place.workload->kind == EXPERIMENT_SET)
-        return ask_empty(client, HISTORY_SET_KEY, node, deadline_ns, error);
+        return check_empty(client, HISTORY_SET_KEY, node, deadline_ns, error);
     if (self->place.workload->kind == EXPERIMENT_COUNTER)
-        return ask_empty(client, HISTORY_COUNTER_KEY, node, deadline_ns, error);
+        return check_empty(client, HISTORY_COUNTER_KEY, node, deadline_ns, error);
     for (unsigned k = 0; k < first && result == 1; k++) {
         char key[HISTORY_KEY_MAX];
         snprintf(key, sizeof(key), "k%u", k + 1);
-        result = ask_empty(client, key, node, deadline_ns, error);
+        result = check_empty(client, key, node, deadline_ns, error);
     }
     return result;
 }

@@ -14,7 +14,7 @@ static unsigned long number_of(const char *text, const char *name)
     return at ? strtoul(at + strlen(name), NULL, 10) : 0;
 }
 
-/* Appends what is missing of its replication, if anything is. */
+/* Appends what the node's replication is still waiting for, if anything. */
 static void append_missing(const char *info, size_t node_count, struct text *missing)
 {
     size_t length = strlen(info);
@@ -30,8 +30,8 @@ static void append_missing(const char *info, size_t node_count, struct text *mis
                     node_count - 1);
 }
 
-/* The same of its sentinel's knowledge.
- * "name=mymaster,status=ok,address=10.77.0.1:6379,slaves=2,sentinels=3" */
+/* Appends what the node's sentinel is still waiting for. Its line looks like
+ * "name=mymaster,status=ok,address=10.77.0.1:6379,slaves=2,sentinels=3". */
 static void append_unknown(const char *line, size_t node_count, struct text *missing)
 {
     unsigned long replicas = number_of(line, "slaves="), sentinels = number_of(line, "sentinels=");
@@ -73,8 +73,8 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
-/* What it says is a help, not a must: an empty text when it does not answer. */
-static void ask_sentinel(struct resp_client *self, uint64_t deadline_ns, struct text *out)
+/* The sentinel's status is optional, so this appends nothing if it does not respond. */
+static void query_sentinel(struct resp_client *self, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO", "sentinel"};
     const struct driver_place *place = &self->place;
@@ -85,7 +85,7 @@ static void ask_sentinel(struct resp_client *self, uint64_t deadline_ns, struct 
     int code = resp_is_usable(&self->sentinel)
                    ? 0
                    : resp_client_connect(self, &self->sentinel, &target, deadline_ns, NULL);
-    if (code == -EACCES) /* the servers' users are not its own, and it may want none */
+    if (code == -EACCES) /* A sentinel has its own users, and may need no login. */
         code = resp_connect(&self->sentinel, &target, place->source, deadline_ns, place->abort_fd,
                             NULL);
     if (code == 0)
@@ -104,12 +104,12 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     struct text info = {0}, sentinel = {0};
     int code = resp_client_ask(self, words, 2, deadline_ns, &info);
     if (code == 0 && self->place.sentinel_port)
-        ask_sentinel(self, deadline_ns, &sentinel);
+        query_sentinel(self, deadline_ns, &sentinel);
     if (code == 0)
         driver_describe_redis(text_get(&info), text_get(&sentinel), self->place.sentinel_port != 0,
                               self->place.node_count, out);
     else
-        text_append(out, "%s", text_get(&info)); /* a refusal */
+        text_append(out, "%s", text_get(&info)); /* This is the refusal, if there is one. */
     text_free(&info);
     text_free(&sentinel);
     return code;
@@ -120,12 +120,12 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
 {
     static const char *const set[] = {"SCARD", HISTORY_SET_KEY}, *const all[] = {"DBSIZE"};
     const struct resp_client *self = client;
-    bool set_alone = self->place.workload->kind == EXPERIMENT_SET; /* else ever new keys */
+    bool set_alone = self->place.workload->kind == EXPERIMENT_SET; /* Others keep using new keys. */
     struct resp_reply reply;
     bool sent;
     (void)keys;
     if (*driver_prefix(&self->place))
-        return 1; /* nobody has had keys with it */
+        return 1; /* The prefix is new, so no key has it. */
     int code = resp_client_call(client, set_alone ? set : all, set_alone ? 2 : 1, deadline_ns,
                                 &reply, &sent, error);
     if (code < 0)

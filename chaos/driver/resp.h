@@ -12,32 +12,31 @@
 #include "proxy/base/text.h"
 
 struct resp_connection {
-    int fd;           /* -1: not connected */
-    struct text in;   /* received */
-    size_t in_offset; /* of the first byte not consumed yet */
+    int fd;           /* This is -1 while it is not connected. */
+    struct text in;   /* the received bytes */
+    size_t in_offset; /* the offset of the first unconsumed byte */
 };
 
-void resp_init(struct resp_connection *connection); /* not connected */
+void resp_init(struct resp_connection *connection);
 void resp_close(struct resp_connection *connection);
 
-/* Connects to target from source (NULL: any). deadline_ns: monotonic. abort_fd: when it becomes
- * readable the call ends with -ECANCELED; -1 for none. 0 or negative errno (-ECONNREFUSED,
- * -ETIMEDOUT, ...). */
+/* Connects to `target` from `source`, which may be NULL. The deadline is in monotonic time. Returns
+ * 0 or a negative errno, which is -ECANCELED if `abort_fd` becomes readable. That may be -1. */
 int resp_connect(struct resp_connection *connection, const struct address *target,
                  const struct address *source, uint64_t deadline_ns, int abort_fd,
                  struct error *error);
 
-/* Sends one command and waits for its reply, valid until the next call. *sent: whether the server
- * may have seen any of it. 0, or negative errno: -ETIMEDOUT, -ECONNRESET (closed), -EPROTO,
- * -ECANCELED; the caller then closes the connection. */
+/* Sends one command and waits for its reply, which is valid until the next call. *sent is set if
+ * the server may have seen any of it. Returns 0, or a negative errno such as -ETIMEDOUT,
+ * -ECONNRESET, -EPROTO, -EMSGSIZE or -ECANCELED, after which the caller closes the connection. */
 int resp_call(struct resp_connection *connection, const char *const *words, size_t count,
               uint64_t deadline_ns, int abort_fd, struct resp_reply *reply, bool *sent,
               struct error *error);
-/* The same of a command that is written already (resp_append_command). */
+/* Works like resp_call, for a command that resp_append_command has encoded. */
 int resp_send(struct resp_connection *connection, const struct text *command, uint64_t deadline_ns,
               int abort_fd, struct resp_reply *reply, bool *sent, struct error *error);
 
-/* True while the idle connection looks usable: open, and without unread or unasked-for bytes. */
+/* Returns whether the idle connection is open and has no unread or unsolicited bytes. */
 bool resp_is_usable(const struct resp_connection *connection);
 
 #endif

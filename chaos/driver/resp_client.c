@@ -25,12 +25,12 @@ void resp_client_close(void *client)
     free(self);
 }
 
-/* Says who we are, where that was given. A server that knows no passwords is content without. */
+/* Sends AUTH if a password is set. It is no error if the server does not use passwords. */
 static int log_in(struct resp_client *self, struct resp_connection *connection,
                   uint64_t deadline_ns, struct error *error)
 {
     const char *words[] = {"AUTH", driver_user(), driver_password()};
-    size_t skipped = words[1] ? 0 : 1; /* without a user: AUTH PASSWORD */
+    size_t skipped = words[1] ? 0 : 1; /* Without a user, the command is AUTH PASSWORD. */
     struct resp_reply reply;
     bool sent;
     if (!driver_password())
@@ -60,7 +60,7 @@ int resp_client_connect(struct resp_client *self, struct resp_connection *connec
     return code;
 }
 
-/* bound: on the connection that there is. */
+/* If `bound` is set, the request must use the existing connection. */
 static int send_request(struct resp_client *self, const struct text *request, bool bound,
                         uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
                         struct error *error)
@@ -96,7 +96,7 @@ int resp_client_call(struct resp_client *self, const char *const *words, size_t 
 
 /* ---- operations ------------------------------------------------------------------------------ */
 
-static void converse(struct resp_client *self, struct exchange *exchange, uint64_t deadline_ns)
+static void run_exchange(struct resp_client *self, struct exchange *exchange, uint64_t deadline_ns)
 {
     struct resp_reply reply;
     struct error error;
@@ -118,7 +118,7 @@ int resp_client_exchange(struct resp_client *self, enum experiment_system system
     struct exchange exchange;
     exchange_begin(&exchange, system, driver_prefix(&self->place), operation, txns);
     exchange_use_session(&exchange, self->place.session);
-    converse(self, &exchange, deadline_ns);
+    run_exchange(self, &exchange, deadline_ns);
     exchange_end(&exchange);
     return exchange.code;
 }
@@ -141,7 +141,7 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
     struct history_operation operation = {.function = HISTORY_LIST, .key = HISTORY_SET_KEY};
     struct exchange exchange;
     exchange_begin(&exchange, system, driver_prefix(&self->place), &operation, NULL);
-    converse(self, &exchange, deadline_ns);
+    run_exchange(self, &exchange, deadline_ns);
     exchange_end(&exchange);
     *values = exchange.elements;
     *count = exchange.count;

@@ -49,13 +49,13 @@ struct client_thread {
     struct workload_client client;
     unsigned first_slot;          /* It is 0 unless the client has several threads. */
     void *connection;             /* the driver's client */
-    const struct address *target; /* of that */
+    const struct address *target; /* the address of that connection */
     struct history history;
     _Atomic size_t node;
     bool has_failed;                          /* Its last operation was not answered. */
     uint64_t waited_from_ns, waited_until_ns; /* its last operation, with all attempts */
-    /* For the node's watchdog: since when it has been busy (0: it is idle), and how long its latest
-     * answer took. */
+    /* The node's watchdog reads since when the client has been busy, which is 0 if it is idle, and
+     * how long its latest response took. */
     _Atomic uint64_t busy_since_ns, latency_ns;
     pthread_t thread;
 };
@@ -69,15 +69,15 @@ struct workload {
     struct client_thread *clients; /* followed by the watchdogs */
     size_t count, started;
     unsigned threads_per_client;
-    uint64_t start_ns; /* set when gate_open is */
-    int there_fd;      /* one more for each client that could operate, or never will */
-    bool gate_open;    /* with the lock; and: */
-    pthread_cond_t hook;
-    struct error trouble; /* of the first that never will */
+    uint64_t start_ns;    /* This is set when the barrier opens. */
+    int ready_fd;         /* This counts the clients that are ready or have failed to start. */
+    bool barrier_is_open; /* The lock protects this and the next two members. */
+    pthread_cond_t barrier;
+    struct error start_error; /* the error of the first client that failed to start */
     atomic_bool stopping;
-    _Atomic uint64_t stopped_ns; /* UINT64_MAX until then */
-    int stop_fd;                 /* readable: no new operations */
-    int abort_fd;                /* readable: give up those in flight too */
+    _Atomic uint64_t stopped_ns; /* This is UINT64_MAX while the load runs. */
+    int stop_fd;                 /* Once this is readable, no new operation begins. */
+    int abort_fd;                /* Once this is readable, operations in flight are abandoned. */
     atomic_uint next_process;
     pthread_mutex_t lock;
     struct workload_counts *counts;
@@ -89,14 +89,14 @@ static bool is_watchdog(const struct client_thread *self)
     return self->client.index >= self->workload->parameters.clients;
 }
 
-/* The client whose address and network it uses. A watchdog uses those of its node's first
- * client. */
+/* Returns the client whose address and network the thread uses. A watchdog uses those of its node's
+ * first client. */
 static unsigned place_of(const struct client_thread *self)
 {
     return is_watchdog(self) ? (unsigned)self->node : self->client.index;
 }
 
-/* operation: NULL if it was not sent. */
+/* The operation is NULL if it was not sent. */
 static void count(struct workload *workload, size_t node, const struct history_operation *operation)
 {
     pthread_mutex_lock(&workload->lock);
@@ -108,8 +108,8 @@ static void count(struct workload *workload, size_t node, const struct history_o
 }
 
 /* Performs the operation, and stores the list that it returned in the client's history. */
-static int ask(struct client_thread *self, struct history_operation *operation,
-               uint64_t deadline_ns)
+static int perform(struct client_thread *self, struct history_operation *operation,
+                   uint64_t deadline_ns)
 {
     struct workload_request request = {.operation = *operation, .txns = self->history.txns};
     int code =
@@ -208,7 +208,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
 
     operation.invoke_ns = attempt->begun_ns = monotonic_now_ns();
-    int code = ask(self, &operation, operation.invoke_ns + timeout_ns);
+    int code = perform(self, &operation, operation.invoke_ns + timeout_ns);
     operation.settled_ns = attempt->ended_ns = monotonic_now_ns();
     if (code == -ENOTCONN && workload->driver->await && operation.outcome == HISTORY_FAIL) {
         count(workload, self->node, NULL);
@@ -220,7 +220,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     }
     workload_learn(&self->client, &workload->parameters, key, &self->history, &operation);
     if (code == -ECANCELED && operation.outcome == HISTORY_FAIL)
-        return ATTEMPT_DONE; /* We gave it up before it did anything. */
+        return ATTEMPT_DONE; /* It was abandoned before it had any effect. */
     record(self, process, &operation);
     self->has_failed = operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH;
     if (self->has_failed)
@@ -229,7 +229,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     return ATTEMPT_DONE;
 }
 
-/* False when the workload stops first. */
+/* Returns false if the workload stops first. */
 static bool wait_until(struct workload *workload, uint64_t due_ns)
 {
     for (;;) {
@@ -245,7 +245,7 @@ static bool wait_until(struct workload *workload, uint64_t due_ns)
     }
 }
 
-/* Does what is due in this slot, until it is answered where clients try again. */
+/* Performs the slot's operation. With `retry`, it repeats that until there is a response. */
 static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t slot)
 {
     struct workload *workload = self->workload;
@@ -274,21 +274,21 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
         atomic_store(&self->busy_since_ns, 0);
 }
 
-/* The slot went by. */
-static void miss(struct client_thread *self, uint64_t due_ns)
+/* Records a slot that passed while the client was waiting for a response. */
+static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
 {
     struct workload *workload = self->workload;
     struct history_missed missed = {.due_ns = due_ns};
     if (due_ns < self->waited_from_ns || due_ns >= self->waited_until_ns ||
         due_ns >= atomic_load(&workload->stopped_ns))
-        return; /* it did not wait: this thread was late, or the end came first */
+        return; /* The client was not waiting: its thread was late, or the load had ended. */
     snprintf(missed.node, sizeof(missed.node), "%s", workload->setup.nodes[self->node]);
     missed.blocked_ns = self->has_failed ? HISTORY_NEVER : atomic_load(&self->latency_ns);
     history_add_missed(&self->history, &missed);
 }
 
-/* Says that it is there, and waits for the others. */
-static void wait_at_gate(struct client_thread *self)
+/* Reports that the client is ready, and waits for the others. */
+static void wait_at_barrier(struct client_thread *self)
 {
     struct workload *workload = self->workload;
     struct error error = {0};
@@ -298,12 +298,12 @@ static void wait_at_gate(struct client_thread *self)
     if (!error.code && workload->driver == &driver_probe && self->first_slot == 0)
         serve_slot(self, &(uint32_t){self->client.index}, 0);
     pthread_mutex_lock(&workload->lock);
-    if (error.code && !workload->trouble.code)
-        error_set(&workload->trouble, error.code, "client %u can't begin: %s",
+    if (error.code && !workload->start_error.code)
+        error_set(&workload->start_error, error.code, "client %u can't begin: %s",
                   self->client.index + 1, error.message);
-    eventfd_write(workload->there_fd, 1);
-    while (!workload->gate_open)
-        pthread_cond_wait(&workload->hook, &workload->lock);
+    eventfd_write(workload->ready_fd, 1);
+    while (!workload->barrier_is_open)
+        pthread_cond_wait(&workload->barrier, &workload->lock);
     pthread_mutex_unlock(&workload->lock);
 }
 
@@ -318,11 +318,11 @@ static void send_load(struct client_thread *self)
         uint64_t next = workload->start_ns + workload_slot_due(&self->client, parameters,
                                                                workload->setup.seed, slot + 1);
         if (monotonic_now_ns() >= next) {
-            miss(self, due);
+            record_missed_slot(self, due);
             continue;
         }
         if (!wait_until(workload, due)) {
-            miss(self, due);
+            record_missed_slot(self, due);
             break;
         }
         serve_slot(self, &process, slot);
@@ -360,11 +360,11 @@ static void *client_main(void *context)
 {
     struct client_thread *self = context;
     if (node_set_has(self->workload->parameters.skipped_nodes, self->node)) {
-        eventfd_write(self->workload->there_fd, 1);
+        eventfd_write(self->workload->ready_fd, 1);
         return NULL;
     }
     open_connection(self);
-    wait_at_gate(self);
+    wait_at_barrier(self);
     if (is_watchdog(self))
         watch_node(self);
     else
@@ -377,7 +377,7 @@ static void raise_flag(int fd)
 {
     uint64_t one = 1;
     ssize_t n = write(fd, &one, sizeof(one));
-    (void)n; /* an eventfd that is already raised stays so */
+    (void)n; /* The write can fail only if the flag is already raised. */
 }
 
 static void destroy(struct workload *workload)
@@ -391,8 +391,8 @@ static void destroy(struct workload *workload)
     read_back_free(&workload->read_back);
     kernel_close(&workload->stop_fd);
     kernel_close(&workload->abort_fd);
-    kernel_close(&workload->there_fd);
-    pthread_cond_destroy(&workload->hook);
+    kernel_close(&workload->ready_fd);
+    pthread_cond_destroy(&workload->barrier);
     pthread_mutex_destroy(&workload->lock);
     free(workload);
 }
@@ -407,8 +407,8 @@ static struct workload *create(const struct workload_setup *setup)
     workload->setup.workload = &workload->parameters;
     workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     workload->abort_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    workload->there_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
-    pthread_cond_init(&workload->hook, NULL);
+    workload->ready_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
+    pthread_cond_init(&workload->barrier, NULL);
     pthread_mutex_init(&workload->lock, NULL);
     workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
     unsigned clients =
@@ -432,7 +432,7 @@ static struct workload *create(const struct workload_setup *setup)
     return workload;
 }
 
-/* The next one. */
+/* Starts the next client's thread. */
 static int start_client(struct workload *workload, const pthread_attr_t *attributes,
                         struct error *error)
 {
@@ -449,32 +449,32 @@ static int start_client(struct workload *workload, const pthread_attr_t *attribu
     return code;
 }
 
-/* Until each client is there: 0, or why one never will, or -ECANCELED. */
+/* Waits until all clients are ready. Returns 0, the first client's error, or -ECANCELED. */
 static int await_clients(struct workload *workload, struct error *error)
 {
-    struct pollfd wait[] = {{.fd = workload->there_fd, .events = POLLIN},
+    struct pollfd wait[] = {{.fd = workload->ready_fd, .events = POLLIN},
                             {.fd = workload->setup.abort_fd, .events = POLLIN}};
-    for (size_t there = 0; there < workload->started;) {
+    for (size_t ready = 0; ready < workload->started;) {
         eventfd_t one;
         if (poll(wait, 2, -1) < 0)
             continue;
         if (wait[1].revents)
             return error_set(error, -ECANCELED, "interrupted");
-        there += eventfd_read(workload->there_fd, &one) == 0;
+        ready += eventfd_read(workload->ready_fd, &one) == 0;
     }
     pthread_mutex_lock(&workload->lock);
-    if (workload->trouble.code)
-        *error = workload->trouble;
+    if (workload->start_error.code)
+        *error = workload->start_error;
     pthread_mutex_unlock(&workload->lock);
-    return workload->trouble.code;
+    return workload->start_error.code;
 }
 
-static void open_gate(struct workload *workload)
+static void open_barrier(struct workload *workload)
 {
     pthread_mutex_lock(&workload->lock);
     workload->start_ns = monotonic_now_ns();
-    workload->gate_open = true;
-    pthread_cond_broadcast(&workload->hook);
+    workload->barrier_is_open = true;
+    pthread_cond_broadcast(&workload->barrier);
     pthread_mutex_unlock(&workload->lock);
 }
 
@@ -482,7 +482,7 @@ int workload_start(const struct workload_setup *setup, struct workload **out, ui
                    struct error *error)
 {
     struct workload *workload = create(setup);
-    if (workload->stop_fd < 0 || workload->abort_fd < 0 || workload->there_fd < 0) {
+    if (workload->stop_fd < 0 || workload->abort_fd < 0 || workload->ready_fd < 0) {
         int code = error_set(error, -errno, "can't make an eventfd: %s", strerror(errno));
         destroy(workload);
         return code;
@@ -499,7 +499,7 @@ int workload_start(const struct workload_setup *setup, struct workload **out, ui
     if (code == 0)
         code = await_clients(workload, error);
     if (code == 0) {
-        open_gate(workload);
+        open_barrier(workload);
         *start_ns = workload->start_ns;
     } else {
         struct history nothing = {0};
@@ -538,8 +538,8 @@ void workload_stop(struct workload *workload, bool abandon, struct history *hist
     workload_end_schedule(workload);
     if (abandon)
         raise_flag(workload->abort_fd);
-    if (!workload->gate_open)
-        open_gate(workload); /* to find that it is over */
+    if (!workload->barrier_is_open)
+        open_barrier(workload); /* The threads wake up and see that the load has ended. */
     const struct history **histories =
         memory_allocate_zeroed(workload->started + 1, sizeof(*histories));
     for (size_t i = 0; i < workload->started; i++) {

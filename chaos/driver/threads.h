@@ -22,46 +22,47 @@
 struct workload_setup {
     enum experiment_system system;
     const struct experiment_workload *workload;
-    const char *leader_line;   /* of the cluster; NULL: none */
-    const char *prefix;        /* of the cluster; NULL: none */
-    uint16_t sentinel_port;    /* 0: none */
-    struct programs *programs; /* of system: client; NULL: none */
+    const char *leader_line;   /* the status line that marks a leader, or NULL */
+    const char *prefix;        /* the cluster's key prefix, or NULL */
+    uint16_t sentinel_port;    /* This is 0 without Redis Sentinels. */
+    struct programs *programs; /* the external client programs, or NULL */
     uint64_t seed;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
-    const struct address *targets; /* per node: where clients reach it, with port */
-    const struct address *sources; /* per client: its address; NULL: any */
-    /* Brings the calling thread to where this client is, before it starts the client's thread,
-     * which is then there too; NULL: clients are where everybody is. */
+    const struct address *targets; /* the address and port at which clients reach each node */
+    const struct address *sources; /* the address of each client, or NULL for any */
+    /* Moves the calling thread into the client's network namespace, which the client's thread then
+     * inherits. It is NULL if clients have no namespaces of their own. */
     int (*go_to_client)(const void *context, unsigned client, struct error *error);
-    /* Per node: where it is reached from its own place, and how the calling thread gets there.
-     * NULL: as clients reach it. */
+    /* These give each node's address within its own namespace, and move the calling thread there.
+     * If they are NULL, direct requests take the clients' route. */
     const struct address *direct;
     int (*go_to_node)(const void *context, size_t node, struct error *error);
-    /* Where nodes move, instead of `targets` and `direct`; else NULL. Any thread. It is another
-     * pointer after each move: the node's clients then go there again, and connect anew. */
+    /* If nodes can change their addresses, this replaces `targets` and `direct`. Any thread may
+     * call it. It returns a different pointer after each move, which makes the node's clients
+     * reconnect. */
     const struct address *(*locate)(const void *context, size_t node);
     const void *context;
     /* If set, this receives the reason for a wait of more than two seconds. */
     void (*on_waiting)(void *waiting_context, const struct error *waiting);
     void *waiting_context;
-    int abort_fd; /* readable: workload_start gives up. -1: none */
+    int abort_fd; /* The start is cancelled once this is readable. It may be -1. */
     uint64_t start_within_ns;
 };
 
 struct workload;
 
-/* Starts the threads, each where its client is, and waits until all could ask something; the
- * workload's time 0 is then: *start_ns (monotonic), set here. setup is copied but for the arrays it
- * points to, which must outlive the workload. */
+/* Starts the threads, and waits until all clients are ready. That is the workload's time 0, which
+ * is stored in *start_ns as monotonic time. The setup is copied, but the arrays that it points to
+ * must outlive the threads. */
 int workload_start(const struct workload_setup *setup, struct workload **workload,
                    uint64_t *start_ns, struct error *error);
-/* Any thread. counts: node_count entries. */
+/* Copies the counters of each node. Any thread may call it. */
 void workload_read_counts(struct workload *workload, struct workload_counts *counts);
 /* Lets no further operation begin, and does not wait. workload_stop must follow. */
 void workload_end_schedule(struct workload *workload);
-/* No new operations; those in flight end or time out. abandon: they are given up at once. Joins
- * the threads and hands over the history, sorted; the caller frees it. The workload is freed. */
+/* Waits for the operations in flight, or cancels them if `abandon` is set. It then joins and frees
+ * the threads, and returns the sorted history, which the caller frees. */
 void workload_stop(struct workload *workload, bool abandon, struct history *history);
 
 /* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */

@@ -100,8 +100,8 @@ static void note_conflict(struct pairing *pairing, const struct event *event, bo
 
 /* ---- Unknown fields -------------------------------------------------------------------------- */
 
-/* Returns one of `fields` that has another value in `others`, or NULL. required: it also differs
- * if `others` lacks it. */
+/* Returns one of `fields` that has another value in `others`, or NULL. With `required`, a field
+ * that `others` lacks also differs. */
 static const struct event_field *find_difference(const struct event_field *fields, size_t count,
                                                  const struct event_field *others,
                                                  size_t other_count, bool required)
@@ -133,9 +133,10 @@ static const struct event_field *find_meaningful(const struct pairing *pairing,
     return NULL;
 }
 
-/* begins: the event begins a call. asks: the call has no argument, so it expects a result. */
+/* `begins` means that the event begins a call. `expects_result` means that the call has no
+ * argument. */
 static int check_unknown_fields(struct pairing *pairing, const struct event *event, bool begins,
-                                bool asks)
+                                bool expects_result)
 {
     if (pairing->first_line == 0) {
         pairing->first_line = event->line;
@@ -150,8 +151,8 @@ static int check_unknown_fields(struct pairing *pairing, const struct event *eve
                                 event->unknown_count, true);
     if (!field && edn_is_named(event->type, "ok"))
         field = find_meaningful(pairing, event);
-    if (!field && asks && event->value.type == EDN_ABSENT && edn_is_named(event->type, "ok") &&
-        event->unknown_count > pairing->first_count)
+    if (!field && expects_result && event->value.type == EDN_ABSENT &&
+        edn_is_named(event->type, "ok") && event->unknown_count > pairing->first_count)
         field = &event->unknown[event->unknown_count - 1]; /* It may hold the result. */
     if (!field)
         return 0;

@@ -32,8 +32,9 @@ struct call_origin {
 };
 
 struct calls {
-    struct call *items;          /* In the order of their invocations. */
-    struct call_origin *origins; /* By the number of the call; NULL unless `timed` is set. */
+    struct call *items; /* These are in the order of their invocations. */
+    /* These are indexed by a call's number, and NULL unless `timed` is set. */
+    struct call_origin *origins;
     size_t count, capacity;
     size_t nemesis_events;
     bool lines;           /* Positions are numbers of lines. */

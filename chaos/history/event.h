@@ -13,7 +13,7 @@
 enum { EVENT_FIELDS_MAX = 64 };
 
 struct event_source {
-    const char *name; /* of the file, for messages */
+    const char *name; /* the file's name, for messages */
     const char *text;
     size_t length;
     const char *const *ignored_fields; /* The user says that these mean nothing. */

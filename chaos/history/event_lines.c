@@ -108,8 +108,7 @@ static bool find_message(struct span line, struct span *message)
     return false;
 }
 
-/* Whether a message of those loggers begins with a number, a string or a keyword that is no
- * type. */
+/* Returns whether a log message begins with a number, a string, or a keyword that is not a type. */
 static bool may_begin_with_process(struct span message)
 {
     struct edn word = take_word(&message);

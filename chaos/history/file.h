@@ -60,14 +60,14 @@ struct history_file {
     enum history_kind kind;
     struct history_counts counts;
     bool defines_initial; /* The format has its own notation for a read of the initial state. */
-    struct names values;  /* For names_restore. */
+    struct names values;  /* names_restore needs these. */
     struct calls calls;   /* Empty unless the file consists of Jepsen's events. */
     /* The rest is private. */
     struct event_source source;
     struct names keys, txn_keys;
     struct history_part whole; /* What the reader of another format has read. */
     size_t *order;             /* The operations of whole.history by key, if it must be split. */
-    size_t next, count;        /* In calls or order; for a single part, count is 1. */
+    size_t next, count;        /* These index `calls` or `order`. A single part has a count of 1. */
 };
 
 /* Reads a history of one of the given kinds. The source's text must outlive the file. Returns 0 or

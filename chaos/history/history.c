@@ -109,7 +109,7 @@ int64_t history_add_list(struct history *history, const int64_t *elements, size_
 {
     size_t at = history->element_count, needed = at + count + 1;
     ARRAY_RESERVE(history->elements, history->element_capacity, needed);
-    history->elements[at] = (int64_t)count; /* stands before them */
+    history->elements[at] = (int64_t)count; /* The length precedes the elements. */
     if (count)
         memcpy(history->elements + at + 1, elements, count * sizeof(elements[0]));
     history->element_count = needed;
@@ -349,7 +349,7 @@ static void append_line(const struct history *history, const struct history_oper
     append_string(out, operation->node);
     if (invoke && operation->client != operation->process)
         text_append(out, ",\"client\":%" PRIu32, operation->client);
-    bool mismatch = operation->outcome == HISTORY_MISMATCH; /* is told by having no "error" */
+    bool mismatch = operation->outcome == HISTORY_MISMATCH; /* A mismatch has no "error". */
     if (!invoke && !mismatch && (operation->reason[0] || operation->outcome == HISTORY_FAIL)) {
         text_append(out, ",\"error\":");
         append_string(out, operation->reason);

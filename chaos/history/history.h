@@ -46,18 +46,18 @@ enum history_function {
     HISTORY_LIST, /* a read of all elements of a set */
     HISTORY_ENQUEUE,
     HISTORY_DEQUEUE,
-    HISTORY_SEND, /* to a log */
+    HISTORY_SEND, /* an append to a log */
     HISTORY_POLL,
     HISTORY_GENERATE,
     HISTORY_ECHO,
-    HISTORY_GET, /* from a store of strings */
+    HISTORY_GET, /* a read of a string */
     HISTORY_PUT,
     HISTORY_APPEND,
-    HISTORY_REMOVE, /* of an element of a set */
+    HISTORY_REMOVE, /* a removal from a set */
     HISTORY_FUNCTIONS
 };
 const char *history_function_name(enum history_function function);
-/* It changes nothing, so that it can't be unknown. */
+/* Returns whether the operation changes nothing. Its outcome is then never unknown. */
 bool history_reads(enum history_function function);
 bool history_has_strings(enum history_function function);
 enum history_effect {
@@ -73,45 +73,45 @@ struct history_write_type {
 const struct history_write_type *history_write_type_of(enum history_function function);
 /* Returns 3 for the key "k3", and 0 for the set, the counter and the queue. */
 unsigned history_key_number(const char *name);
-#define HISTORY_SET_KEY "set" /* of every addition; but to a counter: */
+#define HISTORY_SET_KEY "set"
 #define HISTORY_COUNTER_KEY "counter"
 #define HISTORY_QUEUE_KEY "queue"
 enum history_outcome {
     HISTORY_OK,
-    HISTORY_FAIL,     /* certainly did not happen (a read or write refused) */
-    HISTORY_MISMATCH, /* a cas that happened and found another value; a remove that found nothing */
-    HISTORY_UNKNOWN,  /* may have happened, or may yet */
+    HISTORY_FAIL,     /* It certainly did not happen. */
+    HISTORY_MISMATCH, /* A cas found another value, or a remove found nothing. */
+    HISTORY_UNKNOWN,  /* It may have happened, or still may. */
 };
 enum { HISTORY_KEY_MAX = 48, HISTORY_NODE_MAX = 64, HISTORY_REASON_MAX = 96 };
 /* Clients write numbers from 1. A read that returns anything else is recorded with this value. */
 enum { HISTORY_GARBAGE = -1 };
-#define HISTORY_NIL INT64_MIN    /* value of a register never written */
-#define HISTORY_NEVER UINT64_MAX /* return time of an unknown outcome */
+#define HISTORY_NIL INT64_MIN    /* the value of a register that was never written */
+#define HISTORY_NEVER UINT64_MAX /* the return time of an unknown outcome */
 
 struct history_operation {
-    uint32_t process; /* a process has one operation in flight; after an unknown it is retired */
-    uint32_t client;  /* stable across retirements */
+    /* A process has one operation in flight, and retires after an unknown outcome. */
+    uint32_t process;
+    uint32_t client; /* This stays the same when a process retires. */
     enum history_function function;
     enum history_outcome outcome;
     char key[HISTORY_KEY_MAX];
-    char node[HISTORY_NODE_MAX]; /* whom it asked */
-    /* read, dequeue, generate: what came back; write, cas: new value; add, remove: element; txn:
-     * its number in txns; enqueue, send, echo: the message; poll: the offset from which it asks;
-     * put, append: of which history_piece makes a string */
+    char node[HISTORY_NODE_MAX]; /* the node to which it was sent */
+    /* This is the number that was written or returned. For a transaction it is the index in `txns`,
+     * and for a poll the first offset. For a put or an append, history_piece makes the string from
+     * it. */
     int64_t value;
     int64_t expected; /* cas; send: the message's offset; of a list see history_add_list */
     uint64_t invoke_ns;
-    uint64_t return_ns;  /* HISTORY_NEVER for unknown */
+    uint64_t return_ns;  /* This is HISTORY_NEVER if the outcome is unknown. */
     uint64_t settled_ns; /* when the client stopped waiting (equals return_ns when known) */
-    /* What the server said when it refused, or answered what nobody could expect; "" otherwise. In
-     * the file: "error". */
+    /* This is the server's error or a quotation of garbage, or else "". The file has it as
+     * "error". */
     char reason[HISTORY_REASON_MAX];
-    /* These two are not in the file. */
-    bool is_garbage;     /* The response made no sense, and `reason` quotes it. */
-    bool replaces_write; /* The client read in place of a write (chaos/workload/read_back.h). */
-    bool
-        could_not_start; /* The client's program is missing, or its URL is invalid. Not in the file. */
-    char *string;        /* that an ok get found, else NULL. The history's own, once it is added */
+    /* These flags are not in the file. */
+    bool is_garbage;      /* The response made no sense, and `reason` quotes it. */
+    bool replaces_write;  /* The client read in place of a write (chaos/workload/read_back.h). */
+    bool could_not_start; /* The client's program is missing, or its URL is invalid. */
+    char *string;         /* the result of a successful get, or NULL; history_add takes it over */
 };
 
 /* These values of `reason` are part of the history format, in which they mark a timeout. */
@@ -120,15 +120,15 @@ struct history_operation {
 /* Returns whether the reason begins with one of them. */
 bool history_is_timeout(const char *reason);
 enum { HISTORY_PIECE_MAX = 24 };
-/* The string of a number from 0: "12,". None is the beginning of another, so that strings made of
- * them can be taken apart. */
+/* Formats a non-negative number as a piece such as "12,". No piece is a prefix of another, so a
+ * concatenation can be split again. */
 void history_piece(int64_t value, char piece[HISTORY_PIECE_MAX]);
 
 /* An operation that was due and never begun, because its client was still waiting for the answer to
  * the one before. */
 struct history_missed {
     uint64_t due_ns;
-    char node[HISTORY_NODE_MAX]; /* whom it would have asked */
+    char node[HISTORY_NODE_MAX]; /* the node to which it would have been sent */
     unsigned probe;              /* In a history of probes, this is the index of the probe. */
     /* The latency of the operation that was in the way, or HISTORY_NEVER if that one failed. */
     uint64_t blocked_ns;
@@ -136,30 +136,30 @@ struct history_missed {
 
 /* The elements of the set at the end. */
 struct history_final {
-    bool read; /* else the rest is nothing */
+    bool read; /* The other members are valid only if this is set. */
     uint64_t at_ns;
     char node[HISTORY_NODE_MAX];
     int64_t *values; /* in any order */
     size_t count;
-    /* Of a queue: how often a message was asked for, and nobody knows whether one was taken out. In
-     * the file such a "dequeue" has no second line. */
+    /* This counts the dequeues of the final read whose outcome is unknown. In the file, they have
+     * no completion. */
     size_t unanswered;
 };
 
 struct history {
     struct history_operation *operations; /* in invocation order */
     size_t count, capacity;
-    struct history_missed *missed; /* in any order; not in the file */
+    struct history_missed *missed; /* These are unordered, and not in the file. */
     size_t missed_count, missed_capacity;
     struct history_final final;
-    int64_t *elements; /* of lists that were read */
+    int64_t *elements; /* the storage for the lists that were read */
     size_t element_count, element_capacity;
-    struct reads_latest *latest; /* belongs to reads_record (reads.h) */
-    struct txn_history *txns;    /* of every HISTORY_TXN (txn.h); NULL: there are none */
+    struct reads_latest *latest; /* This is private to reads.c. */
+    struct txn_history *txns;    /* the transactions, or NULL if there are none */
     bool annotated;              /* The file has fields that history_parse does not know. */
-    bool begun;                  /* see history_begin_with */
-    int64_t initial;             /* likewise */
-    const char *counted;         /* "line", say, where times are its numbers; NULL: they are ns */
+    bool begun;                  /* history_begin_with was called. */
+    int64_t initial;             /* the value that was passed to history_begin_with */
+    const char *counted; /* the unit of the times, such as "line", or NULL for nanoseconds */
 };
 
 /* A comparison that found another value is a response too, but garbage is not. */
@@ -174,11 +174,12 @@ bool history_is_acknowledged_write(const struct history *history,
                                    const struct history_operation *operation);
 
 void history_free(struct history *history);
-/* Appends a copy, and takes its string over (any order; history_sort puts them right). */
+/* Appends a copy, and takes over its string. Operations may be added in any order and sorted
+ * later. */
 void history_add(struct history *history, const struct history_operation *operation);
 void history_add_missed(struct history *history, const struct history_missed *missed);
-/* What an ok list or poll was answered: its `expected` is what this returns. A poll has two numbers
- * for each message, offset and message. A read of a set may be stored as a difference, which
+/* Stores the list that an operation returned, and returns its `list_index`. A poll has two numbers
+ * for each message: its offset and its value. A read of a set may be stored as a difference, which
  * history_list refuses; reads.h has the functions for those. */
 int64_t history_add_list(struct history *history, const int64_t *elements, size_t count);
 const int64_t *history_list(const struct history *history,
@@ -186,18 +187,18 @@ const int64_t *history_list(const struct history *history,
 /* Appends a copy of an operation of another history, with its list or string. */
 void history_copy(struct history *history, const struct history *from, size_t index);
 void history_sort(struct history *history);
-/* Every register held this value at first, where otherwise it is nil. Here the two then change
- * places, so that HISTORY_NIL is what was there at first; what people are told is changed back. */
+/* Makes `value` the initial value of every register. It is swapped with HISTORY_NIL throughout the
+ * history, so that the checkers need not know it. history_reported swaps a value back for
+ * output. */
 void history_begin_with(struct history *history, int64_t value);
 int64_t history_reported(const struct history *history, int64_t value);
-/* Appends the lines of the whole history, in time order. What history_parse then reads is the same
- * history, but for bytes of `reason` and `string` that are not UTF-8 ('?' stands for them).
- * Operations must be in invocation order. An unknown one with settled_ns HISTORY_NEVER has no
- * second line. */
+/* Appends all lines in time order. history_parse reads the same history back, except that invalid
+ * UTF-8 in `reason` and `string` becomes '?'. Operations must be in invocation order. One whose
+ * settled_ns is HISTORY_NEVER has no completion. */
 void history_write(const struct history *history, struct text *out);
 struct history_line {
     uint64_t time_ns;
-    size_t index; /* of the operation */
+    size_t index; /* the index of the operation */
     bool invoke;
 };
 /* Returns the lines that history_write writes for the operations. The caller frees them. */
@@ -207,9 +208,9 @@ void history_append_value(const struct history *history, const struct history_op
                           bool invoke, struct text *out);
 /* Returns the first of the final.unanswered dequeues. Each further one has the next process. */
 struct history_operation history_unanswered_dequeue(const struct history *history);
-/* Reads our own format. -EINVAL with place "file:line"; *history is then empty. Checks that a
- * process has one operation in flight and none after an "info", and that time does not run
- * backwards. The result is in invocation order. */
+/* Parses Sever's own format, in invocation order. It checks that a process has one operation in
+ * flight and none after an "info", and that time does not run backwards. On an error it returns
+ * -EINVAL with the location "file:line", and *history is empty. */
 int history_parse(const char *text, size_t length, const char *file, struct history *history,
                   struct error *error);
 

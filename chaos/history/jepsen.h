@@ -32,7 +32,7 @@ int jepsen_build_txns(struct history_file *file, const struct call *calls, size_
 /* Converts all calls of Sever's own lines of transactions or strings. Returns 0 or -EINVAL. */
 int jepsen_build_recorded(struct history_file *file, struct history *history);
 
-/* Counts an operation that has been handed to a checker. reads: it changes nothing. */
+/* Counts an operation that has been handed to a checker. `reads` means that it changes nothing. */
 void history_count(struct history_counts *counts, enum history_outcome outcome, bool reads);
 
 #endif

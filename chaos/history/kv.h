@@ -12,18 +12,19 @@
 
 enum kv_function { KV_GET, KV_PUT, KV_APPEND };
 
-struct kv_string { /* in the history's bytes */
+struct kv_string { /* a range of the history's `bytes` */
     size_t at, length;
 };
 
 struct kv_operation {
     uint32_t process;
     enum kv_function function;
-    enum history_outcome outcome; /* HISTORY_OK, _FAIL, _UNKNOWN */
+    enum history_outcome outcome; /* This is never HISTORY_MISMATCH. */
     char key[HISTORY_KEY_MAX];
-    struct kv_string value;       /* put, appended, or what an ok get read */
-    uint64_t invoke, end;         /* numbers of events, or ns; end: HISTORY_NEVER when unknown */
-    size_t invoke_line, end_line; /* of the file; end_line: 0 when there is none */
+    struct kv_string value; /* the string that was written or read */
+    /* These are event numbers or nanoseconds. `end` is HISTORY_NEVER if the outcome is unknown. */
+    uint64_t invoke, end;
+    size_t invoke_line, end_line; /* Without a completion, end_line is 0. */
 };
 
 struct kv_history {
@@ -35,7 +36,7 @@ struct kv_history {
 void kv_history_free(struct kv_history *history);
 /* Appends a copy. */
 void kv_add(struct kv_history *history, const struct kv_operation *operation);
-/* Takes over a string's bytes. */
+/* Copies a string into the history. */
 struct kv_string kv_keep(struct kv_history *history, const char *bytes, size_t length);
 
 /* Converts a run's history. The operations keep their indexes, and get the line numbers that

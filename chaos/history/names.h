@@ -26,7 +26,7 @@ int64_t names_number(struct names *names, struct edn value);
 void names_restore(const struct names *names, struct text *text);
 /* Returns a name of less than HISTORY_KEY_MAX bytes for a key, valid until names_free. If the key
  * is too long, or reads like another one (1 and "1"), the name ends in "#" and a number. A table
- * that names keys must not be used for anything else. bare: a keyword loses its colon. */
+ * that names keys must not be used for anything else. With `bare`, a keyword loses its colon. */
 const char *names_key(struct names *names, struct edn key, bool bare);
 
 #endif

@@ -22,7 +22,7 @@ enum { FLIGHT_NONE = -1, FLIGHT_RETIRED = -2 };
 struct parser {
     const char *file;
     size_t line;
-    uint64_t time_ns; /* of the line before */
+    uint64_t time_ns; /* the time of the previous line */
     struct history *history;
     struct hash_table flight;
     /* This maps the index of a read to the line of its "difference". */
@@ -33,7 +33,7 @@ struct parser {
 #define refuse(parser, ...)                                                                        \
     error_set_line((parser)->error, -EINVAL, (parser)->file, (parser)->line, __VA_ARGS__)
 
-/* A whole number from 0 to maximum. */
+/* Reads an integer from 0 to `maximum`. */
 static int read_count(const struct parser *parser, const json_t *line, const char *name,
                       uint64_t maximum, uint64_t *value)
 {
@@ -46,7 +46,8 @@ static int read_count(const struct parser *parser, const json_t *line, const cha
     return 0;
 }
 
-/* A string that fits in `size` bytes with its NUL. missing: what stands for it, NULL: refused. */
+/* Reads a string that fits in `size` bytes with its NUL. `missing` is the default, or NULL if the
+ * field is required. */
 static int read_string(const struct parser *parser, const json_t *line, const char *name,
                        const char *missing, size_t size, char *value)
 {
@@ -70,7 +71,7 @@ static bool read_number(const json_t *json, bool nil, int64_t *value)
     return json_is_integer(json) && *value != HISTORY_NIL;
 }
 
-/* Whether it is called with nothing, and answered with a number or null. */
+/* Returns whether the operation has no argument, and returns a number or null. */
 static bool finds_number(enum history_function function)
 {
     return function == HISTORY_READ || function == HISTORY_DEQUEUE || function == HISTORY_GENERATE;
@@ -82,7 +83,8 @@ static bool read_pair(const json_t *value, bool nil, int64_t *first, int64_t *se
            read_number(json_array_get(value, 1), false, second);
 }
 
-/* The value as called: nothing for a read, a number for a write, two for a cas. */
+/* Reads the value of an invocation: nothing for a read, a number for a write, and a pair for a
+ * cas. */
 static int read_call_value(const struct parser *parser, const json_t *value,
                            struct history_operation *operation)
 {
@@ -101,7 +103,7 @@ static int read_call_value(const struct parser *parser, const json_t *value,
                   history_function_name(operation->function));
 }
 
-/* What an ok operation was answered, where that is more than its call. */
+/* Reads the result of a successful operation, if it has one. */
 static int read_response(const struct parser *parser, const json_t *value,
                          struct history_operation *operation)
 {
@@ -204,7 +206,7 @@ static int read_function(const struct parser *parser, const json_t *line,
                 "a log send or poll; or generate or echo");
 }
 
-/* Identifiers and echoes need none. */
+/* Identifiers and echoes need no key. */
 static int read_key(const struct parser *parser, const json_t *line,
                     struct history_operation *operation)
 {
@@ -257,7 +259,7 @@ static int on_invoke(struct parser *parser, const json_t *line, uint64_t process
     return result;
 }
 
-/* The line that ends an operation must be about the one that began. */
+/* Checks that a completion matches its invocation. */
 static int check_same(const struct parser *parser, const json_t *line,
                       const struct history_operation *operation, bool value)
 {
@@ -377,7 +379,7 @@ static int on_line(struct parser *parser, const json_t *line)
     return refuse(parser, "\"type\" must be invoke, ok, fail, info or final");
 }
 
-/* ---- the fast way ---- */
+/* ---- The fast path -------------------------------------------------------------------------- */
 
 static bool copy(const struct scan_string *string, size_t size, char *value)
 {
@@ -435,7 +437,7 @@ static bool scan_end(struct parser *parser, const struct scan_line *line, int64_
     return true;
 }
 
-/* False: nothing was taken, and the line must go the other way. */
+/* Returns false without a change if the line needs the JSON parser. */
 static bool scan(struct parser *parser, const char *text, size_t length)
 {
     struct scan_line line;

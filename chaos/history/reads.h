@@ -17,7 +17,7 @@ enum { READS_WHOLE_MAX = 100 }; /* An answer with at most this many elements is 
 /* A whole answer is its own difference from the empty set. */
 struct reads_response {
     bool whole;
-    size_t size; /* of the set that was read */
+    size_t size; /* the size of the set that was read */
     const int64_t *added, *removed;
     size_t added_count, removed_count;
 };
@@ -25,24 +25,24 @@ struct reads_response {
 /* Returns the stored answer of an ok HISTORY_LIST. It is valid until the history grows. */
 struct reads_response reads_response_of(const struct history *history,
                                         const struct history_operation *read);
-/* Stores an answer as it is. The result is the `expected` of the read. */
+/* Stores a response as it is, and returns the read's `list_index`. */
 int64_t reads_store(struct history *history, const struct reads_response *answer);
 
-/* Stores what a read has just returned, whole or as a difference, and sets read->expected. The
+/* Stores what a read has just returned, whole or as a difference, and sets its `list_index`. The
  * history must be that of one client and one set, and the read must then be added to it. */
 void reads_record(struct history *history, struct history_operation *read, const int64_t *elements,
                   size_t count);
 /* Returns the elements that were last recorded for this node, in the order of the answer. */
 const int64_t *reads_latest(const struct history *history, const char *node, size_t *count);
-void reads_forget(struct history *history); /* for history_free */
+void reads_forget(struct history *history); /* Only history_free calls this. */
 
 /* Visits each answered read of a set once, and says what changed since the read visited before.
  * Reads come in runs of one client, node and key, in which times do not decrease. A run starts from
  * the empty set. The cost is proportional to what is stored, not to the sizes of the answers. */
 struct reads_walk {
-    size_t index;      /* of the read in the history */
+    size_t index;      /* the index of the read in the history */
     bool starts_run;   /* Then `left` is empty, and `entered` has all elements. */
-    size_t duplicates; /* is the size of the answer minus the number of distinct elements. */
+    size_t duplicates; /* the size of the response minus the number of distinct elements */
     bool broken;       /* The difference does not fit the previous read. */
     struct reads_values {
         int64_t *items;

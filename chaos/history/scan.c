@@ -2,13 +2,13 @@
 
 #include <string.h>
 
-enum { DIGITS_MAX = 18 }; /* of any number that surely fits */
+enum { DIGITS_MAX = 18 }; /* A number with this many digits cannot overflow. */
 
 struct scanner {
     const char *at, *end;
 };
 
-/* Goes on behind the text, if it is the next. */
+/* Consumes the text if it comes next. */
 static inline bool take(struct scanner *scanner, const char *text, size_t length)
 {
     if ((size_t)(scanner->end - scanner->at) < length || memcmp(scanner->at, text, length) != 0)
@@ -18,7 +18,7 @@ static inline bool take(struct scanner *scanner, const char *text, size_t length
 }
 #define TAKE(scanner, literal) take(scanner, literal, sizeof(literal) - 1)
 
-/* As JSON has it: no zero in front. */
+/* Reads an unsigned integer. As in JSON, a leading zero is invalid. */
 static inline bool take_count(struct scanner *scanner, uint64_t *value)
 {
     const char *begin = scanner->at;
@@ -51,7 +51,7 @@ static inline bool take_number(struct scanner *scanner, int64_t *value)
     return true;
 }
 
-/* Of ASCII without escapes, up to its quote. */
+/* Reads an ASCII string without escapes, including its closing quote. */
 static inline bool take_string(struct scanner *scanner, struct scan_string *string)
 {
     const char *begin = scanner->at;

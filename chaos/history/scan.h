@@ -1,6 +1,6 @@
-/* Lines of our own format just as history_write leaves them, read without a JSON library: several
- * times faster. What differs in any way, be it a blank or an escape, is for that library, which
- * also says what is wrong. */
+/* Reads lines exactly as history_write writes them, several times faster than a JSON library. A
+ * line that differs in any way, even by a space or an escape, is left to that library, which also
+ * reports the errors. */
 #ifndef SEVER_CHAOS_HISTORY_SCAN_H
 #define SEVER_CHAOS_HISTORY_SCAN_H
 
@@ -8,21 +8,22 @@
 
 enum scan_type { SCAN_INVOKE, SCAN_OK, SCAN_FAIL, SCAN_INFO };
 
-struct scan_string { /* in the text; NULL: it isn't there */
+struct scan_string { /* This points into the text. `bytes` is NULL if the field is absent. */
     const char *bytes;
     size_t length;
 };
 
 struct scan_line {
     uint64_t time_ns;
-    uint32_t process, client; /* client: the process, where the line names none */
+    uint32_t process, client; /* `client` defaults to the process. */
     enum scan_type type;
-    enum history_function function; /* no transaction */
+    enum history_function function; /* This is a read, write, cas or add. */
     struct scan_string key, node, reason;
-    int64_t expected, value; /* HISTORY_NIL: null. expected: of a cas, whose value is a pair */
+    int64_t expected, value; /* null becomes HISTORY_NIL. Only a cas has `expected`. */
 };
 
-/* False: the line, without its end, is not one of these. *line then has nothing of use. */
+/* Scans a line without its line break. Returns false if it has another form, and *line is then
+ * undefined. */
 bool scan_line(const char *text, size_t length, struct scan_line *line);
 
 #endif

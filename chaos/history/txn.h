@@ -16,7 +16,7 @@
 
 #define TXN_WRITES UINT32_MAX
 #define TXN_NO_PROCESS UINT32_MAX /* the process of events that name none */
-enum { TXN_LIST_MAX = 1 << 24, TXN_BALANCE = 100 /* in each account at first */ };
+enum { TXN_LIST_MAX = 1 << 24, TXN_BALANCE = 100 /* the initial balance of each account */ };
 
 struct txn_operation {
     uint32_t key; /* see txn_key_name */
@@ -32,7 +32,7 @@ struct txn_operation {
 struct txn {
     uint64_t invoke;    /* in ns, or the number of the line or event; 0 if unknown */
     uint64_t end;       /* in the same unit; HISTORY_NEVER if unknown */
-    uint32_t operation; /* the first of `count` */
+    uint32_t operation; /* the index of the first of its `count` operations */
     uint32_t count;
     uint32_t process;
     /* HISTORY_OK, _FAIL or _UNKNOWN. The reads of a failed transaction are ignored. A transaction
@@ -47,7 +47,7 @@ struct txn_history {
     size_t count, capacity;
     struct txn_operation *operations;
     size_t operation_count, operation_capacity;
-    int64_t *elements; /* of the lists that were read */
+    int64_t *elements; /* the storage for the lists that were read */
     size_t element_count, element_capacity;
     bool lists;    /* The keys are lists instead of registers. */
     bool balances; /* The keys are accounts. */

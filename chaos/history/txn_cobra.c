@@ -1,9 +1,9 @@
-/* Cobra's logs, one a session. A record is a letter and numbers of 8 bytes, the highest first:
+/* Reads Cobra's logs, one for each session. A record is a letter and big-endian 8-byte numbers:
  *
- *   S TRANSACTION                     it starts
+ *   S TRANSACTION                     starts a transaction
  *   W WRITE KEY VALUE
- *   R TRANSACTION WRITE KEY VALUE     whose write was read, and which
- *   C TRANSACTION                     it is committed
+ *   R TRANSACTION WRITE KEY VALUE     reads that write of that transaction
+ *   C TRANSACTION                     commits it
  *
  * Values are hashes and may recur, so the number of the write stands for its value. */
 #include <endian.h>
@@ -12,17 +12,17 @@
 
 #include "chaos/history/txn_reader.h"
 
-/* In place of a transaction: what was read was there at first, or nothing was. */
+/* In place of a transaction, these mark a read of the initial value and a read of a missing key. */
 #define COBRA_INITIAL 0xbebeebee
 #define COBRA_NOTHING 0xdeadbeef
 
-/* 0: no record has this letter. */
+/* Returns how many numbers a record has, or 0 if the letter is invalid. */
 static size_t numbers_of(char letter)
 {
     return letter == 'S' || letter == 'C' ? 1 : letter == 'W' ? 3 : letter == 'R' ? 4 : 0;
 }
 
-/* The numbers of transactions are small enough to begin with a byte that no text has. */
+/* Transaction numbers are small, so they begin with a NUL byte, which no text format contains. */
 bool txn_is_cobra(const char *text, size_t length)
 {
     return length > 9 && text[0] == 'S' && text[1] == '\0' && numbers_of(text[9]) > 0;

@@ -1,4 +1,4 @@
-/* dbcop's histories: sessions of transactions on registers, without times. */
+/* Reads dbcop's histories, which are sessions of transactions on registers, without times. */
 #include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
@@ -6,11 +6,11 @@
 
 #include "chaos/history/txn_reader.h"
 
-/* ---- bincode: numbers and lengths have 8 bytes, the lowest first; truths have one ---- */
+/* ---- In bincode, numbers have 8 bytes in little-endian order, and booleans have one. -------- */
 
-enum { BINCODE_NUMBERS = 5, BINCODE_TEXTS = 3 }; /* of its head */
+enum { BINCODE_NUMBERS = 5, BINCODE_TEXTS = 3 }; /* the fields of the header */
 
-/* The numbers of its head are small, so that their upper halves are bytes that no text has. */
+/* The header's numbers are small, so their upper halves are NUL bytes, which no text contains. */
 bool txn_is_bincode(const char *text, size_t length)
 {
     for (size_t i = 0; i < BINCODE_NUMBERS; i++)
@@ -19,7 +19,7 @@ bool txn_is_bincode(const char *text, size_t length)
     return true;
 }
 
-/* Beyond the end there are zeros, and reader->at tells it. */
+/* Reads zeros beyond the end of the file. reader->at then exceeds the length. */
 static uint64_t take_bytes(struct txn_reader *reader, unsigned count)
 {
     uint64_t number = 0;
@@ -29,7 +29,8 @@ static uint64_t take_bytes(struct txn_reader *reader, unsigned count)
     return number;
 }
 
-/* Events, each "writes", key, value and "succeeded"; then whether it was committed. */
+/* Reads the events, and then the commit flag. An event is a write flag, a key, a value and a
+ * success flag. */
 static void take_transaction(struct txn_reader *reader, uint32_t session)
 {
     txn_begin_untimed(reader, session, HISTORY_OK);
@@ -57,13 +58,13 @@ int txn_parse_bincode(struct txn_reader *reader)
     if (reader->at == reader->length)
         return 0;
     const char *what = reader->at > reader->length ? "is truncated" : "has bytes after its end";
-    reader->at = 0; /* it has no lines */
+    reader->at = 0; /* A binary file has no line numbers. */
     return txn_refuse(reader, "this file in dbcop's bincode %s", what);
 }
 
 /* ---- JSON: a list of sessions, alone or as "data"; each is a list of transactions ---- */
 
-/* {"Read": {"variable": 1, "version": 2}}, or ["r", 1, 2]; likewise "Write" and "w". */
+/* Reads {"Read": {"variable": 1, "version": 2}} or ["r", 1, 2], or the same with "Write" or "w". */
 static bool take_event(struct txn_reader *reader, json_t *event)
 {
     const char *kind = "";
@@ -111,7 +112,7 @@ static int take_session(struct txn_reader *reader, const json_t *session, size_t
     return 0;
 }
 
-/* Version 0 is what a register held at first, unless somebody wrote it. */
+/* Version 0 is the initial value of a register, unless a transaction wrote it. */
 static void settle_zeros(struct txn_history *history)
 {
     bool *written = memory_allocate_zeroed(history->key_count + 1, sizeof(written[0]));

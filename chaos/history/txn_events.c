@@ -17,7 +17,7 @@ struct builder {
     unsigned types;
     size_t line;
     bool reads_known;  /* As in struct txn, for the current transaction. */
-    int64_t *elements; /* of the list that is being read */
+    int64_t *elements; /* the elements of the list that is being read */
     size_t element_capacity;
 };
 
@@ -94,7 +94,7 @@ static int refuse_mismatch(struct builder *builder, const struct call *call)
                   call->line);
 }
 
-/* completed: the rest of the completion's micro-operations, or NULL if it does not list any. */
+/* `completed` has the rest of the completion's micro-operations, or is NULL if it lists none. */
 static int add_step(struct builder *builder, const struct call *call, struct edn list,
                     struct edn_reader *completed)
 {

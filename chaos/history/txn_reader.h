@@ -22,26 +22,27 @@ int txn_read_format(const struct event_source *source, enum txn_format format,
 
 struct txn_reader {
     const char *file, *text;
-    size_t length, at;    /* bytes */
+    size_t length, at;    /* the size and the position, in bytes */
     size_t line, counted; /* the line of text[counted] */
     struct txn_history *history;
     struct error *error;
 };
 
-/* -EINVAL, with the line of reader->at as place. */
+/* Sets the error with the line of reader->at as its location, and returns -EINVAL. */
 int txn_refuse(struct txn_reader *reader, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Transactions of one session stand in its order, and overlap with those of all others. */
+/* Begins a transaction that follows those of its session, and is concurrent with all others. */
 void txn_begin_untimed(struct txn_reader *reader, uint32_t session, enum history_outcome outcome);
-/* An operation on a register whose name is a number. found: a read did find something. */
+/* Adds an operation on a register with a numeric name. `found` means that a read returned a
+ * value. */
 void txn_add_numbered(struct txn_reader *reader, bool write, int64_t key, int64_t value,
                       bool found);
 
-int txn_parse_awdit(struct txn_reader *reader);   /* txn_sessions.c */
-int txn_parse_polysi(struct txn_reader *reader);  /* likewise */
-int txn_parse_dbcop(struct txn_reader *reader);   /* txn_dbcop.c */
-int txn_parse_bincode(struct txn_reader *reader); /* likewise */
+int txn_parse_awdit(struct txn_reader *reader);
+int txn_parse_polysi(struct txn_reader *reader);
+int txn_parse_dbcop(struct txn_reader *reader);
+int txn_parse_bincode(struct txn_reader *reader);
 bool txn_is_bincode(const char *text, size_t length);
-bool txn_is_cobra(const char *text, size_t length); /* txn_cobra.c */
+bool txn_is_cobra(const char *text, size_t length);
 
 #endif

@@ -7,7 +7,7 @@
 #include "chaos/history/txn_reader.h"
 #include "proxy/base/hash_table.h"
 
-/* Passes spaces and `mark`, if it isn't 0; reads a whole number. */
+/* Skips spaces and `mark`, unless that is 0, and reads an integer. */
 static int take_number(struct txn_reader *reader, char mark, int64_t *number)
 {
     while (reader->at < reader->length && reader->text[reader->at] == ' ')
@@ -29,14 +29,13 @@ static int take_number(struct txn_reader *reader, char mark, int64_t *number)
     return 0;
 }
 
-/* To the next line's first byte that is no space. */
 static void skip_space(struct txn_reader *reader)
 {
     while (reader->at < reader->length && isspace((unsigned char)reader->text[reader->at]))
         reader->at++;
 }
 
-/* w KEY VALUE, r KEY VALUE; "---" ends a transaction, "===" a session. */
+/* Each line is "w KEY VALUE" or "r KEY VALUE". "---" ends a transaction, and "===" a session. */
 int txn_parse_awdit(struct txn_reader *reader)
 {
     uint32_t session = 0;
@@ -65,7 +64,7 @@ int txn_parse_awdit(struct txn_reader *reader)
     return 0;
 }
 
-/* Its lines must stand together: one in two pieces would be judged as two. */
+/* The lines of a transaction must be consecutive, or it would be checked as two transactions. */
 static int begin_numbered(struct txn_reader *reader, struct hash_table *seen, int64_t session,
                           int64_t txn)
 {
@@ -81,7 +80,7 @@ static int begin_numbered(struct txn_reader *reader, struct hash_table *seen, in
     return 0;
 }
 
-/* r(KEY,VALUE,SESSION,TRANSACTION) */
+/* Reads the arguments of r(KEY,VALUE,SESSION,TRANSACTION). */
 static int take_call(struct txn_reader *reader, int64_t numbers[4])
 {
     for (int i = 0; i < 4; i++)
@@ -92,7 +91,7 @@ static int take_call(struct txn_reader *reader, int64_t numbers[4])
     return 0;
 }
 
-/* Transactions are numbered through, but for -1: aborted. A register holds 0 at first. */
+/* Each transaction has a unique number, except that -1 marks aborted ones. Registers start at 0. */
 int txn_parse_polysi(struct txn_reader *reader)
 {
     int64_t last = -1;

@@ -1,7 +1,7 @@
 /* Clients transfer small amounts between accounts, and read all of them at once. */
 #include "chaos/workload/choice.h"
 
-enum { AMOUNT_MAX = 40 }; /* of 100: accounts are emptied now and then */
+enum { AMOUNT_MAX = 40 }; /* Accounts start with 100, so some transfers are declined. */
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,
                    struct history_operation *operation, unsigned *key_index)

@@ -5,10 +5,10 @@
 #include "chaos/workload/workload.h"
 
 struct workload_choice {
-    /* As workload_choose; what it leaves is key 0, and no value. */
+    /* Implements workload_choose. The key index is preset to 0, and the values to HISTORY_NIL. */
     void (*choose)(struct workload_client *client, const struct experiment_workload *workload,
                    struct history_operation *operation, unsigned *key_index);
-    /* As workload_learn; NULL: what it found makes no difference. */
+    /* Implements workload_learn. It is NULL if results do not affect later choices. */
     void (*learn)(struct workload_client *client, unsigned key_index, const struct history *history,
                   const struct history_operation *operation);
 };
@@ -23,7 +23,7 @@ static inline int64_t choice_next_value(struct workload_client *client)
     return (int64_t)(client->values++ * client->stride + client->index + 1);
 }
 
-/* Which part of its mix is next, by weight. */
+/* Draws a part of the mix according to the weights. */
 static inline unsigned choice_pick(struct workload_client *client,
                                    const struct experiment_workload *workload)
 {
@@ -37,10 +37,10 @@ static inline unsigned choice_pick(struct workload_client *client,
     return part;
 }
 
-/* A transaction without steps, the last of client->txns; and one step more. */
+/* The first appends an empty transaction to client->txns, and the second adds a step to it. */
 void choice_begin_transaction(struct workload_client *client, struct history_operation *operation);
 void choice_add_step(struct workload_client *client, unsigned key, bool writes, int64_t value);
-/* One of steps that read or write. */
+/* Chooses a transaction of random reads and writes. */
 void choice_read_or_write(struct workload_client *client,
                           const struct experiment_workload *workload,
                           struct history_operation *operation);

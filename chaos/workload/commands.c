@@ -4,7 +4,7 @@
 
 #include "chaos/workload/outcome.h"
 
-/* Whether not one transaction was more than an unknown command. */
+/* Returns whether every operation is a transaction that failed as an unknown command. */
 static bool knows_no_transactions(const struct history *history, const char *unknown)
 {
     for (size_t i = 0; i < history->count; i++)
@@ -17,8 +17,8 @@ static bool knows_no_transactions(const struct history *history, const char *unk
 int driver_check_commands(const struct history *history, struct error *error)
 {
     static const struct {
-        const char *command, *part; /* of the mix */
-        const char *mix;            /* that does without */
+        const char *command, *part; /* the command, and its name in the mix */
+        const char *mix;            /* a mix that avoids the command */
     } words[HISTORY_FUNCTIONS] = {
         [HISTORY_READ] = {"GET", "read", "..."},
         [HISTORY_WRITE] = {"SET", "write", "..."},

@@ -4,7 +4,7 @@
 
 #include "chaos/workload/workload.h"
 
-/* Of a refusal: a code such as NOQUORUM says it all, ERR and ERROR do not. */
+/* Returns how much of a refusal to keep. A code such as NOQUORUM is enough, but ERR is not. */
 static size_t significant_length(const char *reason)
 {
     size_t word = strspn(reason, "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -12,8 +12,8 @@ static size_t significant_length(const char *reason)
     return code ? word : strlen(reason);
 }
 
-/* Whether the operation is a read, or an attempt to connect, that got no answer in time. A history
- * records it as failed because it changed nothing. */
+/* Returns whether the operation is a read, or an attempt to connect, that got no response in time.
+ * A history records it as failed because it changed nothing. */
 static bool workload_timed_out(const struct history_operation *operation)
 {
     return operation->outcome == HISTORY_FAIL && history_is_timeout(operation->reason);

@@ -24,7 +24,7 @@ static void interpret_removal(struct history_operation *operation, int code, boo
 static const struct {
     const char *command;
     interpret_fn *interpret;
-} known[HISTORY_FUNCTIONS] = {
+} commands[HISTORY_FUNCTIONS] = {
     [HISTORY_READ] = {"GET", driver_interpret_register},
     [HISTORY_WRITE] = {"SET", driver_interpret_register},
     [HISTORY_CAS] = {"CAS", driver_interpret_register},
@@ -43,7 +43,7 @@ void exchange_ask(struct exchange *exchange, const char *const *words, size_t co
     resp_append_prefixed(&exchange->request, words, count, exchange->prefix, keys);
 }
 
-static bool counts(const struct history_operation *operation)
+static bool is_counter(const struct history_operation *operation)
 {
     return strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;
 }
@@ -52,7 +52,7 @@ static bool take_one(struct exchange *exchange, const struct exchange_response *
 {
     struct history_operation *operation = exchange->operation;
     interpret_fn *interpret =
-        counts(operation) ? driver_interpret_count : known[operation->function].interpret;
+        is_counter(operation) ? driver_interpret_count : commands[operation->function].interpret;
     interpret(operation, answer->code, answer->sent, answer->reply, answer->message);
     if (exchange->session && operation->outcome == HISTORY_UNKNOWN &&
         strncmp(operation->reason, "NOSESSION ", strlen("NOSESSION ")) == 0) {
@@ -63,7 +63,7 @@ static bool take_one(struct exchange *exchange, const struct exchange_response *
 }
 
 /* Makes the request from words like those of exchange_ask, and wraps it in ONCE. */
-static void ask_once(struct exchange *exchange, const char *const *words, size_t count)
+static void request_in_session(struct exchange *exchange, const char *const *words, size_t count)
 {
     char id[24], sequence[24], key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
     text_format_decimal(exchange->session->id, id);
@@ -74,11 +74,11 @@ static void ask_once(struct exchange *exchange, const char *const *words, size_t
     resp_append_command(&exchange->request, wrapped, 3 + count);
 }
 
-static void ask_one(struct exchange *exchange)
+static void request_operation(struct exchange *exchange)
 {
     const struct history_operation *operation = exchange->operation;
     char value[HISTORY_PIECE_MAX], expected[24];
-    const char *command = known[operation->function].command;
+    const char *command = commands[operation->function].command;
     bool reads = history_reads(operation->function), swaps = operation->function == HISTORY_CAS;
     if (history_has_strings(operation->function))
         history_piece(operation->value, value);
@@ -86,10 +86,13 @@ static void ask_one(struct exchange *exchange)
         text_format_decimal(operation->value, value);
     if (swaps)
         text_format_decimal(operation->expected, expected);
-    if (counts(operation) && !reads)
+    if (is_counter(operation) && !reads)
         command = "INCRBY";
     const char *words[] = {command, operation->key, swaps ? expected : value, value};
-    (exchange->session ? ask_once : exchange_ask)(exchange, words, reads ? 2 : swaps ? 4 : 3);
+    (exchange->session ? request_in_session : exchange_ask)(exchange, words,
+                                                            reads   ? 2
+                                                            : swaps ? 4
+                                                                    : 3);
     exchange->take = take_one;
 }
 
@@ -98,7 +101,7 @@ static bool take_session(struct exchange *exchange, const struct exchange_respon
 {
     if (answer->code == 0 && answer->reply->kind == RESP_INTEGER && answer->reply->integer > 0) {
         exchange->session->id = answer->reply->integer;
-        ask_one(exchange);
+        request_operation(exchange);
         return true;
     }
     driver_interpret_add(exchange->operation, answer->code, false, answer->reply, answer->message);
@@ -112,7 +115,7 @@ void exchange_use_session(struct exchange *exchange, struct exchange_session *se
         return;
     exchange->session = session;
     if (session->id) {
-        ask_one(exchange);
+        request_operation(exchange);
         return;
     }
     text_clear(&exchange->request);
@@ -143,7 +146,7 @@ static bool read_members(struct exchange *exchange, const struct resp_reply *rep
     return true;
 }
 
-/* raftkv has them as a list under one key. */
+/* raftkv stores a set as a list under one key. */
 static bool read_list(struct exchange *exchange, const struct resp_reply *reply)
 {
     struct txn_history txns = {.lists = true};
@@ -194,14 +197,14 @@ static bool take_list(struct exchange *exchange, const struct exchange_response 
     return take_elements(exchange, answer, read_list);
 }
 
-static void ask_elements(struct exchange *exchange, bool listed)
+static void request_elements(struct exchange *exchange, bool listed)
 {
     const char *words[] = {listed ? "GET" : "SMEMBERS", HISTORY_SET_KEY};
     exchange_ask(exchange, words, 2);
     exchange->take = listed ? take_list : take_members;
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- Dispatch ------------------------------------------------------------------------------- */
 
 void exchange_begin(struct exchange *exchange, enum experiment_system system, const char *prefix,
                     struct history_operation *operation, struct txn_history *txns)
@@ -210,12 +213,12 @@ void exchange_begin(struct exchange *exchange, enum experiment_system system, co
     if (operation->function == HISTORY_TXN)
         (system == EXPERIMENT_APKV ? exchange_begin_bank : exchange_begin_transaction)(exchange);
     else if (operation->function == HISTORY_LIST)
-        ask_elements(exchange, system == EXPERIMENT_RAFTKV);
+        request_elements(exchange, system == EXPERIMENT_RAFTKV);
     else if (operation->function == HISTORY_ADD && system == EXPERIMENT_RAFTKV &&
-             !counts(operation))
+             !is_counter(operation))
         exchange_begin_addition(exchange);
     else
-        ask_one(exchange);
+        request_operation(exchange);
 }
 
 bool exchange_take(struct exchange *exchange, const struct exchange_response *answer)

@@ -14,11 +14,11 @@
 #include "chaos/experiment/system.h"
 #include "chaos/workload/outcome.h"
 
-struct exchange_response {          /* as resp_call has it */
-    int code;                       /* 0, or the negative errno for which there is no reply */
-    bool sent;                      /* the server may have seen the question */
-    const struct resp_reply *reply; /* with code 0 */
-    const char *message;            /* without */
+struct exchange_response {          /* the result of resp_call */
+    int code;                       /* 0, or a negative errno if there is no reply */
+    bool sent;                      /* The server may have seen the request. */
+    const struct resp_reply *reply; /* the reply, if the code is 0 */
+    const char *message;            /* the error message, if the code is negative */
 };
 
 /* A client session of raftkv. It outlives connections, and is valid on every node. */
@@ -28,42 +28,44 @@ struct exchange_session {
 };
 
 struct exchange {
-    struct text request; /* to be sent now: a command */
-    bool bound;          /* on the connection of the last one only, which has what was begun */
-    /* When it is over: */
-    int code;          /* 0, or the negative errno for which there was no answer */
-    bool spoiled;      /* what was begun is still on the connection, which has to be closed */
-    int64_t *elements; /* of an ok list: the caller's to free */
+    struct text request; /* the command to send next */
+    bool bound;          /* The command must use the connection of the previous one. */
+    /* These hold the result at the end. */
+    int code;          /* 0, or a negative errno if there was no response */
+    bool spoiled;      /* The connection has an unfinished transaction. */
+    int64_t *elements; /* the elements of a successful read, which the caller frees */
     size_t count;
-    /* Inside: */
+    /* The rest is private. */
     const char *prefix;
     struct exchange_session *session;
     struct history_operation *operation;
     struct txn_history *txns, own;
     bool (*take)(struct exchange *exchange, const struct exchange_response *answer);
-    uint32_t step;                   /* of the transaction, from 0 */
-    struct exchange_change *changes; /* that it makes */
-    uint32_t change_count, changing; /* those that were told */
-    bool changed;                    /* the server may have seen one of a bank's */
+    uint32_t step;                   /* the current step of the transaction, from 0 */
+    struct exchange_change *changes; /* the transaction's writes */
+    uint32_t change_count, changing; /* how many writes there are, and how many were sent */
+    bool changed;                    /* The server may have seen a part of a transfer. */
 };
 
-/* The operation's function, key, value and expected are set; exchange_take fills outcome, value and
- * reason. txns: of a transaction, which is its last one; its reads are filled in. prefix: what the
- * server has before each key. All must outlive the talk. */
+/* Starts an operation whose function, key and arguments are set. exchange_take fills in the
+ * outcome, value and reason. A transaction is the last one of `txns`, where its reads are filled
+ * in. `prefix` is put before each key. All arguments must outlive the exchange. */
 void exchange_begin(struct exchange *exchange, enum experiment_system system, const char *prefix,
                     struct history_operation *operation, struct txn_history *txns);
 /* Call this right after exchange_begin to send a single-request write in a session. It does
  * nothing for a read, or if `session` is NULL. */
 void exchange_use_session(struct exchange *exchange, struct exchange_session *session);
-/* True: there is another question. */
+/* Returns true if there is another request to send. */
 bool exchange_take(struct exchange *exchange, const struct exchange_response *answer);
-void exchange_end(struct exchange *exchange); /* at any time */
+void exchange_end(struct exchange *exchange); /* This may be called at any time. */
 
-/* For the files of conversations: makes these words the next question; and begins one. */
+/* The rest is private to exchange*.c. This function makes the words the next request. */
 void exchange_ask(struct exchange *exchange, const char *const *words, size_t count);
-void exchange_begin_transaction(struct exchange *exchange); /* exchange_txn.c */
-void exchange_begin_addition(struct exchange *exchange);    /* to a list, by a transaction */
-bool exchange_adds_again(struct exchange *exchange);        /* for another one was quicker */
-void exchange_begin_bank(struct exchange *exchange);        /* exchange_bank.c */
+void exchange_begin_transaction(struct exchange *exchange);
+/* This appends to a list in a transaction. */
+void exchange_begin_addition(struct exchange *exchange);
+/* This retries the addition after a conflict. */
+bool exchange_adds_again(struct exchange *exchange);
+void exchange_begin_bank(struct exchange *exchange);
 
 #endif

@@ -6,7 +6,7 @@
 
 #include "chaos/workload/exchange.h"
 
-#define ACCOUNTS "bank" /* a hash, whose fields are what accounts have more or less than at first */
+#define ACCOUNTS "bank" /* This hash holds each account's difference from its initial balance. */
 
 static struct txn_operation *steps_of(const struct exchange *exchange, uint32_t *count)
 {
@@ -15,7 +15,7 @@ static struct txn_operation *steps_of(const struct exchange *exchange, uint32_t 
     return &exchange->txns->operations[txn->operation];
 }
 
-static bool is_wrong(const struct exchange_response *answer)
+static bool is_error(const struct exchange_response *answer)
 {
     return answer->code < 0 || answer->reply->kind == RESP_ERROR;
 }
@@ -29,7 +29,7 @@ static bool give_up(struct exchange *exchange, const struct exchange_response *a
     return false;
 }
 
-/* *value: of an account whose field the reply is. */
+/* Converts a field of the hash into a balance. Returns false if it is malformed. */
 static bool take_balance(const struct resp_reply *reply, int64_t *value)
 {
     char digits[24] = "0";
@@ -39,19 +39,19 @@ static bool take_balance(const struct resp_reply *reply, int64_t *value)
     return reply->kind == RESP_BULK || reply->kind == RESP_NIL;
 }
 
-/* All accounts at once, as this server has them. */
+/* Processes the reply to HGETALL, which has all accounts. */
 static bool take_accounts(struct exchange *exchange, const struct exchange_response *answer)
 {
     uint32_t count;
     struct txn_operation *steps = steps_of(exchange, &count);
-    if (is_wrong(answer) || answer->reply->kind != RESP_ARRAY)
+    if (is_error(answer) || answer->reply->kind != RESP_ARRAY)
         return give_up(exchange, answer);
     for (uint32_t i = 0; i < count; i++) {
         steps[i].length = 1;
         steps[i].value = TXN_BALANCE;
     }
     const char *at = answer->reply->text, *end = at + answer->reply->length;
-    while (at < end) { /* whole, as the array was */
+    while (at < end) { /* The elements are complete, because the array has been parsed. */
         struct resp_reply field, value;
         at += resp_parse_reply(at, (size_t)(end - at), &field);
         at += resp_parse_reply(at, (size_t)(end - at), &value);
@@ -63,7 +63,7 @@ static bool take_accounts(struct exchange *exchange, const struct exchange_respo
     return false;
 }
 
-static void ask_change(struct exchange *exchange)
+static void request_change(struct exchange *exchange)
 {
     uint32_t count;
     const struct txn_operation *step = &steps_of(exchange, &count)[exchange->step++];
@@ -79,12 +79,12 @@ static bool take_change(struct exchange *exchange, const struct exchange_respons
     uint32_t count;
     steps_of(exchange, &count);
     exchange->changed |= answer->sent;
-    if (is_wrong(answer))
+    if (is_error(answer))
         return give_up(exchange, answer);
     exchange->operation->outcome = HISTORY_OK;
     if (exchange->step == count)
         return false;
-    ask_change(exchange);
+    request_change(exchange);
     return true;
 }
 
@@ -92,14 +92,14 @@ static bool take_first(struct exchange *exchange, const struct exchange_response
 {
     uint32_t count;
     int64_t balance;
-    if (is_wrong(answer) || !take_balance(answer->reply, &balance))
+    if (is_error(answer) || !take_balance(answer->reply, &balance))
         return give_up(exchange, answer);
     if (balance + steps_of(exchange, &count)[0].value < 0) {
         driver_decline(exchange->operation);
         return false;
     }
     exchange->take = take_change;
-    ask_change(exchange);
+    request_change(exchange);
     return true;
 }
 

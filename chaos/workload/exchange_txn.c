@@ -11,12 +11,12 @@
 
 struct exchange_change {
     const char *key;
-    struct text value; /* that is then there */
+    struct text value; /* the key's new value */
 };
 
-/* The first element of an answer to EXEC that isn't OK, if there is one: Redis does the other
- * commands all the same. */
-static bool find_strange(const struct resp_reply *reply, struct resp_reply *element)
+/* Finds the first element of the reply to EXEC that is not OK. Redis executes the other commands
+ * even if one fails. */
+static bool find_failure(const struct resp_reply *reply, struct resp_reply *element)
 {
     const char *at = reply->text, *end = reply->text + reply->length;
     while (at < end) {
@@ -31,7 +31,7 @@ static bool find_strange(const struct resp_reply *reply, struct resp_reply *elem
 void driver_interpret_exec(struct history_operation *operation, int code, bool ended,
                            const struct resp_reply *reply, const char *message)
 {
-    static const char strange[] = "unexpected reply";
+    static const char unexpected[] = "unexpected reply";
     struct resp_reply element = {.kind = RESP_NIL};
     operation->reason[0] = '\0';
     if (code < 0 || reply->kind == RESP_ERROR) {
@@ -40,13 +40,13 @@ void driver_interpret_exec(struct history_operation *operation, int code, bool e
     } else if (reply->kind == RESP_NIL) {
         operation->outcome = HISTORY_FAIL;
         driver_set_reason(operation, DRIVER_OVERTAKEN, strlen(DRIVER_OVERTAKEN));
-    } else if (reply->kind == RESP_ARRAY && !find_strange(reply, &element)) {
+    } else if (reply->kind == RESP_ARRAY && !find_failure(reply, &element)) {
         operation->outcome = HISTORY_OK;
     } else {
         bool error = element.kind == RESP_ERROR;
         operation->outcome = HISTORY_UNKNOWN;
-        driver_set_reason(operation, error ? element.text : strange,
-                          error ? element.length : strlen(strange));
+        driver_set_reason(operation, error ? element.text : unexpected,
+                          error ? element.length : strlen(unexpected));
     }
 }
 
@@ -60,7 +60,8 @@ static uint32_t key_at(const struct exchange *exchange, uint32_t step)
     return exchange->txns->operations[txn_of(exchange)->operation + step].key;
 }
 
-/* The answer is none of these kinds: an error, or none; one of another kind counts as none. */
+/* Returns true unless the reply has one of the two kinds. In *checked, an unexpected kind of reply
+ * becomes a protocol error. */
 static bool is_wrong(const struct exchange_response *answer, enum resp_kind kind,
                      enum resp_kind other, struct exchange_response *checked)
 {
@@ -74,7 +75,7 @@ static bool is_wrong(const struct exchange_response *answer, enum resp_kind kind
     return true;
 }
 
-/* Something went wrong before EXEC: it did not happen. */
+/* Ends a transaction that failed before EXEC, and therefore had no effect. */
 static bool give_up(struct exchange *exchange, const struct exchange_response *answer)
 {
     driver_interpret_exec(exchange->operation, answer->code, false, answer->reply, answer->message);
@@ -94,7 +95,7 @@ static bool take_end(struct exchange *exchange, const struct exchange_response *
     return false;
 }
 
-/* After MULTI, and after each SET. */
+/* Processes the reply to MULTI or SET. */
 static bool take_queued(struct exchange *exchange, const struct exchange_response *answer)
 {
     struct exchange_response checked;
@@ -111,7 +112,7 @@ static bool take_queued(struct exchange *exchange, const struct exchange_respons
     return true;
 }
 
-/* The next key that no earlier step has; when there is none, what it makes of them. */
+/* Requests the next key that has not been read yet, or MULTI after the last. */
 static bool read_next(struct exchange *exchange)
 {
     while (exchange->step < txn_of(exchange)->count &&
@@ -128,7 +129,7 @@ static bool read_next(struct exchange *exchange)
     return true;
 }
 
-/* Keeps what the transaction makes of what is there. */
+/* Applies the transaction to the value that was read, and keeps the new value. */
 static bool take_value(struct exchange *exchange, const struct exchange_response *answer)
 {
     struct exchange_response checked;

@@ -2,7 +2,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/workload/workload.h"
 
-/* Those that are in the history, in its order, with what came of them. */
+/* Copies the recorded transactions in the order of the history, and sets their outcomes. */
 static void gather_txns(const struct history *const *histories, struct history *history)
 {
     history->txns = memory_allocate_zeroed(1, sizeof(*history->txns));

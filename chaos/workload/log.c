@@ -4,7 +4,7 @@
 
 #include "chaos/workload/choice.h"
 
-enum { AGAIN = 16 /* polls, of which one begins anew */ };
+enum { REWIND_EVERY = 16 /* One in this many polls starts from the beginning. */ };
 
 static void choose(struct workload_client *client, const struct experiment_workload *workload,
                    struct history_operation *operation, unsigned *key_index)
@@ -17,7 +17,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
     if (operation->function == HISTORY_SEND)
         operation->value = choice_next_value(client);
     else
-        operation->value = next == HISTORY_NIL || bits % AGAIN == 0 ? 0 : next;
+        operation->value = next == HISTORY_NIL || bits % REWIND_EVERY == 0 ? 0 : next;
     *key_index = key;
 }
 

@@ -6,12 +6,13 @@
  * writes. A client that was delayed by a response or a retry skips the slots that it missed. */
 #include "chaos/workload/choice.h"
 
-enum { STAY = 12 /* slots, without those in which a client writes */ };
+enum { STAY = 12 /* the number of slots in which a client reads each group */ };
 
-/* The first key of the group that is this client's, from 0; each `clients`-th behind it is, too. */
+/* Returns the index of the first key that the client writes in this group. Its other keys follow at
+ * a distance of `writers`. */
 static unsigned first_own(const struct workload_client *client, unsigned writers, uint64_t group)
 {
-    uint64_t turn = group % writers; /* who has the first */
+    uint64_t turn = group % writers; /* the writer of the first key */
     return (unsigned)((client->index + writers - turn) % writers);
 }
 
@@ -19,7 +20,7 @@ static void choose(struct workload_client *client, const struct experiment_workl
                    struct history_operation *operation, unsigned *key_index)
 {
     unsigned keys = workload->keys, writers = workload->clients - workload->readers;
-    unsigned most = (keys + writers - 1) / writers; /* keys of one client */
+    unsigned most = (keys + writers - 1) / writers; /* the most keys that one client writes */
     uint64_t group = client->slot / (STAY + most), place = client->slot % (STAY + most);
     uint64_t own = first_own(client, writers, group) +
                    (place < STAY / 2 ? keys : (place - STAY / 2) * writers);

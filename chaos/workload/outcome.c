@@ -40,7 +40,7 @@ static bool starts_with(const struct resp_reply *reply, const char *word)
     return reply->length >= length && memcmp(reply->text, word, length) == 0;
 }
 
-/* A value that clients can have written: a number from 1, as they write them. */
+/* Parses a positive decimal number, which is the only form that clients write. */
 static bool read_value(const struct resp_reply *reply, int64_t *value)
 {
     char digits[24];
@@ -81,9 +81,8 @@ void driver_set_garbage_reply(struct history_operation *operation, const struct 
         driver_set_garbage(operation, reply->text, reply->length);
 }
 
-/* An answer that no client can have caused. To a read it is one all the same: of a value that
- * nobody wrote. */
-static void interpret_strange(struct history_operation *operation, const struct resp_reply *reply)
+/* Records a reply that no client can have caused. A read succeeds with HISTORY_GARBAGE. */
+static void interpret_garbage(struct history_operation *operation, const struct resp_reply *reply)
 {
     bool read = operation->function == HISTORY_READ;
     operation->outcome = read ? HISTORY_OK : HISTORY_UNKNOWN;
@@ -104,17 +103,17 @@ static void interpret_register(struct history_operation *operation, const struct
         if (nil)
             operation->value = HISTORY_NIL;
         else if (!read_value(reply, &operation->value))
-            interpret_strange(operation, reply);
+            interpret_garbage(operation, reply);
         break;
     case HISTORY_WRITE:
         if (!done)
-            interpret_strange(operation, reply);
+            interpret_garbage(operation, reply);
         break;
     default: /* cas */
         if (zero || nil)
             operation->outcome = HISTORY_MISMATCH;
         else if (!done && !one)
-            interpret_strange(operation, reply);
+            interpret_garbage(operation, reply);
         break;
     }
 }
@@ -127,21 +126,21 @@ void driver_interpret_register(struct history_operation *operation, int code, bo
         interpret_register(operation, reply);
         return;
     }
-    bool happened_not = operation->function == HISTORY_READ;
+    bool had_no_effect = operation->function == HISTORY_READ;
     if (code == 0) {
         driver_set_reason(operation, reply->text, reply->length);
-        happened_not |= starts_with(reply, "NOQUORUM") || starts_with(reply, "NOTDONE");
+        had_no_effect |= starts_with(reply, "NOQUORUM") || starts_with(reply, "NOTDONE");
     } else {
         driver_set_reason(operation, message, strlen(message));
-        happened_not |= !sent;
+        had_no_effect |= !sent;
     }
-    operation->outcome = happened_not ? HISTORY_FAIL : HISTORY_UNKNOWN;
+    operation->outcome = had_no_effect ? HISTORY_FAIL : HISTORY_UNKNOWN;
 }
 
 /* ---- sets, counters and strings --- */
 
-/* Errors that Redis, or raftkv (the last two), gives before it carries a command out. Another one
- * (ERR ..., or a word of a proxy's) may come after. */
+/* Recognizes the errors that Redis and raftkv return before they execute a command. Any other
+ * error, such as a plain ERR or that of a proxy, may come after the execution. */
 static bool is_refusal(const struct resp_reply *reply)
 {
     static const char *const words[] = {
@@ -189,7 +188,7 @@ void driver_interpret_count(struct history_operation *operation, int code, bool 
     if (operation->function == HISTORY_READ) {
         driver_interpret_register(operation, code, sent, reply, message);
         if (operation->outcome == HISTORY_OK && operation->value == HISTORY_GARBAGE &&
-            resp_reply_is(reply, "0")) { /* a register has none, a counter may */
+            resp_reply_is(reply, "0")) { /* Unlike a register, a counter may be 0. */
             operation->value = 0;
             operation->is_garbage = false;
             operation->reason[0] = '\0';
@@ -197,7 +196,7 @@ void driver_interpret_count(struct history_operation *operation, int code, bool 
         return;
     }
     driver_interpret_add(operation, code, sent, reply, message);
-    if (code == 0 && reply->kind == RESP_INTEGER) { /* whatever the sum is */
+    if (code == 0 && reply->kind == RESP_INTEGER) { /* Any sum counts as success. */
         operation->outcome = HISTORY_OK;
         operation->reason[0] = '\0';
     }
@@ -205,15 +204,15 @@ void driver_interpret_count(struct history_operation *operation, int code, bool 
 
 static void interpret_string(struct history_operation *operation, const struct resp_reply *reply)
 {
-    static const char strange[] = "unexpected reply";
+    static const char unexpected[] = "unexpected reply";
     bool string = reply->kind == RESP_BULK || reply->kind == RESP_STATUS;
     bool nil = reply->kind == RESP_NIL;
     operation->outcome = HISTORY_OK;
     if (operation->function == HISTORY_GET)
-        driver_set_string(operation, string ? reply->text : strange, /* which nobody has written */
+        driver_set_string(operation, string ? reply->text : unexpected, /* No client writes this. */
                           string ? reply->length
                           : nil  ? 0
-                                 : strlen(strange));
+                                 : strlen(unexpected));
     else if (operation->function == HISTORY_PUT ? !resp_reply_is(reply, "OK")
                                                 : reply->kind != RESP_INTEGER) {
         operation->outcome = HISTORY_UNKNOWN;
@@ -243,7 +242,7 @@ void driver_describe_ready(const char *waiting, struct text *out)
         text_append(out, "waiting:%s\r\n", waiting);
 }
 
-/* At work: all others are reached, and have the same. */
+/* An apkv node is ready once all of its peers are reachable and have the same data. */
 void driver_describe_apkv(size_t node_count, struct text *info)
 {
     struct text missing = {0};

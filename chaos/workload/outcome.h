@@ -21,62 +21,61 @@ void driver_take_garbage(struct history_operation *operation, struct txn_history
 /* Returns the number from `least` on that the text holds, or HISTORY_GARBAGE. */
 int64_t driver_parse_number(const char *text, size_t length, int64_t least);
 
-/* Why a transaction did not happen where a server only says that it did not. */
+/* These are the reasons of failed transactions for which the server gives none. */
 #define DRIVER_OVERTAKEN "conflict: a key changed after it was read"
 #define DRIVER_DECLINED "declined: there is less in the account"
 void driver_refuse(struct history_operation *operation, const char *reason);
-/* A transfer of more than there is was answered, as a comparison that found another value. */
+/* Records a transfer that exceeds the balance. Like a failed comparison, it counts as a
+ * response. */
 void driver_decline(struct history_operation *operation);
 
-/* Whatever a server says becomes one printable line, cut to what fits. */
+/* Stores the text as one printable line, and truncates it if necessary. */
 void driver_set_reason(struct history_operation *operation, const char *text, size_t length);
 
-/* What a get found; a NUL becomes '?'. */
+/* Stores the string that a get returned. A NUL byte becomes '?'. */
 void driver_set_string(struct history_operation *operation, const char *text, size_t length);
 
-/* From how the call ended to outcome, value and reason of *operation.
- * code: resp_call's result (or resp_connect's, with sent false); reply: when code is 0; message:
- * what went wrong when it is not. -NOQUORUM and -NOTDONE mean that it did not happen; any other
- * error of a write or cas that was sent leaves it unknown. A read that failed has no effect and is
- * never unknown. */
+/* Sets the outcome, value and reason of a register operation. `code` is the result of resp_call or
+ * resp_connect. `reply` is valid if that is 0, and `message` otherwise. -NOQUORUM and -NOTDONE mean
+ * that the operation did not happen. Any other error leaves a write or cas unknown if it was sent.
+ * A read has no effect, so it is never unknown. */
 void driver_interpret_register(struct history_operation *operation, int code, bool sent,
                                const struct resp_reply *reply, const char *message);
 
-/* From how a SADD ended to outcome and reason. As driver_interpret_register: READONLY, NOREPLICAS,
- * LOADING, MASTERDOWN and the like mean that it did not happen. */
+/* Interprets the result of SADD, with the same parameters. READONLY, NOREPLICAS, LOADING,
+ * MASTERDOWN and similar errors mean that it did not happen. */
 void driver_interpret_add(struct history_operation *operation, int code, bool sent,
                           const struct resp_reply *reply, const char *message);
-/* The same of an INCRBY, or of the GET of a counter. */
+/* Interprets the result of INCRBY or GET on a counter. */
 void driver_interpret_count(struct history_operation *operation, int code, bool sent,
                             const struct resp_reply *reply, const char *message);
-/* The same of a GET, SET or APPEND of a string. */
+/* Interprets the result of GET, SET or APPEND on a string. */
 void driver_interpret_string(struct history_operation *operation, int code, bool sent,
                              const struct resp_reply *reply, const char *message);
-/* The same of a transaction. ended: the server may have seen its EXEC, and it appends; reply: the
- * last. */
+/* Interprets the last reply of a transaction. `ended` means that the transaction writes, and that
+ * the server may have seen its EXEC. */
 void driver_interpret_exec(struct history_operation *operation, int code, bool ended,
                            const struct resp_reply *reply, const char *message);
-/* What a transaction, the last of txns, does to what is under this key: fills in what its reads
- * found. text: as the server has it, of length 0 when nothing is there. 1: it makes *now of it; 0:
- * it only reads; -ERANGE: it takes more than there is. */
+/* Applies the last transaction of `txns` to one key, and fills in its reads. `text` is the stored
+ * value, which is empty for a missing key. Returns 1 with the new value in *now, 0 if the key is
+ * only read, or -ERANGE for an overdraft. */
 int driver_play(struct txn_history *txns, uint32_t key, const char *text, size_t length,
                 struct text *now);
-/* One step of it alone, on such a text, "" when nothing is there. new_value: what then is to be
- * written, in a list behind the others; 1, or -ERANGE. */
+/* These apply a single read or write to the stored text. The second computes the value to write or
+ * append, and returns 1, or -ERANGE for an overdraft. */
 void driver_take_read(struct txn_history *txns, struct txn_operation *read, const char *text);
 int driver_new_value(const struct txn_history *txns, const struct txn_operation *write,
                      const char *text, int64_t *value);
-/* Whether no earlier step of it has the key of this one, counted from 0. */
+/* Returns whether this step, counted from 0, is the transaction's first use of its key. */
 bool driver_is_first(const struct txn_history *txns, uint32_t step);
 
-/* Whether the cluster knows the commands that the workload uses. -EOPNOTSUPP with advice when every
- * answer to one kind of operation was "ERR unknown command". */
+/* Returns -EOPNOTSUPP with advice if every response to one kind of operation was "ERR unknown
+ * command". */
 int driver_check_commands(const struct history *history, struct error *error);
 
-/* Appends the lines of readiness to what a node says of itself. waiting: what for, "" when it is
- * ready. */
+/* Appends the status lines about readiness. `waiting` is what the node waits for, or "". */
 void driver_describe_ready(const char *waiting, struct text *out);
-/* The same to apkv's INFO. */
+/* Appends the lines about readiness to apkv's INFO. */
 void driver_describe_apkv(size_t node_count, struct text *info);
 
 #endif

@@ -3,7 +3,7 @@
 #include "chaos/workload/outcome.h"
 #include "proxy/base/text.h"
 
-/* The functions stand in the order of the mix. */
+/* The values of the three functions are also their positions in the mix. */
 static enum history_function choose_function(const struct experiment_workload *workload,
                                              uint64_t bits)
 {

@@ -6,7 +6,7 @@
 
 enum { LINE_MAX_BYTES = 64 * 1024 };
 
-/* A decimal number that fills text entirely. */
+/* Parses a decimal number that fills the whole text. */
 static bool parse_integer(const char *text, size_t length, int64_t *value)
 {
     bool negative = length > 0 && text[0] == '-';
@@ -43,7 +43,7 @@ static long parse_bulk(const char *data, size_t length, size_t header, int64_t s
     return (long)total;
 }
 
-/* The elements must be there and whole; what they are is for the caller to read. */
+/* Checks that all elements are complete. The caller parses them again to read them. */
 static long parse_array(const char *data, size_t length, size_t header, int64_t count,
                         struct resp_reply *reply)
 {
@@ -141,7 +141,7 @@ bool resp_reply_is(const struct resp_reply *reply, const char *text)
            reply->length == strlen(text) && memcmp(reply->text, text, reply->length) == 0;
 }
 
-/* The length of the line at `at` without its end; returns where the next one starts. */
+/* Stores the length of the line without its line break, and returns the start of the next. */
 static const char *next_line(const char *at, const char *end, size_t *length)
 {
     const char *stop = memchr(at, '\n', (size_t)(end - at));

@@ -3,7 +3,7 @@
 
 #include "chaos/workload/choice.h"
 
-enum { STEPS_MAX = 4, KEYS_LAST = 32 /* slots of a client */ };
+enum { STEPS_MAX = 4, SLOTS_PER_KEY_GROUP = 32 /* Clients change keys after this many slots. */ };
 
 void choice_begin_transaction(struct workload_client *client, struct history_operation *operation)
 {
@@ -27,7 +27,7 @@ void choice_read_or_write(struct workload_client *client,
                           struct history_operation *operation)
 {
     unsigned count = 1 + (unsigned)random_below(random_next(&client->stream), STEPS_MAX);
-    unsigned first = (unsigned)(client->slot / KEYS_LAST) * workload->keys;
+    unsigned first = (unsigned)(client->slot / SLOTS_PER_KEY_GROUP) * workload->keys;
     choice_begin_transaction(client, operation);
     for (unsigned i = 0; i < count; i++) {
         uint64_t bits = random_next(&client->stream);

@@ -36,14 +36,14 @@ unsigned watchdog_watched(const struct experiment_workload *workload, size_t nod
 struct watchdog_view {
     bool any_idle;
     uint64_t stuck_since_ns; /* when the last of them became busy */
-    uint64_t latency_ns;     /* the longest of their latest answers */
+    uint64_t latency_ns;     /* the longest latency among their latest responses */
 };
 /* Adds one client. busy_since_ns is 0 if it is idle. */
 void watchdog_view_add(struct watchdog_view *view, uint64_t busy_since_ns, uint64_t latency_ns);
 
 struct watchdog {                      /* the state of one watchdog */
     uint64_t read_failed_ns, wrote_ns; /* when its last failed read and its last write ended */
-    uint64_t began_ns;                 /* of its last operation */
+    uint64_t began_ns;                 /* when its last operation began */
     bool write_answered, patient;
 };
 /* Returns the initial state of the watchdog with this client number. */

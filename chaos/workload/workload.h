@@ -15,16 +15,16 @@
 
 enum workload_only { WORKLOAD_MIX, WORKLOAD_READS, WORKLOAD_WRITES };
 
-/* What a client knows when it chooses: the value it last saw under each key. */
+/* This is the state from which a client chooses its operations. */
 struct workload_client {
-    unsigned index;                      /* of the client, from 0 */
-    struct random_stream stream, before; /* before: as it was for the last choice */
-    enum workload_only only;             /* what it chooses from */
-    uint64_t slot;                       /* that it chooses for, from 0 */
+    unsigned index;                      /* the client's number, from 0 */
+    struct random_stream stream, before; /* `before` is the stream before the last choice. */
+    enum workload_only only;             /* This can restrict it to reads or writes. */
+    uint64_t slot;                       /* the current slot, from 0 */
     uint64_t values;                     /* how many values it has handed out */
     uint64_t stride;                     /* the distance between two of its values */
-    int64_t *last_seen;                  /* per key; HISTORY_NIL: none, or known to be stale */
-    struct txn_history *txns; /* that it has chosen; NULL where its workload has none. Borrowed */
+    int64_t *last_seen; /* the last value of each key, or HISTORY_NIL if it is unknown or stale */
+    struct txn_history *txns; /* its transactions (borrowed), or NULL in other workloads */
     struct exchange_session session;
     bool is_resending;                 /* The next attempt repeats `deferred` (resend.c). */
     struct history_operation deferred; /* This write is unknown, and not in the history yet. */
@@ -45,16 +45,16 @@ void workload_choose(struct workload_client *client, const struct experiment_wor
 void workload_choose_again(struct workload_client *client,
                            const struct experiment_workload *workload,
                            struct history_operation *operation, unsigned *key_index);
-/* Keeps what the outcome tells about the key's value. history: which has the operation's list. */
+/* Remembers what the outcome reveals about the key. `history` holds the list that was returned. */
 void workload_learn(struct workload_client *client, const struct experiment_workload *workload,
                     unsigned key_index, const struct history *history,
                     const struct history_operation *operation);
 
 /* The length of a slot, in which each client sends one operation. */
 uint64_t workload_slot_ns(const struct experiment_workload *workload);
-/* Nanoseconds after the start at which the client's slot number `slot` is due: slots of all
- * clients together make the rate, and each is moved within its interval by seed, so that clients
- * meet at every phase. */
+/* Returns when the client's slot is due, in nanoseconds after the start. The slots of all clients
+ * add up to the rate. Each has a seeded random offset, so that operations overlap in varying
+ * ways. */
 uint64_t workload_slot_due(const struct workload_client *client,
                            const struct experiment_workload *workload, uint64_t seed,
                            uint64_t slot);
@@ -62,20 +62,19 @@ uint64_t workload_slot_due(const struct workload_client *client,
 /* An operation together with the parts of its response that do not fit into it. */
 struct workload_request {
     struct history_operation operation;
-    struct txn_history
-        *txns;         /* The last of these is its transaction, if it is one. They are borrowed. */
-    int64_t *elements; /* what a poll or a read of a set returned */
+    struct txn_history *txns; /* A transaction is the last of these. They are borrowed. */
+    int64_t *elements;        /* what a poll or a read of a set returned */
     size_t count;
 };
 void workload_request_free(struct workload_request *request);
 
 struct workload_attempt {
     uint64_t slot;
-    unsigned number; /* of those in this slot, from 1 */
+    unsigned number; /* the attempt's number within the slot, from 1 */
     uint64_t begun_ns, ended_ns;
 };
 
-/* When the next one is due after this one has failed. */
+/* Returns when the next attempt is due after this failure. */
 uint64_t workload_retry_due(const struct workload_client *client,
                             const struct experiment_retry *retry, uint64_t seed,
                             const struct workload_attempt *failed);
@@ -90,20 +89,20 @@ bool workload_defer(struct workload_client *client, const struct experiment_work
 /* When the client stops retrying, this returns true if it still has an unknown write to record. */
 bool workload_take_deferred(struct workload_client *client, struct history_operation *operation);
 
-/* One history of what each client has seen, sorted. histories: by client, each with the
- * transactions that it has chosen, if the workload has any. */
+/* Merges the clients' histories, including their transactions, into one sorted history. `histories`
+ * is indexed by client. */
 void workload_gather(const struct experiment_workload *workload,
                      const struct history *const *histories, size_t count, struct history *history);
 
-struct workload_counts { /* of one node; counters only go up */
-    uint64_t ok;         /* answered, a failed comparison included */
-    uint64_t refused;    /* certainly did not happen */
-    uint64_t timed_out;  /* changed nothing either, but nobody refused it */
+struct workload_counts { /* the counters of one node, which never decrease */
+    uint64_t ok;         /* These got a response, which may be a failed comparison. */
+    uint64_t refused;    /* These certainly did not happen. */
+    uint64_t timed_out;  /* These had no effect either, but were not refused. */
     uint64_t unknown;
     uint64_t unsent; /* the client's program was not running; these are not in the history */
-    char reason[64]; /* what tells the last refusal or loss */
+    char reason[64]; /* the reason for the latest refusal or unknown outcome */
 };
-/* Adds what came of an operation. */
+/* Counts the outcome of an operation. */
 void workload_count(struct workload_counts *counts, const struct history_operation *operation);
 
 #endif

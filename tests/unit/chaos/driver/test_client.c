@@ -1,4 +1,4 @@
-/* What operations are to a program, and what its answers mean. */
+/* Tests the requests to client programs, and the interpretation of their responses. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -13,7 +13,7 @@ static struct history_operation operation_of(enum history_function function)
         .function = function, .key = "k3", .value = 17, .expected = 4};
 }
 
-/* ' stands for ". */
+/* Parses JSON that is written with single quotes. */
 static json_t *read_quoted(const char *text)
 {
     char *copy = memory_copy_text(text);
@@ -25,7 +25,7 @@ static json_t *read_quoted(const char *text)
     return json;
 }
 
-static void questions_are_those_of_maelstrom(void **state)
+static void requests_follow_the_maelstrom_protocol(void **state)
 {
     (void)state;
     static const char *const expected[] = {
@@ -47,7 +47,7 @@ static void questions_are_those_of_maelstrom(void **state)
     }
 }
 
-static void a_counter_is_asked_without_a_key(void **state)
+static void counter_requests_have_no_key(void **state)
 {
     (void)state;
     struct history_operation add = {
@@ -97,7 +97,7 @@ static const struct {
     {HISTORY_REMOVE, "{\"type\":\"error\",\"code\":13,\"text\":\"?\"}", HISTORY_UNKNOWN, 17, "?"},
 };
 
-static void answers_say_what_happened_what_did_not_and_what_nobody_knows(void **state)
+static void responses_determine_outcome_value_and_reason(void **state)
 {
     (void)state;
     for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
@@ -122,7 +122,7 @@ static void without_an_answer_a_write_that_was_sent_is_unknown(void **state)
     assert_string_equal(operation.reason, "its program ended");
 }
 
-static void transactions_are_those_of_maelstrom(void **state)
+static void transactions_follow_the_maelstrom_protocol(void **state)
 {
     (void)state;
     struct txn_history txns = {.lists = true};
@@ -150,9 +150,9 @@ static void transactions_are_those_of_maelstrom(void **state)
     txn_history_free(&txns);
 }
 
-/* Answers to a transaction that reads k1 and k2: what nobody can have written is seen, not passed
- * over. */
-static void strange_reads_are_of_what_nobody_writes(void **state)
+/* The transaction reads k1 and k2. A value that no client wrote must be recorded, and not
+ * skipped. */
+static void malformed_transaction_reads_are_recorded_as_garbage(void **state)
 {
     (void)state;
     static const struct {
@@ -160,7 +160,7 @@ static void strange_reads_are_of_what_nobody_writes(void **state)
         bool bank;
         enum history_outcome outcome;
         uint32_t length;
-        int64_t value; /* of the second */
+        int64_t value; /* the result of the second read */
     } cases[] = {
         {"{'type':'txn_ok','txn':[['r',1,null],['r',2,'x']]}", false, HISTORY_OK, 1, -1},
         {"{'type':'txn_ok','txn':[['r',1,null],['r',2]]}", false, HISTORY_OK, 1, -1},
@@ -208,8 +208,8 @@ static void a_declined_transfer_is_answered(void **state)
     txn_history_free(&txns);
 }
 
-/* Of k3, from 17 on. */
-static void a_poll_is_of_the_log_that_was_asked_for(void **state)
+/* The operation polls k3 from offset 17. */
+static void a_poll_returns_only_the_requested_log(void **state)
 {
     (void)state;
     static const struct {
@@ -222,7 +222,8 @@ static void a_poll_is_of_the_log_that_was_asked_for(void **state)
         {"{'type':'poll_ok','msgs':{'2':[[1,1]]}}", HISTORY_OK, 0},
         {"{'type':'poll_ok','msgs':{}}", HISTORY_OK, 0},
         {"{'type':'error','code':20}", HISTORY_OK, 0},
-        {"{'type':'poll_ok','value':[17,5]}", HISTORY_OK, 2}, /* of the shell */
+        /* A shell client responds like this. */
+        {"{'type':'poll_ok','value':[17,5]}", HISTORY_OK, 2},
         {"{'type':'poll_ok'}", HISTORY_OK, 2},
         {"{'type':'poll_ok','msgs':{'3':[[17,-9223372036854775808]]}}", HISTORY_OK, 2},
         {"{'type':'error','code':11}", HISTORY_FAIL, 0},
@@ -243,7 +244,7 @@ static void a_poll_is_of_the_log_that_was_asked_for(void **state)
     }
 }
 
-static void a_client_that_never_does_what_it_is_asked(void **state)
+static void a_client_that_always_fails_is_reported(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -292,15 +293,15 @@ static void elements_are_a_list_of_numbers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(questions_are_those_of_maelstrom),
-        cmocka_unit_test(answers_say_what_happened_what_did_not_and_what_nobody_knows),
+        cmocka_unit_test(requests_follow_the_maelstrom_protocol),
+        cmocka_unit_test(responses_determine_outcome_value_and_reason),
         cmocka_unit_test(without_an_answer_a_write_that_was_sent_is_unknown),
-        cmocka_unit_test(a_counter_is_asked_without_a_key),
-        cmocka_unit_test(transactions_are_those_of_maelstrom),
-        cmocka_unit_test(strange_reads_are_of_what_nobody_writes),
+        cmocka_unit_test(counter_requests_have_no_key),
+        cmocka_unit_test(transactions_follow_the_maelstrom_protocol),
+        cmocka_unit_test(malformed_transaction_reads_are_recorded_as_garbage),
         cmocka_unit_test(a_declined_transfer_is_answered),
-        cmocka_unit_test(a_poll_is_of_the_log_that_was_asked_for),
-        cmocka_unit_test(a_client_that_never_does_what_it_is_asked),
+        cmocka_unit_test(a_poll_returns_only_the_requested_log),
+        cmocka_unit_test(a_client_that_always_fails_is_reported),
         cmocka_unit_test(elements_are_a_list_of_numbers),
     };
     return cmocka_run_group_tests_name("client", tests, NULL, NULL);

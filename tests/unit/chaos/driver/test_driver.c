@@ -1,4 +1,4 @@
-/* What is said to each system, and what its answers mean. */
+/* Tests the requests to each built-in system, and the interpretation of its responses. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -22,7 +22,7 @@ static void base64_of(const char *plain, const char *coded)
     text_free(&out);
 }
 
-static void base64_is_the_standard_one(void **state)
+static void base64_matches_rfc_4648(void **state)
 {
     (void)state;
     char bytes[4];
@@ -51,7 +51,7 @@ static struct history_operation operation_of(enum history_function function)
     return operation;
 }
 
-static void requests_to_etcd(void **state)
+static void etcd_requests_are_encoded(void **state)
 {
     (void)state;
     static const struct {
@@ -73,38 +73,38 @@ static void requests_to_etcd(void **state)
     }
 }
 
-static struct history_operation judge_etcd(enum history_function function, long status,
-                                           const char *body)
+static struct history_operation interpret_etcd(enum history_function function, long status,
+                                               const char *body)
 {
     struct history_operation operation = operation_of(function);
     driver_interpret_etcd(&operation, status, body, strlen(body));
     return operation;
 }
 
-static void answers_of_etcd(void **state)
+static void etcd_responses_determine_the_outcome(void **state)
 {
     (void)state;
     static const char one[] = "{\"header\":{},\"kvs\":[{\"key\":\"azE=\",\"value\":\"MTc=\"}]}";
     static const char strange[] = "{\"kvs\":[{\"key\":\"azE=\",\"value\":\"Zm9v\"}]}";
     static const char error[] = "{\"error\":\"etcdserver: request timed out\",\"code\":14}";
-    assert_int_equal(judge_etcd(HISTORY_READ, 200, one).value, 17);
-    struct history_operation none = judge_etcd(HISTORY_READ, 200, "{\"header\":{}}");
+    assert_int_equal(interpret_etcd(HISTORY_READ, 200, one).value, 17);
+    struct history_operation none = interpret_etcd(HISTORY_READ, 200, "{\"header\":{}}");
     assert_int_equal(none.outcome, HISTORY_OK);
     assert_int_equal(none.value, HISTORY_NIL);
-    assert_int_equal(judge_etcd(HISTORY_READ, 200, strange).value, HISTORY_GARBAGE);
-    assert_int_equal(judge_etcd(HISTORY_WRITE, 200, "{\"header\":{}}").outcome, HISTORY_OK);
-    assert_int_equal(judge_etcd(HISTORY_CAS, 200, "{\"succeeded\":true}").outcome, HISTORY_OK);
-    assert_int_equal(judge_etcd(HISTORY_CAS, 200, "{\"header\":{}}").outcome, HISTORY_MISMATCH);
-    struct history_operation late = judge_etcd(HISTORY_WRITE, 503, error);
+    assert_int_equal(interpret_etcd(HISTORY_READ, 200, strange).value, HISTORY_GARBAGE);
+    assert_int_equal(interpret_etcd(HISTORY_WRITE, 200, "{\"header\":{}}").outcome, HISTORY_OK);
+    assert_int_equal(interpret_etcd(HISTORY_CAS, 200, "{\"succeeded\":true}").outcome, HISTORY_OK);
+    assert_int_equal(interpret_etcd(HISTORY_CAS, 200, "{\"header\":{}}").outcome, HISTORY_MISMATCH);
+    struct history_operation late = interpret_etcd(HISTORY_WRITE, 503, error);
     assert_int_equal(late.outcome, HISTORY_UNKNOWN);
     assert_string_equal(late.reason, "etcdserver: request timed out");
-    assert_int_equal(judge_etcd(HISTORY_READ, 503, error).outcome, HISTORY_FAIL);
-    assert_int_equal(judge_etcd(HISTORY_CAS, 200, "not JSON").outcome, HISTORY_UNKNOWN);
-    assert_string_equal(judge_etcd(HISTORY_CAS, 404, "").reason, "HTTP status 404");
+    assert_int_equal(interpret_etcd(HISTORY_READ, 503, error).outcome, HISTORY_FAIL);
+    assert_int_equal(interpret_etcd(HISTORY_CAS, 200, "not JSON").outcome, HISTORY_UNKNOWN);
+    assert_string_equal(interpret_etcd(HISTORY_CAS, 404, "").reason, "HTTP status 404");
 }
 
-/* etcd 3.6 has another form than 3.5; only what comes before the proposal is a refusal. */
-static void errors_of_etcd(void **state)
+/* etcd 3.5 and 3.6 format errors differently. Only an error before the proposal is a refusal. */
+static void only_etcd_errors_before_the_proposal_are_failures(void **state)
 {
     (void)state;
     static const struct {
@@ -115,7 +115,8 @@ static void errors_of_etcd(void **state)
         {503, "{\"code\":14,\"message\":\"etcdserver: request timed out\",\"details\":[]}",
          "etcdserver: request timed out", HISTORY_UNKNOWN},
         {429, "{\"code\":8,\"message\":\"etcdserver: mvcc: database space exceeded\"}",
-         "etcdserver: mvcc: database space exceeded", HISTORY_UNKNOWN}, /* applied, then said */
+         /* The write may have been applied. */
+         "etcdserver: mvcc: database space exceeded", HISTORY_UNKNOWN},
         {429, "{\"code\":8,\"message\":\"etcdserver: too many requests\"}",
          "etcdserver: too many requests", HISTORY_FAIL},
         {400, "{\"code\":3,\"message\":\"etcdserver: user name is empty\"}",
@@ -126,35 +127,36 @@ static void errors_of_etcd(void **state)
          "etcdserver: leader changed", HISTORY_UNKNOWN},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct history_operation write = judge_etcd(HISTORY_WRITE, cases[i].status, cases[i].body);
+        struct history_operation write =
+            interpret_etcd(HISTORY_WRITE, cases[i].status, cases[i].body);
         assert_string_equal(write.reason, cases[i].reason);
         assert_int_equal(write.outcome, cases[i].outcome);
     }
 }
 
-static void tell_etcd(const char *body, const char *expected)
+static void expect_etcd_status(const char *body, const char *expected)
 {
-    struct text told = {0};
-    assert_int_equal(driver_describe_etcd(body, strlen(body), &told), 0);
-    assert_string_equal(text_get(&told), expected);
-    text_free(&told);
+    struct text status = {0};
+    assert_int_equal(driver_describe_etcd(body, strlen(body), &status), 0);
+    assert_string_equal(text_get(&status), expected);
+    text_free(&status);
 }
 
-static void members_of_etcd_tell_who_they_are(void **state)
+static void etcd_status_has_role_term_and_leader(void **state)
 {
     (void)state;
-    struct text told = {0};
-    tell_etcd("{\"header\":{\"member_id\":\"7\"},\"leader\":\"7\",\"raftTerm\":\"3\"}",
-              "role:leader\r\nterm:3\r\nleader:7\r\nready:1\r\n");
-    tell_etcd("{\"header\":{\"member_id\":\"8\"},\"leader\":\"7\",\"raftTerm\":\"3\"}",
-              "role:follower\r\nterm:3\r\nleader:7\r\nready:1\r\n");
-    tell_etcd("{\"header\":{\"member_id\":\"8\"},\"raftTerm\":\"4\"}",
-              "role:follower\r\nterm:4\r\nleader:\r\nready:0\r\nwaiting:a leader\r\n");
-    assert_int_equal(driver_describe_etcd("[]", 2, &told), -EPROTO);
-    assert_int_equal(told.length, 0);
+    struct text status = {0};
+    expect_etcd_status("{\"header\":{\"member_id\":\"7\"},\"leader\":\"7\",\"raftTerm\":\"3\"}",
+                       "role:leader\r\nterm:3\r\nleader:7\r\nready:1\r\n");
+    expect_etcd_status("{\"header\":{\"member_id\":\"8\"},\"leader\":\"7\",\"raftTerm\":\"3\"}",
+                       "role:follower\r\nterm:3\r\nleader:7\r\nready:1\r\n");
+    expect_etcd_status("{\"header\":{\"member_id\":\"8\"},\"raftTerm\":\"4\"}",
+                       "role:follower\r\nterm:4\r\nleader:\r\nready:0\r\nwaiting:a leader\r\n");
+    assert_int_equal(driver_describe_etcd("[]", 2, &status), -EPROTO);
+    assert_int_equal(status.length, 0);
 }
 
-/* "r k1" or "a k1 7", behind commas, as the only transaction. */
+/* Makes a history of one transaction from steps such as "r k1, a k1 7". */
 static void begin_txn(struct txn_history *txns, const char *steps)
 {
     char key[8];
@@ -183,7 +185,7 @@ static void assert_saw(struct txn_history *txns, const char *expected)
     txn_history_free(txns);
 }
 
-/* k1 holds "3 7", written at revision 5; k2 nothing. */
+/* k1 holds "3 7", written at revision 5, and k2 is missing. */
 static const char lists_of_etcd[] =
     "{\"succeeded\":true,\"responses\":["
     "{\"response_range\":{\"kvs\":[{\"key\":\"azE=\",\"mod_revision\":\"5\",\"value\":\"MyA3\"}]}},"
@@ -226,7 +228,7 @@ static void transactions_on_etcd_that_only_read_are_one_request(void **state)
     assert_saw(&txns, "[[\"r\",\"k1\",[3,7]],[\"r\",\"k2\",[]],[\"r\",\"k1\",[3,7]]]");
 }
 
-static void answers_of_etcd_that_are_no_lists(void **state)
+static void malformed_etcd_reads_are_protocol_errors(void **state)
 {
     (void)state;
 #define FOUND(members) "{\"responses\":[{\"response_range\":{\"kvs\":[{" members "}]}}]}"
@@ -247,7 +249,7 @@ static void answers_of_etcd_that_are_no_lists(void **state)
 
 /* ---- transactions ---------------------------------------------------------------------------- */
 
-/* What k1 has after it. */
+/* Applies the transaction to k1, and checks the new value. */
 static int play(struct txn_history *txns, const char *there, const char *then)
 {
     struct text now = {0};
@@ -281,7 +283,7 @@ static void a_transaction_sees_its_own_writes(void **state)
     assert_saw(&txns, "[[\"r\",\"k1\",null],[\"w\",\"k1\",9],[\"r\",\"k1\",9]]");
 }
 
-static void accounts_begin_with_a_hundred_and_end_at_none(void **state)
+static void accounts_start_at_100_and_cannot_be_overdrawn(void **state)
 {
     (void)state;
     struct txn_history txns;
@@ -300,8 +302,8 @@ static void accounts_begin_with_a_hundred_and_end_at_none(void **state)
 
 /* ---- redis ----------------------------------------------------------------------------------- */
 
-static struct history_operation judge_add(int code, bool sent, enum resp_kind kind,
-                                          const char *text, int64_t integer)
+static struct history_operation interpret_add(int code, bool sent, enum resp_kind kind,
+                                              const char *text, int64_t integer)
 {
     struct history_operation operation = operation_of(HISTORY_ADD);
     struct resp_reply reply = {
@@ -310,12 +312,12 @@ static struct history_operation judge_add(int code, bool sent, enum resp_kind ki
     return operation;
 }
 
-static void answers_to_sadd(void **state)
+static void sadd_replies_determine_the_outcome(void **state)
 {
     (void)state;
-    assert_int_equal(judge_add(0, true, RESP_INTEGER, "", 1).outcome, HISTORY_OK);
-    /* Nobody else adds this element: it was there from a command that was sent before. */
-    assert_int_equal(judge_add(0, true, RESP_INTEGER, "", 0).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_add(0, true, RESP_INTEGER, "", 1).outcome, HISTORY_OK);
+    /* No other client adds this element, so an earlier command must have added it. */
+    assert_int_equal(interpret_add(0, true, RESP_INTEGER, "", 0).outcome, HISTORY_UNKNOWN);
     static const char *const refusals[] = {"READONLY You can't write against a read only replica.",
                                            "NOREPLICAS Not enough good replicas to write.",
                                            "LOADING Redis is loading",
@@ -324,18 +326,18 @@ static void answers_to_sadd(void **state)
                                            "BUSY Redis is busy running a script.",
                                            "ERR max number of clients reached"};
     for (size_t i = 0; i < sizeof(refusals) / sizeof(refusals[0]); i++) {
-        struct history_operation operation = judge_add(0, true, RESP_ERROR, refusals[i], 0);
+        struct history_operation operation = interpret_add(0, true, RESP_ERROR, refusals[i], 0);
         assert_int_equal(operation.outcome, HISTORY_FAIL);
         assert_string_equal(operation.reason, refusals[i]);
     }
-    assert_int_equal(judge_add(0, true, RESP_ERROR, "ERR odd", 0).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge_add(0, true, RESP_ERROR, "ASKEW", 0).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge_add(-ETIMEDOUT, true, RESP_NIL, "", 0).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge_add(-ETIMEDOUT, false, RESP_NIL, "", 0).outcome, HISTORY_FAIL);
+    assert_int_equal(interpret_add(0, true, RESP_ERROR, "ERR odd", 0).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_add(0, true, RESP_ERROR, "ASKEW", 0).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_add(-ETIMEDOUT, true, RESP_NIL, "", 0).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_add(-ETIMEDOUT, false, RESP_NIL, "", 0).outcome, HISTORY_FAIL);
 }
 
-/* reply: "" for none. */
-static struct history_operation judge_exec(const char *reply, bool ended)
+/* An empty reply stands for a timeout. */
+static struct history_operation interpret_exec(const char *reply, bool ended)
 {
     struct history_operation operation = operation_of(HISTORY_TXN);
     struct resp_reply parsed = {.kind = RESP_NIL, .text = ""};
@@ -345,37 +347,37 @@ static struct history_operation judge_exec(const char *reply, bool ended)
     return operation;
 }
 
-static void answers_to_exec(void **state)
+static void exec_replies_determine_the_outcome(void **state)
 {
     (void)state;
     static const char half[] = "*2\r\n+OK\r\n-OOM command not allowed\r\n";
     static const char readonly[] = "-READONLY You can't write against a read only replica.\r\n";
-    assert_int_equal(judge_exec("*2\r\n+OK\r\n+OK\r\n", true).outcome, HISTORY_OK);
-    assert_int_equal(judge_exec("*0\r\n", false).outcome, HISTORY_OK); /* it only reads */
-    assert_int_equal(judge_exec("*-1\r\n", true).outcome, HISTORY_FAIL);
-    assert_string_equal(judge_exec("*-1\r\n", true).reason, DRIVER_OVERTAKEN);
-    assert_int_equal(judge_exec("-EXECABORT Transaction discarded\r\n", true).outcome,
+    assert_int_equal(interpret_exec("*2\r\n+OK\r\n+OK\r\n", true).outcome, HISTORY_OK);
+    assert_int_equal(interpret_exec("*0\r\n", false).outcome, HISTORY_OK); /* it only reads */
+    assert_int_equal(interpret_exec("*-1\r\n", true).outcome, HISTORY_FAIL);
+    assert_string_equal(interpret_exec("*-1\r\n", true).reason, DRIVER_OVERTAKEN);
+    assert_int_equal(interpret_exec("-EXECABORT Transaction discarded\r\n", true).outcome,
                      HISTORY_FAIL);
-    assert_int_equal(judge_exec(readonly, false).outcome, HISTORY_FAIL);
-    assert_int_equal(judge_exec("-ERR odd\r\n", true).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge_exec("-ERR odd\r\n", false).outcome, HISTORY_FAIL); /* before EXEC */
-    assert_int_equal(judge_exec("", true).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge_exec("", false).outcome, HISTORY_FAIL);
-    assert_int_equal(judge_exec(half, true).outcome, HISTORY_UNKNOWN);
-    assert_string_equal(judge_exec(half, true).reason, "OOM command not allowed");
-    assert_int_equal(judge_exec("+OK\r\n", true).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_exec(readonly, false).outcome, HISTORY_FAIL);
+    assert_int_equal(interpret_exec("-ERR odd\r\n", true).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_exec("-ERR odd\r\n", false).outcome, HISTORY_FAIL); /* before EXEC */
+    assert_int_equal(interpret_exec("", true).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret_exec("", false).outcome, HISTORY_FAIL);
+    assert_int_equal(interpret_exec(half, true).outcome, HISTORY_UNKNOWN);
+    assert_string_equal(interpret_exec(half, true).reason, "OOM command not allowed");
+    assert_int_equal(interpret_exec("+OK\r\n", true).outcome, HISTORY_UNKNOWN);
 }
 
-static void tell_redis(const char *info, const char *sentinel, bool has_sentinel,
-                       const char *expected)
+static void expect_redis_status(const char *info, const char *sentinel, bool has_sentinel,
+                                const char *expected)
 {
-    struct text told = {0};
-    driver_describe_redis(info, sentinel, has_sentinel, 3, &told);
-    assert_string_equal(text_get(&told) + strlen(info), expected);
-    text_free(&told);
+    struct text status = {0};
+    driver_describe_redis(info, sentinel, has_sentinel, 3, &status);
+    assert_string_equal(text_get(&status) + strlen(info), expected);
+    text_free(&status);
 }
 
-static void nodes_of_redis_are_ready_when_all_is_connected(void **state)
+static void redis_is_ready_once_replicas_and_sentinels_connect(void **state)
 {
     (void)state;
     static const char master[] = "role:master\r\nconnected_slaves:2\r\n";
@@ -388,25 +390,27 @@ static void nodes_of_redis_are_ready_when_all_is_connected(void **state)
         "master0:name=m,status=ok,address=10.77.0.2:6379,slaves=2,sentinels=2\r\n";
     static const char down[] =
         "master0:name=m,status=odown,address=10.77.0.2:6379,slaves=2,sentinels=3\r\n";
-    tell_redis(master, "", false, "ready:1\r\n");
-    tell_redis(alone, "", false, "ready:0\r\nwaiting:replicas: 1 of 2 are connected\r\n");
-    tell_redis(replica, "", false, "ready:1\r\n");
-    tell_redis(lost, "", false, "ready:0\r\nwaiting:its link to its master\r\n");
-    tell_redis(master, "", true,
-               "ready:0\r\nwaiting:its sentinel, which does not answer or knows no master\r\n");
-    tell_redis(master, all, true, "sentinel_master:10.77.0.2:6379\r\nready:1\r\n");
-    tell_redis(replica, few, true,
-               "sentinel_master:10.77.0.2:6379\r\nready:0\r\n"
-               "waiting:its sentinel, which knows 2 of 2 replicas and 2 of 3 sentinels\r\n");
-    tell_redis(replica, down, true,
-               "sentinel_master:10.77.0.2:6379\r\n"
-               "ready:0\r\n"
-               "waiting:its sentinel, which considers the master down\r\n");
+    expect_redis_status(master, "", false, "ready:1\r\n");
+    expect_redis_status(alone, "", false, "ready:0\r\nwaiting:replicas: 1 of 2 are connected\r\n");
+    expect_redis_status(replica, "", false, "ready:1\r\n");
+    expect_redis_status(lost, "", false, "ready:0\r\nwaiting:its link to its master\r\n");
+    expect_redis_status(
+        master, "", true,
+        "ready:0\r\nwaiting:its sentinel, which does not answer or knows no master\r\n");
+    expect_redis_status(master, all, true, "sentinel_master:10.77.0.2:6379\r\nready:1\r\n");
+    expect_redis_status(
+        replica, few, true,
+        "sentinel_master:10.77.0.2:6379\r\nready:0\r\n"
+        "waiting:its sentinel, which knows 2 of 2 replicas and 2 of 3 sentinels\r\n");
+    expect_redis_status(replica, down, true,
+                        "sentinel_master:10.77.0.2:6379\r\n"
+                        "ready:0\r\n"
+                        "waiting:its sentinel, which considers the master down\r\n");
 }
 
 /* ---- postgres -------------------------------------------------------------------------------- */
 
-static enum history_outcome judge_insert(bool done, bool sent, const char *sqlstate, bool fatal)
+static enum history_outcome interpret_insert(bool done, bool sent, const char *sqlstate, bool fatal)
 {
     struct history_operation operation = operation_of(HISTORY_ADD);
     struct driver_insert insert = {.done = done,
@@ -419,21 +423,21 @@ static enum history_outcome judge_insert(bool done, bool sent, const char *sqlst
     return operation.outcome;
 }
 
-static void results_of_insert(void **state)
+static void sqlstate_determines_the_outcome_of_an_insert(void **state)
 {
     (void)state;
-    assert_int_equal(judge_insert(true, true, NULL, false), HISTORY_OK);
-    assert_int_equal(judge_insert(false, true, "25006", false), HISTORY_FAIL);   /* read only */
-    assert_int_equal(judge_insert(false, true, "57P01", true), HISTORY_UNKNOWN); /* shut down */
-    assert_int_equal(judge_insert(false, true, NULL, false), HISTORY_UNKNOWN);
-    assert_int_equal(judge_insert(false, false, NULL, false), HISTORY_FAIL);
-    /* A pooler's, and CockroachDB's "result is ambiguous". */
-    assert_int_equal(judge_insert(false, true, "08P01", false), HISTORY_UNKNOWN);
-    assert_int_equal(judge_insert(false, true, "40003", false), HISTORY_UNKNOWN);
-    assert_int_equal(judge_insert(false, true, "XX000", false), HISTORY_UNKNOWN);
+    assert_int_equal(interpret_insert(true, true, NULL, false), HISTORY_OK);
+    assert_int_equal(interpret_insert(false, true, "25006", false), HISTORY_FAIL);   /* read only */
+    assert_int_equal(interpret_insert(false, true, "57P01", true), HISTORY_UNKNOWN); /* shut down */
+    assert_int_equal(interpret_insert(false, true, NULL, false), HISTORY_UNKNOWN);
+    assert_int_equal(interpret_insert(false, false, NULL, false), HISTORY_FAIL);
+    /* These come from a pooler, CockroachDB ("result is ambiguous") and YugabyteDB. */
+    assert_int_equal(interpret_insert(false, true, "08P01", false), HISTORY_UNKNOWN);
+    assert_int_equal(interpret_insert(false, true, "40003", false), HISTORY_UNKNOWN);
+    assert_int_equal(interpret_insert(false, true, "XX000", false), HISTORY_UNKNOWN);
 }
 
-static void a_commit_that_is_warned_of_is_unknown(void **state)
+static void a_commit_with_a_warning_is_unknown(void **state)
 {
     (void)state;
     static const char warning[] = "canceling wait for synchronous replication due to user request";
@@ -452,39 +456,39 @@ static void a_server_that_wants_a_password_is_quoted(void **state)
     static const char *const wants[] = {"NOAUTH Authentication required.",
                                         "FATAL:  password authentication failed for user \"x\"\n",
                                         "etcdserver: user name is empty"};
-    struct text told = {0};
+    struct text status = {0};
     for (size_t i = 0; i < sizeof(wants) / sizeof(wants[0]); i++) {
-        text_clear(&told);
-        driver_describe_refusal(wants[i], strlen(wants[i]), &told);
-        assert_memory_equal(text_get(&told), "refused:", 8);
-        assert_memory_equal(text_get(&told) + 8, wants[i], strcspn(wants[i], "\n"));
-        assert_non_null(strstr(text_get(&told), "SEVER_PASSWORD"));
+        text_clear(&status);
+        driver_describe_refusal(wants[i], strlen(wants[i]), &status);
+        assert_memory_equal(text_get(&status), "refused:", 8);
+        assert_memory_equal(text_get(&status) + 8, wants[i], strcspn(wants[i], "\n"));
+        assert_non_null(strstr(text_get(&status), "SEVER_PASSWORD"));
     }
-    text_clear(&told);
-    driver_describe_refusal("LOADING \033[2J", 12, &told);
-    assert_string_equal(text_get(&told), "refused:LOADING \\x1b[2J\r\n");
-    text_free(&told);
+    text_clear(&status);
+    driver_describe_refusal("LOADING \033[2J", 12, &status);
+    assert_string_equal(text_get(&status), "refused:LOADING \\x1b[2J\r\n");
+    text_free(&status);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(base64_is_the_standard_one),
-        cmocka_unit_test(requests_to_etcd),
-        cmocka_unit_test(answers_of_etcd),
-        cmocka_unit_test(errors_of_etcd),
-        cmocka_unit_test(members_of_etcd_tell_who_they_are),
+        cmocka_unit_test(base64_matches_rfc_4648),
+        cmocka_unit_test(etcd_requests_are_encoded),
+        cmocka_unit_test(etcd_responses_determine_the_outcome),
+        cmocka_unit_test(only_etcd_errors_before_the_proposal_are_failures),
+        cmocka_unit_test(etcd_status_has_role_term_and_leader),
         cmocka_unit_test(transactions_on_etcd_write_if_nothing_has_changed),
         cmocka_unit_test(transactions_on_etcd_that_only_read_are_one_request),
-        cmocka_unit_test(answers_of_etcd_that_are_no_lists),
+        cmocka_unit_test(malformed_etcd_reads_are_protocol_errors),
         cmocka_unit_test(elements_that_no_client_wrote_are_shown),
         cmocka_unit_test(a_transaction_sees_its_own_writes),
-        cmocka_unit_test(accounts_begin_with_a_hundred_and_end_at_none),
-        cmocka_unit_test(answers_to_sadd),
-        cmocka_unit_test(answers_to_exec),
-        cmocka_unit_test(nodes_of_redis_are_ready_when_all_is_connected),
-        cmocka_unit_test(results_of_insert),
-        cmocka_unit_test(a_commit_that_is_warned_of_is_unknown),
+        cmocka_unit_test(accounts_start_at_100_and_cannot_be_overdrawn),
+        cmocka_unit_test(sadd_replies_determine_the_outcome),
+        cmocka_unit_test(exec_replies_determine_the_outcome),
+        cmocka_unit_test(redis_is_ready_once_replicas_and_sentinels_connect),
+        cmocka_unit_test(sqlstate_determines_the_outcome_of_an_insert),
+        cmocka_unit_test(a_commit_with_a_warning_is_unknown),
         cmocka_unit_test(a_server_that_wants_a_password_is_quoted),
     };
     return cmocka_run_group_tests_name("driver", tests, NULL, NULL);

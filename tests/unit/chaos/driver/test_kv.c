@@ -1,4 +1,4 @@
-/* Clients of a store of strings: what they choose, say and take from answers, on each system. */
+/* Tests the operations, requests and responses of the kv workload on each system. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -10,7 +10,7 @@
 static const struct experiment_workload strings = {
     .kind = EXPERIMENT_KV, .clients = 2, .keys = 3, .rate_per_s = 100, .weights = {50, 10, 40}};
 
-static void pieces_are_unique_and_none_begins_another(void **state)
+static void no_written_string_is_a_prefix_of_another(void **state)
 {
     (void)state;
     enum { EACH = 500 };
@@ -39,9 +39,9 @@ static void pieces_are_unique_and_none_begins_another(void **state)
 
 /* ---- the Redis protocol ---------------------------------------------------------------------- */
 
-/* string: that a get found; NULL: none. */
-static void expect_judged(enum history_function function, int code, const struct resp_reply *reply,
-                          enum history_outcome outcome, const char *string)
+/* `string` is the expected result of a get, or NULL. */
+static void expect_outcome(enum history_function function, int code, const struct resp_reply *reply,
+                           enum history_outcome outcome, const char *string)
 {
     struct history_operation operation = {.function = function, .value = 7};
     driver_interpret_string(&operation, code, true, reply, "timed out");
@@ -55,7 +55,7 @@ static void expect_judged(enum history_function function, int code, const struct
     free(operation.string);
 }
 
-static void answers_of_redis(void **state)
+static void redis_string_replies_determine_the_outcome(void **state)
 {
     (void)state;
     static const struct resp_reply text = {.kind = RESP_BULK, .text = "7,\0,", .length = 4},
@@ -64,21 +64,21 @@ static void answers_of_redis(void **state)
                                    done = {.kind = RESP_STATUS, .text = "OK", .length = 2},
                                    refused = {.kind = RESP_ERROR, .text = "NOQUORUM", .length = 8},
                                    lost = {.kind = RESP_ERROR, .text = "UNKNOWN why", .length = 11};
-    expect_judged(HISTORY_GET, 0, &text, HISTORY_OK, "7,?,");
-    expect_judged(HISTORY_GET, 0, &nil, HISTORY_OK, "");
-    expect_judged(HISTORY_GET, 0, &number, HISTORY_OK, "unexpected reply");
-    expect_judged(HISTORY_GET, 0, &lost, HISTORY_FAIL, NULL);
-    expect_judged(HISTORY_GET, -ETIMEDOUT, NULL, HISTORY_FAIL, NULL);
-    expect_judged(HISTORY_PUT, 0, &done, HISTORY_OK, NULL);
-    expect_judged(HISTORY_PUT, 0, &number, HISTORY_UNKNOWN, NULL);
-    expect_judged(HISTORY_APPEND, 0, &number, HISTORY_OK, NULL);
-    expect_judged(HISTORY_APPEND, 0, &done, HISTORY_UNKNOWN, NULL);
-    expect_judged(HISTORY_APPEND, 0, &refused, HISTORY_FAIL, NULL);
-    expect_judged(HISTORY_APPEND, 0, &lost, HISTORY_UNKNOWN, NULL);
-    expect_judged(HISTORY_APPEND, -ETIMEDOUT, NULL, HISTORY_UNKNOWN, NULL);
+    expect_outcome(HISTORY_GET, 0, &text, HISTORY_OK, "7,?,");
+    expect_outcome(HISTORY_GET, 0, &nil, HISTORY_OK, "");
+    expect_outcome(HISTORY_GET, 0, &number, HISTORY_OK, "unexpected reply");
+    expect_outcome(HISTORY_GET, 0, &lost, HISTORY_FAIL, NULL);
+    expect_outcome(HISTORY_GET, -ETIMEDOUT, NULL, HISTORY_FAIL, NULL);
+    expect_outcome(HISTORY_PUT, 0, &done, HISTORY_OK, NULL);
+    expect_outcome(HISTORY_PUT, 0, &number, HISTORY_UNKNOWN, NULL);
+    expect_outcome(HISTORY_APPEND, 0, &number, HISTORY_OK, NULL);
+    expect_outcome(HISTORY_APPEND, 0, &done, HISTORY_UNKNOWN, NULL);
+    expect_outcome(HISTORY_APPEND, 0, &refused, HISTORY_FAIL, NULL);
+    expect_outcome(HISTORY_APPEND, 0, &lost, HISTORY_UNKNOWN, NULL);
+    expect_outcome(HISTORY_APPEND, -ETIMEDOUT, NULL, HISTORY_UNKNOWN, NULL);
 }
 
-static void append_is_a_command_that_may_be_missing(void **state)
+static void a_missing_append_command_is_reported(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -107,7 +107,7 @@ static void expect_written(const char *answer, const char *expected)
 #define FOUND(kvs) "{\"responses\":[{\"response_range\":{" kvs "}}]}"
 #define TWO "\"kvs\":[{\"key\":\"azE=\",\"mod_revision\":\"5\",\"value\":\"Miw=\"}]" /* "2," */
 
-static void etcd_appends_if_nothing_was_written_since(void **state)
+static void etcd_appends_only_if_the_key_is_unchanged(void **state)
 {
     (void)state;
     struct history_operation get = {.function = HISTORY_GET, .key = "k1"},
@@ -136,12 +136,12 @@ static void etcd_appends_if_nothing_was_written_since(void **state)
 
 /* ---- programs -------------------------------------------------------------------------------- */
 
-static void programs_are_asked_with_texts(void **state)
+static void requests_to_programs_carry_strings(void **state)
 {
     (void)state;
     static const struct {
         enum history_function function;
-        const char *question;
+        const char *request;
     } cases[] = {
         {HISTORY_GET, "{\"key\":3,\"type\":\"read\"}"},
         {HISTORY_PUT, "{\"key\":3,\"type\":\"write\",\"value\":\"7,\"}"},
@@ -152,13 +152,13 @@ static void programs_are_asked_with_texts(void **state)
             .function = cases[i].function, .key = "k3", .value = 7};
         json_t *body = driver_build_request(&operation);
         char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
-        assert_string_equal(text, cases[i].question);
+        assert_string_equal(text, cases[i].request);
         free(text);
         json_decref(body);
     }
 }
 
-static void programs_answer_with_texts(void **state)
+static void responses_of_programs_carry_strings(void **state)
 {
     (void)state;
     static const struct {
@@ -196,12 +196,12 @@ static void programs_answer_with_texts(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_are_unique_and_none_begins_another),
-        cmocka_unit_test(answers_of_redis),
-        cmocka_unit_test(append_is_a_command_that_may_be_missing),
-        cmocka_unit_test(etcd_appends_if_nothing_was_written_since),
-        cmocka_unit_test(programs_are_asked_with_texts),
-        cmocka_unit_test(programs_answer_with_texts),
+        cmocka_unit_test(no_written_string_is_a_prefix_of_another),
+        cmocka_unit_test(redis_string_replies_determine_the_outcome),
+        cmocka_unit_test(a_missing_append_command_is_reported),
+        cmocka_unit_test(etcd_appends_only_if_the_key_is_unchanged),
+        cmocka_unit_test(requests_to_programs_carry_strings),
+        cmocka_unit_test(responses_of_programs_carry_strings),
     };
     return cmocka_run_group_tests_name("workload/kv", tests, NULL, NULL);
 }

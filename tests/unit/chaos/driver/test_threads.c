@@ -1,4 +1,4 @@
-/* The clients against a small register server in this process. */
+/* Runs the client threads against a small register server in this process. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -131,7 +131,7 @@ static struct workload_setup setup_of(void)
                                    .abort_fd = -1};
 }
 
-static struct workload_counts last_counts; /* of the last run */
+static struct workload_counts last_counts; /* the counters of the last run */
 
 static struct workload_counts counts_of(struct workload *workload)
 {
@@ -140,7 +140,8 @@ static struct workload_counts counts_of(struct workload *workload)
     return counts;
 }
 
-/* Runs until `enough` operations have been counted, or 30 s are over. What answers has time to. */
+/* Runs until `enough` operations have been counted, for at most 30 s. The timeout is generous
+ * unless the server is silent. */
 static struct history run(enum mode mode, uint64_t enough)
 {
     struct workload_setup setup = setup_of();
@@ -202,7 +203,7 @@ static void refusals_are_failures_and_keep_the_process(void **state)
     history_free(&history);
 }
 
-static void what_is_refused_is_asked_again(void **state)
+static void refused_operations_are_retried(void **state)
 {
     (void)state;
     const struct history_operation *first[5] = {NULL};
@@ -225,17 +226,17 @@ static void what_is_refused_is_asked_again(void **state)
     history_free(&history);
 }
 
-static void a_refusal_is_told_by_its_code_or_in_its_own_words(void **state)
+static void a_refusal_is_summarized_by_its_code_or_its_text(void **state)
 {
     (void)state;
-    static const char *const told[][2] = {{"NOQUORUM no majority", "NOQUORUM"},
-                                          {"ERROR 1047 not ready", "ERROR 1047 not ready"},
-                                          {"FATAL:  starting up", "FATAL:  starting up"},
-                                          {"psql: error: no route", "psql: error: no route"}};
-    for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
-        server.refusal = told[i][0];
+    static const char *const reasons[][2] = {{"NOQUORUM no majority", "NOQUORUM"},
+                                             {"ERROR 1047 not ready", "ERROR 1047 not ready"},
+                                             {"FATAL:  starting up", "FATAL:  starting up"},
+                                             {"psql: error: no route", "psql: error: no route"}};
+    for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++) {
+        server.refusal = reasons[i][0];
         struct history history = run(REFUSE, 1);
-        assert_string_equal(last_counts.reason, told[i][1]);
+        assert_string_equal(last_counts.reason, reasons[i][1]);
         history_free(&history);
     }
 }
@@ -263,7 +264,7 @@ static void expect_unknown_writes(const struct history *history)
     assert_compare(unknown, >, 0);
 }
 
-static void no_answer_is_unknown_and_retires_the_process(void **state)
+static void an_unanswered_write_is_unknown_and_retires_its_process(void **state)
 {
     (void)state;
     struct history history = run(SILENT, 20);
@@ -274,11 +275,11 @@ static void no_answer_is_unknown_and_retires_the_process(void **state)
     history_free(&history);
 }
 
-static void a_refused_connection_did_not_happen(void **state)
+static void a_refused_connection_is_a_definite_failure(void **state)
 {
     (void)state;
     struct address saved = server.address;
-    address_set_port(&server.address, 1); /* nobody listens there */
+    address_set_port(&server.address, 1); /* Nothing listens on this port. */
     struct history history = run(SERVE, 20);
     for (size_t i = 0; i < history.count; i++) {
         assert_int_equal(history.operations[i].outcome, HISTORY_FAIL);
@@ -288,7 +289,7 @@ static void a_refused_connection_did_not_happen(void **state)
     server.address = saved;
 }
 
-/* What was never begun was due while an operation was in flight. */
+/* Checks that each missed slot was due while an operation was in flight. */
 static void expect_waited(const struct history *history)
 {
     for (size_t i = 0; i < history->missed_count; i++) {
@@ -301,8 +302,8 @@ static void expect_waited(const struct history *history)
     }
 }
 
-/* Clients with a slot every 10 ms against a server that hangs for 100 ms each time. */
-static void slots_that_went_by_are_told(void **state)
+/* Clients have a slot every 10 ms, and each request hangs for 100 ms. */
+static void missed_slots_are_recorded(void **state)
 {
     (void)state;
     struct history history = run(SILENT, 40);
@@ -338,7 +339,7 @@ static void abandoning_does_not_wait_for_answers(void **state)
     history_free(&history);
 }
 
-static void only_an_empty_cluster_will_do(void **state)
+static void preparation_requires_an_empty_cluster(void **state)
 {
     (void)state;
     struct workload_setup setup = setup_of();
@@ -362,17 +363,18 @@ int main(void)
                                         stop_server),
         cmocka_unit_test_setup_teardown(refusals_are_failures_and_keep_the_process, start_server,
                                         stop_server),
-        cmocka_unit_test_setup_teardown(what_is_refused_is_asked_again, start_server, stop_server),
-        cmocka_unit_test_setup_teardown(a_refusal_is_told_by_its_code_or_in_its_own_words,
+        cmocka_unit_test_setup_teardown(refused_operations_are_retried, start_server, stop_server),
+        cmocka_unit_test_setup_teardown(a_refusal_is_summarized_by_its_code_or_its_text,
                                         start_server, stop_server),
-        cmocka_unit_test_setup_teardown(no_answer_is_unknown_and_retires_the_process, start_server,
+        cmocka_unit_test_setup_teardown(an_unanswered_write_is_unknown_and_retires_its_process,
+                                        start_server, stop_server),
+        cmocka_unit_test_setup_teardown(a_refused_connection_is_a_definite_failure, start_server,
                                         stop_server),
-        cmocka_unit_test_setup_teardown(a_refused_connection_did_not_happen, start_server,
-                                        stop_server),
-        cmocka_unit_test_setup_teardown(slots_that_went_by_are_told, start_server, stop_server),
+        cmocka_unit_test_setup_teardown(missed_slots_are_recorded, start_server, stop_server),
         cmocka_unit_test_setup_teardown(abandoning_does_not_wait_for_answers, start_server,
                                         stop_server),
-        cmocka_unit_test_setup_teardown(only_an_empty_cluster_will_do, start_server, stop_server),
+        cmocka_unit_test_setup_teardown(preparation_requires_an_empty_cluster, start_server,
+                                        stop_server),
     };
     return cmocka_run_group_tests_name("workload", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* What history_file_read makes of a text: a kind and counts, or a refusal with line and reason. */
+/* Tests that history_file_read returns a kind and counts, or an error with a line and a reason. */
 #include "tests/lib/test.h"
 
 #include <stdio.h>
@@ -116,7 +116,7 @@ static const struct {
     {OURS(0, "invoke", "add", "set", "1") FINAL FINAL, 3, "final"},
 };
 
-static void what_is_not_understood_is_refused(void **state)
+static void invalid_histories_are_refused_with_line_and_reason(void **state)
 {
     (void)state;
     size_t wrong = 0;
@@ -136,7 +136,7 @@ static void what_is_not_understood_is_refused(void **state)
     assert_int_equal(wrong, 0);
 }
 
-static void harmless_things_are_accepted(void **state)
+static void annotations_and_log_messages_are_accepted(void **state)
 {
     (void)state;
     static const struct {
@@ -214,8 +214,8 @@ static void values_are_compared_by_their_meaning(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_not_understood_is_refused),
-        cmocka_unit_test(harmless_things_are_accepted),
+        cmocka_unit_test(invalid_histories_are_refused_with_line_and_reason),
+        cmocka_unit_test(annotations_and_log_messages_are_accepted),
         cmocka_unit_test(values_are_compared_by_their_meaning),
     };
     return cmocka_run_group_tests_name("history/file", tests, NULL, NULL);

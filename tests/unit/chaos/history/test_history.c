@@ -1,4 +1,4 @@
-/* Histories as text and back, and every line that is refused. */
+/* Tests writing and parsing histories, including each parse error. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -80,7 +80,7 @@ static void expect_refused(const char *written, const char *expected)
     assert_int_equal(history.count, 0);
 }
 
-static void refuses_with_the_line(void **state)
+static void parse_errors_name_the_line(void **state)
 {
     (void)state;
     static const struct {
@@ -149,7 +149,7 @@ static void refuses_with_the_line(void **state)
         expect_refused(cases[i].text, cases[i].error);
 }
 
-static void a_final_is_a_list_and_there_is_one(void **state)
+static void the_final_read_must_be_a_single_list(void **state)
 {
     (void)state;
     static const char list[] =
@@ -193,8 +193,8 @@ static struct history_operation random_operation(struct random_stream *random, u
     return operation;
 }
 
-/* Times collide often: lines of one moment must come in an order that can be read again. */
-static void what_is_written_is_read_again(void **state)
+/* Many times are equal here. Lines with the same time must be written in an order that parses. */
+static void histories_survive_a_round_trip(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 11};
@@ -260,8 +260,8 @@ static void what_is_written_is_read_again(void **state)
     }
 }
 
-/* What a server says may be any bytes. */
-static void reasons_that_are_not_text(void **state)
+/* A server's error may contain arbitrary bytes. */
+static void invalid_utf8_in_a_reason_is_replaced(void **state)
 {
     (void)state;
     struct history history = {0}, again;
@@ -280,7 +280,7 @@ static void reasons_that_are_not_text(void **state)
     history_free(&again);
 }
 
-static void jepsen_logs(void **state)
+static void jepsen_logs_are_parsed(void **state)
 {
     (void)state;
     static const char text[] = "INFO  jepsen.core - Running\n"
@@ -315,8 +315,8 @@ static void jepsen_logs(void **state)
     history_free(&history);
 }
 
-/* The same two writes and a read of the first in each form that Jepsen has, each with a nemesis. */
-static void jepsen_forms(void **state)
+/* Each of Jepsen's notations has the same write and failed read here. */
+static void all_jepsen_notations_give_the_same_history(void **state)
 {
     (void)state;
     static const char *const forms[] = {
@@ -366,8 +366,8 @@ static void jepsen_forms(void **state)
     }
 }
 
-/* jepsen.independent: one history of many registers. */
-static void jepsen_keys(void **state)
+/* jepsen.independent puts many registers into one history. */
+static void independent_keys_are_kept_apart(void **state)
 {
     (void)state;
     static const char text[] = "0 :invoke :write [7 1]\n0 :ok :write [7 1]\n"
@@ -387,8 +387,8 @@ static void jepsen_keys(void **state)
     history_free(&history);
 }
 
-/* However many elements are discarded, and however deep they stand. */
-static void jepsen_discards(void **state)
+/* Neither many discarded elements nor deeply nested ones may overflow the stack. */
+static void edn_discards_do_not_overflow_the_stack(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -415,14 +415,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_every_outcome),
-        cmocka_unit_test(refuses_with_the_line),
-        cmocka_unit_test(a_final_is_a_list_and_there_is_one),
-        cmocka_unit_test(what_is_written_is_read_again),
-        cmocka_unit_test(reasons_that_are_not_text),
-        cmocka_unit_test(jepsen_logs),
-        cmocka_unit_test(jepsen_forms),
-        cmocka_unit_test(jepsen_keys),
-        cmocka_unit_test(jepsen_discards),
+        cmocka_unit_test(parse_errors_name_the_line),
+        cmocka_unit_test(the_final_read_must_be_a_single_list),
+        cmocka_unit_test(histories_survive_a_round_trip),
+        cmocka_unit_test(invalid_utf8_in_a_reason_is_replaced),
+        cmocka_unit_test(jepsen_logs_are_parsed),
+        cmocka_unit_test(all_jepsen_notations_give_the_same_history),
+        cmocka_unit_test(independent_keys_are_kept_apart),
+        cmocka_unit_test(edn_discards_do_not_overflow_the_stack),
     };
     return cmocka_run_group_tests_name("history", tests, NULL, NULL);
 }

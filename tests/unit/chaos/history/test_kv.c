@@ -1,4 +1,4 @@
-/* Histories of strings as they are read. test_file.c has the refusals. */
+/* Tests the parsing of histories of strings. test_file.c covers the errors. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -48,7 +48,7 @@ static void reads_every_outcome(void **state)
     kv_history_free(&history);
 }
 
-/* As Jepsen's newer versions write it; a get of nothing finds nil there. */
+/* Newer versions of Jepsen write tagged maps. A get of a missing key returns nil there. */
 static void reads_tagged_maps(void **state)
 {
     (void)state;
@@ -69,8 +69,8 @@ static void reads_tagged_maps(void **state)
     kv_history_free(&history);
 }
 
-/* What history_write leaves of a run: who shares an instant overlaps. */
-static void reads_our_own_lines(void **state)
+/* Parses the output of history_write. Operations that share an instant are concurrent. */
+static void reads_the_history_of_a_run(void **state)
 {
     (void)state;
     struct history run = {0};
@@ -117,7 +117,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(reads_every_outcome),
         cmocka_unit_test(reads_tagged_maps),
-        cmocka_unit_test(reads_our_own_lines),
+        cmocka_unit_test(reads_the_history_of_a_run),
     };
     return cmocka_run_group_tests_name("history/kv", tests, NULL, NULL);
 }

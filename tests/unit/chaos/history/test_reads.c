@@ -70,7 +70,7 @@ static void expect_answers(const struct history *history, int64_t answers[READS]
     assert_int_equal(visited, READS);
 }
 
-static void every_answer_survives_the_file(void **state)
+static void set_reads_survive_a_round_trip(void **state)
 {
     (void)state;
     static int64_t answers[READS][VALUES];
@@ -123,7 +123,7 @@ static void a_growing_set_needs_linear_space(void **state)
 #define DIFFERENCE(size, added, removed)                                                           \
     "\"difference\":{\"size\":" #size ",\"added\":" added ",\"removed\":" removed "}"
 
-static void a_difference_must_fit(void **state)
+static void a_difference_must_match_the_previous_read(void **state)
 {
     (void)state;
     static const struct {
@@ -175,9 +175,9 @@ static void a_large_whole_answer_is_still_read(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_answer_survives_the_file),
+        cmocka_unit_test(set_reads_survive_a_round_trip),
         cmocka_unit_test(a_growing_set_needs_linear_space),
-        cmocka_unit_test(a_difference_must_fit),
+        cmocka_unit_test(a_difference_must_match_the_previous_read),
         cmocka_unit_test(a_large_whole_answer_is_still_read),
     };
     return cmocka_run_group_tests_name("reads", tests, NULL, NULL);

@@ -1,5 +1,5 @@
-/* The two ways of reading a history say the same of every line. With a blank at its end a line is
- * none that scan_line takes, so that all of such a text is read by JSON. */
+/* Tests that the fast scanner and the JSON parser agree on every line. scan_line rejects a line
+ * with a trailing space, so adding one forces the JSON parser. */
 #include "tests/lib/test.h"
 
 #include <errno.h>
@@ -47,7 +47,7 @@ static bool same_operation(const struct history_operation *a, const struct histo
            a->settled_ns == b->settled_ns && strcmp(a->reason, b->reason) == 0;
 }
 
-/* Whether the text was read at all. */
+/* Returns whether the text is valid. */
 static bool check_both_ways(const struct text *text)
 {
     struct text blanks = with_blanks(text);
@@ -72,7 +72,7 @@ static size_t below(struct random_stream *random, size_t bound)
 
 /* ---- random histories ---- */
 
-/* Of any length, so that some are too long for the fast way. */
+/* The numbers have any length, so some are too long for the fast path. */
 static int64_t random_number(struct random_stream *random)
 {
     return (int64_t)(random_next(random) >> below(random, 64)) * (below(random, 4) ? 1 : -1);
@@ -111,7 +111,7 @@ static struct history_operation random_operation(struct random_stream *random, u
     return operation;
 }
 
-/* Of three clients, each of which goes on as another process after an unknown outcome. */
+/* There are three clients, and each continues as a new process after an unknown outcome. */
 static struct history random_history(struct random_stream *random)
 {
     struct history history = {0};
@@ -152,7 +152,7 @@ static struct text changed(const struct text *text, struct random_stream *random
     return result;
 }
 
-static void both_ways_agree_on_random_lines(void **state)
+static void scanner_and_json_parser_agree_on_random_lines(void **state)
 {
     (void)state;
     struct random_stream random = {.key = 5};
@@ -170,7 +170,7 @@ static void both_ways_agree_on_random_lines(void **state)
         text_free(&text);
         history_free(&history);
     }
-    /* Were nearly all refused, or nearly none, little would have been compared. */
+    /* If nearly all inputs were refused, or nearly none, the comparison would prove little. */
     assert_compare(taken, >, (size_t)HISTORIES * CHANGES / 10);
     assert_compare(taken, <, (size_t)HISTORIES * CHANGES * 9 / 10);
 }
@@ -206,7 +206,7 @@ static void check_lines(const struct line *lines, size_t count)
 }
 #define CHECK_LINES(lines) check_lines(lines, sizeof(lines) / sizeof((lines)[0]))
 
-static void what_is_written_goes_the_fast_way(void **state)
+static void written_lines_take_the_fast_path(void **state)
 {
     (void)state;
     static const struct line lines[] = {
@@ -221,16 +221,16 @@ static void what_is_written_goes_the_fast_way(void **state)
     CHECK_LINES(lines);
 }
 
-static void other_members_go_by_json(void **state)
+static void unusual_fields_fall_back_to_the_json_parser(void **state)
 {
     (void)state;
     static const struct line lines[] = {
-        {WRITE("7") NODE NODE "}", false, false}, /* twice */
+        {WRITE("7") NODE NODE "}", false, false}, /* a duplicate field */
         {WRITE("7") ",\"value\":7" NODE "}", false, false},
         {HEAD HEAD "}", false, false},
         {WRITE("7") NODE ",\"client\":9,\"client\":9}", false, false},
         {WRITE("7") NODE ",\"error\":\"e\",\"error\":\"e\"}", false, false},
-        {WRITE("7") NODE ",\"index\":7}", false, true}, /* unknown */
+        {WRITE("7") NODE ",\"index\":7}", false, true}, /* an unknown field */
         {WRITE("7") ",\"index\":7" NODE "}", false, true},
         {"{\"index\":7,\"time_ns\":1,\"process\":2,\"type\":\"invoke\",\"f\":\"read\",\"key\":"
          "\"k\",\"value\":null" NODE "}",
@@ -247,7 +247,7 @@ static void other_members_go_by_json(void **state)
     CHECK_LINES(lines);
 }
 
-static void numbers_at_their_limits(void **state)
+static void both_parsers_agree_on_extreme_numbers(void **state)
 {
     (void)state;
     static const struct line lines[] = {
@@ -282,7 +282,7 @@ static void numbers_at_their_limits(void **state)
     HEAD "\"type\":\"invoke\",\"f\":\"read\",\"key\":\"" key "\",\"value\":null,\"node\":\"" node  \
          "\"}"
 
-static void strings_at_their_limits(void **state)
+static void both_parsers_agree_on_long_and_escaped_strings(void **state)
 {
     (void)state;
     static const struct line lines[] = {
@@ -303,7 +303,7 @@ static void strings_at_their_limits(void **state)
     CHECK_LINES(lines);
 }
 
-/* ---- lines that go on with what stands before them ---- */
+/* ---- Lines that depend on earlier ones ------------------------------------------------------ */
 
 static void check_pair(const char *second, bool right)
 {
@@ -318,7 +318,7 @@ static void check_pair(const char *second, bool right)
     "{\"time_ns\":" time ",\"process\":2,\"type\":\"" type "\",\"f\":\"" f "\",\"key\":\"" key     \
     "\",\"value\":" value NODE
 
-static void an_end_is_held_to_its_call(void **state)
+static void a_completion_must_match_its_invocation(void **state)
 {
     (void)state;
     check_pair(END("1", "ok", "write", "k", "7") "}", true);
@@ -335,11 +335,11 @@ static void an_end_is_held_to_its_call(void **state)
     check_pair(END("1", "fail", "write", "k", "7") ",\"error\":\"" TEN TEN TEN TEN TEN "\"}", true);
     check_pair(END("1", "fail", "write", "k",
                    "7") ",\"error\":\"" TEN TEN TEN TEN TEN TEN TEN TEN TEN TEN "\"}",
-               true); /* and is cut */
+               true); /* The reason is truncated. */
     check_pair(WRITE("7") NODE "}", false);
 }
 
-static void a_retired_process_does_not_go_on(void **state)
+static void a_retired_process_cannot_continue(void **state)
 {
     (void)state;
     check_pair(END("1", "info", "write", "k", "7") "}\n" WRITE("7") NODE "}", false);
@@ -353,13 +353,13 @@ static void a_retired_process_does_not_go_on(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_ways_agree_on_random_lines),
-        cmocka_unit_test(what_is_written_goes_the_fast_way),
-        cmocka_unit_test(other_members_go_by_json),
-        cmocka_unit_test(numbers_at_their_limits),
-        cmocka_unit_test(strings_at_their_limits),
-        cmocka_unit_test(an_end_is_held_to_its_call),
-        cmocka_unit_test(a_retired_process_does_not_go_on),
+        cmocka_unit_test(scanner_and_json_parser_agree_on_random_lines),
+        cmocka_unit_test(written_lines_take_the_fast_path),
+        cmocka_unit_test(unusual_fields_fall_back_to_the_json_parser),
+        cmocka_unit_test(both_parsers_agree_on_extreme_numbers),
+        cmocka_unit_test(both_parsers_agree_on_long_and_escaped_strings),
+        cmocka_unit_test(a_completion_must_match_its_invocation),
+        cmocka_unit_test(a_retired_process_cannot_continue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

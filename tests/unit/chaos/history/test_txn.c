@@ -59,7 +59,7 @@ static void lists_are_read_from_edn_and_json(void **state)
     }
 }
 
-static void our_lines_have_times(void **state)
+static void the_native_format_has_timestamps(void **state)
 {
     (void)state;
     struct txn_history history = parse("{\"time_ns\":5,\"process\":0,\"type\":\"invoke\",\"f\":"
@@ -83,7 +83,7 @@ static void sessions_are_read_from_text(void **state)
     txn_history_free(&history);
     history = parse("w(0,1,1,1)\nr(5,0,1,1)\nw(0,2,1,-1)\nr(0,1,2,7)\n");
     assert_int_equal(history.count, 3);
-    expect_operation(&history, 0, 1, "5", 0, 0); /* 0: never written */
+    expect_operation(&history, 0, 1, "5", 0, 0); /* A 0 means that it was never written. */
     assert_int_equal(history.txns[1].outcome, HISTORY_FAIL);
     txn_history_free(&history);
 }
@@ -107,16 +107,16 @@ static void dbcops_json_is_read(void **state)
     expect_operation(&history, 0, 0, "4", TXN_WRITES, 0);
     expect_operation(&history, 0, 1, "5", 0, 0);
     expect_operation(&history, 1, 0, "5", TXN_WRITES, 9);
-    expect_operation(&history, 2, 0, "4", 1, 0); /* that 0 was written */
-    expect_operation(&history, 2, 1, "5", 0, 0); /* this one wasn't */
+    expect_operation(&history, 2, 0, "4", 1, 0); /* This 0 was written. */
+    expect_operation(&history, 2, 1, "5", 0, 0); /* This 0 is the initial value. */
     expect_operation(&history, 2, 2, "5", 1, 9);
     txn_history_free(&history);
     history = parse("{\"type\":\"ok\",\"f\":\"txn\",\"value\":[[\"w\",\"events\",7]]}");
-    expect_operation(&history, 0, 0, "events", TXN_WRITES, 7); /* a key's name doesn't mislead */
+    expect_operation(&history, 0, 0, "events", TXN_WRITES, 7); /* The key does not select dbcop. */
     txn_history_free(&history);
 }
 
-static void what_is_wrong_is_refused_with_its_line(void **state)
+static void parse_errors_name_the_line(void **state)
 {
     (void)state;
     static const struct {
@@ -168,8 +168,7 @@ static void what_is_wrong_is_refused_with_its_line(void **state)
     }
 }
 
-/* As `sever run` leaves it. */
-static void what_a_run_writes_is_read_again(void **state)
+static void transactions_survive_a_round_trip(void **state)
 {
     (void)state;
     static const int64_t seen[] = {4, 1};
@@ -203,11 +202,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lists_are_read_from_edn_and_json),
-        cmocka_unit_test(what_a_run_writes_is_read_again),
-        cmocka_unit_test(our_lines_have_times),
+        cmocka_unit_test(transactions_survive_a_round_trip),
+        cmocka_unit_test(the_native_format_has_timestamps),
         cmocka_unit_test(sessions_are_read_from_text),
         cmocka_unit_test(dbcops_json_is_read),
-        cmocka_unit_test(what_is_wrong_is_refused_with_its_line),
+        cmocka_unit_test(parse_errors_name_the_line),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@
 static const struct experiment_workload mixed = {
     .clients = 4, .keys = 3, .rate_per_s = 200, .weights = {50, 30, 20}};
 
-static void the_same_seed_chooses_the_same(void **state)
+static void the_same_seed_chooses_the_same_operations(void **state)
 {
     (void)state;
     struct workload_client a, b, other;
@@ -37,8 +37,9 @@ static void the_same_seed_chooses_the_same(void **state)
     workload_client_free(&other);
 }
 
-/* Nobody removes what he has not seen, and everybody until he knows that it is gone. */
-static void a_client_removes_what_it_knows(void **state)
+/* A client removes only elements that it has seen, and retries until it knows that they are
+ * gone. */
+static void a_client_removes_only_elements_that_it_has_seen(void **state)
 {
     (void)state;
     static const struct experiment_workload removals = {
@@ -81,7 +82,7 @@ static void the_mix_is_kept_and_values_are_unique(void **state)
         struct workload_client client;
         workload_client_init(&client, c, 1, mixed.keys);
         for (unsigned k = 0; k < mixed.keys; k++)
-            client.last_seen[k] = 5; /* so that a cas stays one */
+            client.last_seen[k] = 5; /* Otherwise a cas would become a read. */
         for (int i = 0; i < EACH; i++) {
             struct history_operation operation = {0};
             unsigned key;
@@ -103,9 +104,8 @@ static void the_mix_is_kept_and_values_are_unique(void **state)
         assert_in_range(keys[k], 3700, 4300);
 }
 
-/* What another attempt writes is told from the first, and what comes later is as it would have
- * been. */
-static void the_same_can_be_chosen_again(void **state)
+/* A retry writes a new value, and does not affect later choices. */
+static void a_retry_repeats_the_operation_with_a_new_value(void **state)
 {
     (void)state;
     struct workload_client steady, trying;
@@ -138,7 +138,7 @@ static void a_cas_expects_what_was_last_seen(void **state)
     unsigned key;
     workload_client_init(&client, 0, 1, 1);
     workload_choose(&client, &cas_only, &operation, &key);
-    assert_int_equal(operation.function, HISTORY_READ); /* knows nothing yet */
+    assert_int_equal(operation.function, HISTORY_READ); /* The client knows no value yet. */
     operation.outcome = HISTORY_OK;
     operation.value = 77;
     workload_learn(&client, &cas_only, key, NULL, &operation);
@@ -146,7 +146,7 @@ static void a_cas_expects_what_was_last_seen(void **state)
     assert_int_equal(operation.function, HISTORY_CAS);
     assert_int_equal(operation.expected, 77);
     int64_t written = operation.value;
-    operation.outcome = HISTORY_FAIL; /* tells nothing */
+    operation.outcome = HISTORY_FAIL; /* A failure reveals nothing about the value. */
     workload_learn(&client, &cas_only, key, NULL, &operation);
     assert_int_equal(client.last_seen[0], 77);
     operation.outcome = HISTORY_OK;
@@ -173,8 +173,8 @@ static void slots_keep_the_rate_and_their_order(void **state)
     }
 }
 
-static struct history_operation judge(enum history_function function, int code, bool sent,
-                                      const struct resp_reply *reply, const char *message)
+static struct history_operation interpret(enum history_function function, int code, bool sent,
+                                          const struct resp_reply *reply, const char *message)
 {
     struct history_operation operation = {.function = function, .value = 1};
     driver_interpret_register(&operation, code, sent, reply, message);
@@ -186,28 +186,28 @@ static struct resp_reply reply_of(enum resp_kind kind, const char *text)
     return (struct resp_reply){.kind = kind, .text = text, .length = strlen(text)};
 }
 
-static void answers(void **state)
+static void register_replies_determine_the_outcome(void **state)
 {
     (void)state;
     struct resp_reply ok = reply_of(RESP_STATUS, "OK"), nil = reply_of(RESP_NIL, "");
     struct resp_reply number = reply_of(RESP_BULK, "42");
     struct resp_reply one = {.kind = RESP_INTEGER, .integer = 1}, zero = {.kind = RESP_INTEGER};
-    struct history_operation read = judge(HISTORY_READ, 0, true, &number, NULL);
+    struct history_operation read = interpret(HISTORY_READ, 0, true, &number, NULL);
     assert_int_equal(read.outcome, HISTORY_OK);
     assert_int_equal(read.value, 42);
-    read = judge(HISTORY_READ, 0, true, &nil, NULL);
+    read = interpret(HISTORY_READ, 0, true, &nil, NULL);
     assert_int_equal(read.outcome, HISTORY_OK);
     assert_int_equal(read.value, HISTORY_NIL);
-    assert_int_equal(judge(HISTORY_WRITE, 0, true, &ok, NULL).outcome, HISTORY_OK);
-    assert_int_equal(judge(HISTORY_WRITE, 0, true, &nil, NULL).outcome, HISTORY_UNKNOWN);
-    assert_int_equal(judge(HISTORY_CAS, 0, true, &one, NULL).outcome, HISTORY_OK);
-    assert_int_equal(judge(HISTORY_CAS, 0, true, &zero, NULL).outcome, HISTORY_MISMATCH);
-    assert_int_equal(judge(HISTORY_CAS, 0, true, &nil, NULL).outcome, HISTORY_MISMATCH);
-    assert_int_equal(judge(HISTORY_CAS, 0, true, &number, NULL).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret(HISTORY_WRITE, 0, true, &ok, NULL).outcome, HISTORY_OK);
+    assert_int_equal(interpret(HISTORY_WRITE, 0, true, &nil, NULL).outcome, HISTORY_UNKNOWN);
+    assert_int_equal(interpret(HISTORY_CAS, 0, true, &one, NULL).outcome, HISTORY_OK);
+    assert_int_equal(interpret(HISTORY_CAS, 0, true, &zero, NULL).outcome, HISTORY_MISMATCH);
+    assert_int_equal(interpret(HISTORY_CAS, 0, true, &nil, NULL).outcome, HISTORY_MISMATCH);
+    assert_int_equal(interpret(HISTORY_CAS, 0, true, &number, NULL).outcome, HISTORY_UNKNOWN);
 }
 
-/* A read that is answered with garbage has been answered: with a value that nobody wrote. */
-static void garbage_is_a_value_that_nobody_wrote(void **state)
+/* A read that returns garbage succeeds, with a value that no client wrote. */
+static void a_malformed_value_is_recorded_as_garbage(void **state)
 {
     (void)state;
     static const char *const texts[] = {"4x",
@@ -223,37 +223,38 @@ static void garbage_is_a_value_that_nobody_wrote(void **state)
                                         "-9223372036854775808"};
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         struct resp_reply reply = reply_of(RESP_BULK, texts[i]);
-        struct history_operation read = judge(HISTORY_READ, 0, true, &reply, NULL);
+        struct history_operation read = interpret(HISTORY_READ, 0, true, &reply, NULL);
         assert_int_equal(read.outcome, HISTORY_OK);
         assert_int_equal(read.value, HISTORY_GARBAGE);
         assert_memory_equal(read.reason, "unexpected reply '", 18);
     }
     struct resp_reply reply = {.kind = RESP_BULK, .text = "5\0x", .length = 3};
-    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
+    assert_int_equal(interpret(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
     reply = (struct resp_reply){.kind = RESP_INTEGER, .integer = 5};
-    assert_int_equal(judge(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
-    assert_string_equal(judge(HISTORY_READ, 0, true, &reply, NULL).reason, "unexpected reply :5");
+    assert_int_equal(interpret(HISTORY_READ, 0, true, &reply, NULL).value, HISTORY_GARBAGE);
+    assert_string_equal(interpret(HISTORY_READ, 0, true, &reply, NULL).reason,
+                        "unexpected reply :5");
     char big[200];
     memset(big, 'x', sizeof(big));
     reply = (struct resp_reply){.kind = RESP_BULK, .text = big, .length = sizeof(big)};
-    struct history_operation read = judge(HISTORY_READ, 0, true, &reply, NULL);
+    struct history_operation read = interpret(HISTORY_READ, 0, true, &reply, NULL);
     assert_int_equal(strlen(read.reason), sizeof(read.reason) - 1);
     reply = reply_of(RESP_STATUS, "QUEUED");
-    read = judge(HISTORY_READ, 0, true, &reply, NULL);
+    read = interpret(HISTORY_READ, 0, true, &reply, NULL);
     assert_int_equal(read.outcome, HISTORY_OK);
     assert_string_equal(read.reason, "unexpected reply 'QUEUED'");
-    struct history_operation write = judge(HISTORY_WRITE, 0, true, &reply, NULL);
+    struct history_operation write = interpret(HISTORY_WRITE, 0, true, &reply, NULL);
     assert_int_equal(write.outcome, HISTORY_UNKNOWN);
     assert_int_equal(write.value, 1);
 
-    struct workload_client client; /* and no cas expects it */
+    struct workload_client client; /* No later cas expects the garbage. */
     workload_client_init(&client, 0, 1, 1);
     workload_learn(&client, &mixed, 0, NULL, &read);
     assert_int_equal(client.last_seen[0], HISTORY_NIL);
     workload_client_free(&client);
 }
 
-static void refusals_and_losses(void **state)
+static void refused_writes_fail_and_unanswered_writes_are_unknown(void **state)
 {
     (void)state;
     struct resp_reply quorum = reply_of(RESP_ERROR, "NOQUORUM I am alone");
@@ -262,21 +263,23 @@ static void refusals_and_losses(void **state)
     static const enum history_function changing[] = {HISTORY_WRITE, HISTORY_CAS};
     for (size_t i = 0; i < 2; i++) {
         enum history_function f = changing[i];
-        assert_int_equal(judge(f, 0, true, &quorum, NULL).outcome, HISTORY_FAIL);
-        assert_int_equal(judge(f, 0, true, &done, NULL).outcome, HISTORY_FAIL);
-        assert_int_equal(judge(f, 0, true, &other, NULL).outcome, HISTORY_UNKNOWN);
-        assert_int_equal(judge(f, -ETIMEDOUT, true, NULL, "timed out").outcome, HISTORY_UNKNOWN);
-        assert_int_equal(judge(f, -ECONNREFUSED, false, NULL, "refused").outcome, HISTORY_FAIL);
+        assert_int_equal(interpret(f, 0, true, &quorum, NULL).outcome, HISTORY_FAIL);
+        assert_int_equal(interpret(f, 0, true, &done, NULL).outcome, HISTORY_FAIL);
+        assert_int_equal(interpret(f, 0, true, &other, NULL).outcome, HISTORY_UNKNOWN);
+        assert_int_equal(interpret(f, -ETIMEDOUT, true, NULL, "timed out").outcome,
+                         HISTORY_UNKNOWN);
+        assert_int_equal(interpret(f, -ECONNREFUSED, false, NULL, "refused").outcome, HISTORY_FAIL);
     }
-    assert_int_equal(judge(HISTORY_READ, 0, true, &other, NULL).outcome, HISTORY_FAIL);
-    struct history_operation read = judge(HISTORY_READ, -ETIMEDOUT, true, NULL, "timed out");
+    assert_int_equal(interpret(HISTORY_READ, 0, true, &other, NULL).outcome, HISTORY_FAIL);
+    struct history_operation read = interpret(HISTORY_READ, -ETIMEDOUT, true, NULL, "timed out");
     assert_int_equal(read.outcome, HISTORY_FAIL);
     assert_string_equal(read.reason, "timed out");
-    assert_string_equal(judge(HISTORY_READ, 0, true, &quorum, NULL).reason, "NOQUORUM I am alone");
-    assert_string_equal(judge(HISTORY_READ, 0, true, &other, NULL).reason, "ERR what??");
+    assert_string_equal(interpret(HISTORY_READ, 0, true, &quorum, NULL).reason,
+                        "NOQUORUM I am alone");
+    assert_string_equal(interpret(HISTORY_READ, 0, true, &other, NULL).reason, "ERR what??");
 }
 
-static void a_command_that_nobody_knows(void **state)
+static void an_unsupported_command_is_reported(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -292,7 +295,7 @@ static void a_command_that_nobody_knows(void **state)
     assert_int_equal(driver_check_commands(&history, &error), -EOPNOTSUPP);
     assert_non_null(strstr(error.message, "does not support CAS"));
     assert_non_null(strstr(error.message, "mix: {read: 60, write: 40}"));
-    cas.outcome = HISTORY_MISMATCH; /* somebody does */
+    cas.outcome = HISTORY_MISMATCH; /* One response shows that the command exists. */
     cas.reason[0] = '\0';
     history_add(&history, &cas);
     assert_int_equal(driver_check_commands(&history, &error), 0);
@@ -305,11 +308,11 @@ static void a_long_reason_is_cut(void **state)
     char text[300];
     memset(text, 'x', sizeof(text));
     text[299] = '\0';
-    struct history_operation read = judge(HISTORY_READ, -EIO, true, NULL, text);
+    struct history_operation read = interpret(HISTORY_READ, -EIO, true, NULL, text);
     assert_int_equal(strlen(read.reason), sizeof(read.reason) - 1);
 }
 
-/* Lists end with the keys of their time, and nobody appends what another does. */
+/* Clients move on to new keys over time, and all appended values are unique. */
 static void transactions_read_and_append(void **state)
 {
     (void)state;
@@ -342,7 +345,7 @@ static void transactions_read_and_append(void **state)
                 seen[txns.operations[i].value] = true;
             }
         }
-        assert_int_equal(txns.key_count, 12); /* 100 transactions, new ones after each 32 */
+        assert_int_equal(txns.key_count, 12); /* The 100 transactions change keys every 32. */
         workload_client_free(&client);
         txn_history_free(&txns);
     }
@@ -354,16 +357,16 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(transactions_read_and_append),
-        cmocka_unit_test(the_same_seed_chooses_the_same),
-        cmocka_unit_test(a_client_removes_what_it_knows),
+        cmocka_unit_test(the_same_seed_chooses_the_same_operations),
+        cmocka_unit_test(a_client_removes_only_elements_that_it_has_seen),
         cmocka_unit_test(the_mix_is_kept_and_values_are_unique),
-        cmocka_unit_test(the_same_can_be_chosen_again),
+        cmocka_unit_test(a_retry_repeats_the_operation_with_a_new_value),
         cmocka_unit_test(a_cas_expects_what_was_last_seen),
         cmocka_unit_test(slots_keep_the_rate_and_their_order),
-        cmocka_unit_test(answers),
-        cmocka_unit_test(garbage_is_a_value_that_nobody_wrote),
-        cmocka_unit_test(refusals_and_losses),
-        cmocka_unit_test(a_command_that_nobody_knows),
+        cmocka_unit_test(register_replies_determine_the_outcome),
+        cmocka_unit_test(a_malformed_value_is_recorded_as_garbage),
+        cmocka_unit_test(refused_writes_fail_and_unanswered_writes_are_unknown),
+        cmocka_unit_test(an_unsupported_command_is_reported),
         cmocka_unit_test(a_long_reason_is_cut),
     };
     return cmocka_run_group_tests_name("choose", tests, NULL, NULL);

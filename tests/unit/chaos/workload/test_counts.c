@@ -1,10 +1,10 @@
-/* What the story tells of the answers so far. */
+/* Tests the counters of outcomes that the event log shows. */
 #include "tests/lib/test.h"
 
 #include "chaos/workload/workload.h"
 
-/* A transfer that the bank declines was answered: its words would be told of another's refusal. */
-static void the_reason_is_that_of_a_refusal(void **state)
+/* A declined transfer counts as a response, so its reason must not replace that of a refusal. */
+static void a_declined_transfer_keeps_the_last_refusal_reason(void **state)
 {
     (void)state;
     struct workload_counts counts = {0};
@@ -33,7 +33,7 @@ static void a_read_that_timed_out_was_not_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_reason_is_that_of_a_refusal),
+        cmocka_unit_test(a_declined_transfer_keeps_the_last_refusal_reason),
         cmocka_unit_test(a_read_that_timed_out_was_not_refused),
     };
     return cmocka_run_group_tests_name("chaos/workload/counts", tests, NULL, NULL);

@@ -8,10 +8,10 @@
 
 struct line {
     const char *request; /* words, each followed by a space */
-    const char *answer;  /* NULL: none came */
+    const char *answer;  /* the reply, or NULL for a timeout */
 };
 
-/* "*2\r\n$3\r\nGET\r\n$1\r\na\r\n" is "GET a ". */
+/* Converts an encoded command into words such as "GET a ". */
 static void read_words(const char *command, struct text *words)
 {
     const char *at = strchr(command, '\n') + 1;
@@ -24,7 +24,7 @@ static void read_words(const char *command, struct text *words)
     }
 }
 
-/* Plays the lines, of which the last one must end it. */
+/* Checks each request and supplies its reply. The last reply must end the exchange. */
 static void converse(struct exchange *exchange, const struct line *lines, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -46,7 +46,7 @@ static void converse(struct exchange *exchange, const struct line *lines, size_t
     converse(exchange, (const struct line[]){__VA_ARGS__},                                         \
              sizeof((const struct line[]){__VA_ARGS__}) / sizeof(struct line))
 
-static void one_question(void **state)
+static void simple_operations_take_one_request(void **state)
 {
     (void)state;
     static const struct {
@@ -78,7 +78,7 @@ static void one_question(void **state)
     }
 }
 
-static void all_elements(void **state)
+static void a_set_read_returns_all_elements(void **state)
 {
     (void)state;
     static const struct {
@@ -120,7 +120,7 @@ static void begin_txn(struct txn_history *txns, struct exchange *exchange,
     exchange_begin(exchange, EXPERIMENT_RAFTKV, "", operation, txns);
 }
 
-static void a_transaction(void **state)
+static void a_transaction_watches_reads_and_commits(void **state)
 {
     (void)state;
     struct txn_history txns;
@@ -142,7 +142,7 @@ static void a_transaction(void **state)
     txn_history_free(&txns);
 }
 
-static void each_key_has_the_prefix_and_nothing_else_has(void **state)
+static void only_keys_get_the_prefix(void **state)
 {
     (void)state;
     struct txn_history txns;
@@ -157,7 +157,7 @@ static void each_key_has_the_prefix_and_nothing_else_has(void **state)
     txn_history_free(&txns);
 }
 
-static void a_transaction_without_its_end_did_not_happen(void **state)
+static void a_transaction_that_stops_before_exec_fails(void **state)
 {
     (void)state;
     struct txn_history txns;
@@ -177,7 +177,7 @@ static void a_transaction_without_its_end_did_not_happen(void **state)
     txn_history_free(&txns);
 }
 
-static void an_addition_to_a_list_is_tried_until_nobody_is_quicker(void **state)
+static void an_addition_is_retried_after_a_conflict(void **state)
 {
     (void)state;
     struct history_operation operation = {.function = HISTORY_ADD, .key = "set", .value = 5};
@@ -205,7 +205,7 @@ static void begin_transfer(struct txn_history *txns, struct exchange *exchange,
     exchange_begin(exchange, EXPERIMENT_APKV, "", operation, txns);
 }
 
-static void a_transfer_on_apkv(void **state)
+static void an_apkv_transfer_updates_one_account_at_a_time(void **state)
 {
     (void)state;
     struct txn_history txns;
@@ -224,7 +224,7 @@ static void a_transfer_on_apkv(void **state)
     begin_transfer(&txns, &exchange, &operation);
     CONVERSE(&exchange, {"HGET bank k1 ", "$-1\r\n"}, {"HINCRBY bank k1 -30 ", ":-30\r\n"},
              {"HINCRBY bank k2 30 ", NULL});
-    assert_int_equal(operation.outcome, HISTORY_UNKNOWN); /* half of it is there */
+    assert_int_equal(operation.outcome, HISTORY_UNKNOWN); /* Half of the transfer was applied. */
     txn_history_free(&txns);
 }
 
@@ -320,15 +320,15 @@ static void a_write_fails_if_it_has_no_session_and_the_next_one_opens_one(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_question),
-        cmocka_unit_test(all_elements),
-        cmocka_unit_test(a_transaction),
-        cmocka_unit_test(each_key_has_the_prefix_and_nothing_else_has),
-        cmocka_unit_test(a_transaction_without_its_end_did_not_happen),
-        cmocka_unit_test(an_addition_to_a_list_is_tried_until_nobody_is_quicker),
-        cmocka_unit_test(a_transfer_on_apkv),
+        cmocka_unit_test(simple_operations_take_one_request),
+        cmocka_unit_test(a_set_read_returns_all_elements),
+        cmocka_unit_test(a_transaction_watches_reads_and_commits),
+        cmocka_unit_test(only_keys_get_the_prefix),
+        cmocka_unit_test(a_transaction_that_stops_before_exec_fails),
+        cmocka_unit_test(an_addition_is_retried_after_a_conflict),
+        cmocka_unit_test(an_apkv_transfer_updates_one_account_at_a_time),
         cmocka_unit_test(a_resent_write_is_one_operation_and_never_fails),
         cmocka_unit_test(a_write_fails_if_it_has_no_session_and_the_next_one_opens_one),
     };
-    return cmocka_run_group_tests_name("talk", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("exchange", tests, NULL, NULL);
 }

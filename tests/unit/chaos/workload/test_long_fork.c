@@ -1,5 +1,5 @@
-/* What clients of long-fork choose: each key of a group is written once, by one of them, and reads
- * are of a whole group. */
+/* In the long-fork workload, one client writes each key once, and each read covers a whole
+ * group. */
 #include "tests/lib/test.h"
 
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 enum { EACH = 400 };
 
-/* "k7" is 7. */
+/* Returns 7 for the key "k7". */
 static unsigned number_of(const struct txn_history *txns, uint32_t key)
 {
     return (unsigned)strtoul(txn_key_name(txns, key) + 1, NULL, 10);
@@ -71,8 +71,8 @@ static void each_key_is_written_once(void **state)
     }
 }
 
-/* So does who had to try again: his attempts are of one slot. */
-static void who_had_to_wait_catches_up(void **state)
+/* Retries belong to one slot, so they stay with its group of keys. */
+static void a_delayed_client_skips_to_the_current_group(void **state)
 {
     (void)state;
     static const struct experiment_workload workload = {
@@ -98,7 +98,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_key_is_written_once),
-        cmocka_unit_test(who_had_to_wait_catches_up),
+        cmocka_unit_test(a_delayed_client_skips_to_the_current_group),
     };
     return cmocka_run_group_tests_name("workload/long_fork", tests, NULL, NULL);
 }

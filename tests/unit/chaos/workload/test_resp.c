@@ -10,7 +10,7 @@ static long parse(const char *text, struct resp_reply *reply)
     return resp_parse_reply(text, strlen(text), reply);
 }
 
-static void replies_of_each_kind(void **state)
+static void each_kind_of_reply_is_parsed(void **state)
 {
     (void)state;
     struct resp_reply reply;
@@ -34,7 +34,7 @@ static void replies_of_each_kind(void **state)
     assert_int_equal(reply.length, 0);
 }
 
-static void every_prefix_needs_more(void **state)
+static void a_partial_reply_needs_more_bytes(void **state)
 {
     (void)state;
     static const char *const whole[] = {"+OK\r\n", "-ERR x\r\n", ":12\r\n", "$3\r\na\nb\r\n",
@@ -55,7 +55,7 @@ static void the_next_reply_is_left_alone(void **state)
     assert_int_equal(reply.length, 1);
 }
 
-static void malformed_replies(void **state)
+static void malformed_replies_are_rejected(void **state)
 {
     (void)state;
     static const char *const bad[] = {
@@ -70,7 +70,7 @@ static void malformed_replies(void **state)
     assert_int_equal(resp_parse_reply("\0\r\n", 3, &reply), -EPROTO);
 }
 
-static void arrays_come_whole(void **state)
+static void an_array_is_parsed_only_when_complete(void **state)
 {
     (void)state;
     static const char two[] = "*2\r\n$2\r\n17\r\n:4\r\n";
@@ -101,7 +101,7 @@ static void a_line_without_end_is_refused(void **state)
     assert_int_equal(resp_parse_reply(line, sizeof(line), &reply), -EPROTO);
 }
 
-static void commands(void **state)
+static void commands_are_encoded_as_arrays(void **state)
 {
     (void)state;
     struct text out = {0};
@@ -111,7 +111,7 @@ static void commands(void **state)
     text_free(&out);
 }
 
-static void info_fields(void **state)
+static void info_fields_are_found_by_exact_name(void **state)
 {
     (void)state;
     static const char info[] = "# Raft\r\nrole:leader\r\nterm:12\r\nleader_name:n9\r\nleader:n1";
@@ -135,14 +135,14 @@ static void info_fields(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(replies_of_each_kind),
-        cmocka_unit_test(every_prefix_needs_more),
+        cmocka_unit_test(each_kind_of_reply_is_parsed),
+        cmocka_unit_test(a_partial_reply_needs_more_bytes),
         cmocka_unit_test(the_next_reply_is_left_alone),
-        cmocka_unit_test(malformed_replies),
-        cmocka_unit_test(arrays_come_whole),
+        cmocka_unit_test(malformed_replies_are_rejected),
+        cmocka_unit_test(an_array_is_parsed_only_when_complete),
         cmocka_unit_test(a_line_without_end_is_refused),
-        cmocka_unit_test(commands),
-        cmocka_unit_test(info_fields),
+        cmocka_unit_test(commands_are_encoded_as_arrays),
+        cmocka_unit_test(info_fields_are_found_by_exact_name),
     };
     return cmocka_run_group_tests_name("resp", tests, NULL, NULL);
 }

@@ -1,4 +1,4 @@
-/* When clients ask again, and what comes of it: a storm in virtual time. */
+/* Tests when clients retry, and simulates a retry storm in virtual time. */
 #include "tests/lib/test.h"
 
 #include <string.h>
@@ -14,13 +14,13 @@ static const struct experiment_retry jitter = {
 static uint64_t due(unsigned client, const struct experiment_retry *retry, unsigned number,
                     uint64_t ended_ns)
 {
-    const struct workload_client who = {.index = client};
+    const struct workload_client retrying = {.index = client};
     const struct workload_attempt failed = {
         .slot = 3, .number = number, .begun_ns = 10 * NS_PER_S, .ended_ns = ended_ns};
-    return workload_retry_due(&who, retry, 1, &failed);
+    return workload_retry_due(&retrying, retry, 1, &failed);
 }
 
-static void every_second_is_counted_from_the_beginning(void **state)
+static void a_fixed_interval_counts_from_the_start_of_the_attempt(void **state)
 {
     (void)state;
     for (unsigned number = 1; number < 100; number++) {
@@ -29,7 +29,7 @@ static void every_second_is_counted_from_the_beginning(void **state)
     }
 }
 
-static void backoff_doubles_up_to_its_end(void **state)
+static void backoff_doubles_up_to_its_limit(void **state)
 {
     (void)state;
     static const unsigned pauses[] = {1, 2, 4, 5, 5};
@@ -38,7 +38,7 @@ static void backoff_doubles_up_to_its_end(void **state)
     assert_int_equal(due(0, &backoff, UINT32_MAX, 20 * NS_PER_S), 25 * NS_PER_S);
 }
 
-static void jitter_is_any_part_of_the_pause_by_seed(void **state)
+static void jitter_is_a_seeded_fraction_of_the_pause(void **state)
 {
     (void)state;
     enum { CLIENTS = 2000 };
@@ -54,7 +54,8 @@ static void jitter_is_any_part_of_the_pause_by_seed(void **state)
 
 /* ---- a storm --------------------------------------------------------------------------------- */
 
-/* examples/storm, without a network: a server that is away for a while, and then has a queue. */
+/* This models examples/storm without a network. The server is down for a while, and then has a
+ * backlog. */
 enum { CLIENTS = 1000, WORK_US = 3333, DOWN_S = 3, UP_S = 8, END_S = 16, SECONDS = END_S + 2 };
 
 static const struct experiment_workload load = {
@@ -74,7 +75,7 @@ static struct caller *find_next(struct caller *callers)
     return next;
 }
 
-/* Whether it is answered in time. *free_ns: when the server has worked on all it was asked. */
+/* Returns whether the response comes in time. *free_ns is when the server's backlog ends. */
 static bool ask(struct workload_attempt *attempt, uint64_t *free_ns)
 {
     uint64_t now_ns = attempt->begun_ns;
@@ -122,7 +123,7 @@ static void play(const struct experiment_retry *retry, unsigned answered[SECONDS
     }
 }
 
-static void who_asks_every_second_keeps_the_server_down(void **state)
+static void retries_every_second_keep_the_server_overloaded(void **state)
 {
     (void)state;
     unsigned answered[SECONDS];
@@ -133,7 +134,7 @@ static void who_asks_every_second_keeps_the_server_down(void **state)
         assert_int_equal(answered[s], 0);
 }
 
-static void backoff_and_jitter_let_it_come_back(void **state)
+static void backoff_with_jitter_lets_the_server_recover(void **state)
 {
     (void)state;
     unsigned answered[SECONDS];
@@ -145,11 +146,11 @@ static void backoff_and_jitter_let_it_come_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_second_is_counted_from_the_beginning),
-        cmocka_unit_test(backoff_doubles_up_to_its_end),
-        cmocka_unit_test(jitter_is_any_part_of_the_pause_by_seed),
-        cmocka_unit_test(who_asks_every_second_keeps_the_server_down),
-        cmocka_unit_test(backoff_and_jitter_let_it_come_back),
+        cmocka_unit_test(a_fixed_interval_counts_from_the_start_of_the_attempt),
+        cmocka_unit_test(backoff_doubles_up_to_its_limit),
+        cmocka_unit_test(jitter_is_a_seeded_fraction_of_the_pause),
+        cmocka_unit_test(retries_every_second_keep_the_server_overloaded),
+        cmocka_unit_test(backoff_with_jitter_lets_the_server_recover),
     };
     return cmocka_run_group_tests_name("chaos/driver/retry", tests, NULL, NULL);
 }
