@@ -147,8 +147,9 @@ bool audit_read_copy(struct audit *audit, size_t node)
         if (audit->setup.history->txns)
             is_read = read_transaction(audit, node, &key, &copy->elements);
         else
-            is_read = (write->read == HISTORY_POLL ? read_log : read_key)(audit, node, write,
-                                                                          &copy->elements);
+            is_read = (operation_returns(write->read, OPERATION_RETURNS_MESSAGES)
+                           ? read_log
+                           : read_key)(audit, node, write, &copy->elements);
         i = writes_find_key(&audit->writes, key + 1);
     }
     return is_read;

@@ -218,8 +218,9 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     }
     /* A node that could not be read may have the only copy, but a leader must have everything. */
     bool is_certain = (round->leaders & round->read) || (!audit->has_nodes_down && !round->silent);
-    bool may_have_declined = audit->experiment->cluster.system == EXPERIMENT_CLIENT &&
-                             writes_may_overdraw(&audit->writes);
+    bool may_have_declined =
+        system_type_of(audit->experiment->cluster.system)->answers_by_program &&
+        writes_may_overdraw(&audit->writes);
     if (round->lost && !rules->is_set)
         describe_loss(audit, round->read, round->lost, round->lost_example,
                       may_have_declined ? "; the client may have acknowledged a declined transfer"

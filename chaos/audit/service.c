@@ -84,7 +84,8 @@ void audit_writes(struct audit *audit, bool has_read_data)
             continue;
         if (is_recent(audit, operation))
             return;
-        if (!model || model->function == HISTORY_CAS || model->function == HISTORY_DEQUEUE)
+        if (!model || operation_takes(model->function, OPERATION_TAKES_PAIR) ||
+            model->function == HISTORY_DEQUEUE)
             model = operation;
     }
     bool is_optional = has_read_data && may_serve_in_part(audit);

@@ -6,6 +6,7 @@
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
 #include "chaos/check/kv/kv.h"
+#include "chaos/experiment/type.h"
 
 static enum check_cause cause_of(enum check_verdict verdict, bool untested)
 {
@@ -156,7 +157,7 @@ static void check_weaker_model(const struct history *history, const struct check
         const struct history_operation *operation = &history->operations[i];
         bool mismatch = operation->outcome == HISTORY_MISMATCH;
         mismatches |= mismatch;
-        restores |= operation->function != HISTORY_READ && operation->outcome != HISTORY_FAIL &&
+        restores |= !history_reads(operation->function) && operation->outcome != HISTORY_FAIL &&
                     !mismatch && (operation->value == HISTORY_NIL || operation->value == initial);
     }
     if (!restores)
@@ -259,7 +260,7 @@ void checker_linearizable(struct checker *checker)
 {
     struct check_result *finding = checker->result;
     struct history_part part = {.history = *checker->history};
-    bool strings = checker->workload->kind == EXPERIMENT_KV;
+    bool strings = workload_type_of(checker->workload->kind)->data == WORKLOAD_DATA_STRINGS;
     if (strings)
         kv_from_history(checker->history, &part.strings);
     size_t size = check_order(&part, strings, checker->settings, finding);

@@ -59,7 +59,8 @@ static void suggest_initial(const struct history *history, struct check_result *
     if (finding->evidence_count != 1 || history->begun)
         return;
     const struct history_operation *operation = &history->operations[finding->evidence[0]];
-    int64_t seen = operation->function == HISTORY_CAS ? operation->expected : operation->value;
+    int64_t seen = operation_takes(operation->function, OPERATION_TAKES_PAIR) ? operation->expected
+                                                                              : operation->value;
     if (operation->outcome == HISTORY_OK && !operation->reason[0] && seen > NAMES_FIRST_NUMBER)
         text_append(&finding->explanation,
                     "  If the registers start with this value, use --initial %" PRId64 ".\n", seen);

@@ -20,6 +20,7 @@
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/command.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/signals.h"
@@ -266,7 +267,7 @@ static int read_cluster(struct wrap *wrap, struct error *error)
 static int check_program(const struct wrap *wrap, struct error *error)
 {
     const char *name = wrap->experiment.cluster.launches[0].command.items[0];
-    if (wrap->experiment.cluster.system == EXPERIMENT_POSTGRES)
+    if (system_type_of(wrap->experiment.cluster.system)->needs_postgres_path)
         postgres_path_add("/usr");
     char *program = strchr(name, '{') ? NULL : process_find_program(name, error);
     int code = program || strchr(name, '{') ? 0 : -ENOENT;

@@ -200,7 +200,7 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
     const struct experiment *experiment = cluster->experiment;
     int code = 0;
     cluster->clients = memory_allocate_zeroed(CLIENT_SETS, sizeof(*cluster->clients));
-    if (experiment->cluster.system == EXPERIMENT_CLIENT)
+    if (system_type_of(experiment->cluster.system)->answers_by_program)
         code = prepare_programs(cluster, &experiment->cluster.client, cluster->clients, error);
     cluster->programs = cluster->clients->programs;
     for (size_t i = 0; code == 0 && i < experiment->probe_count; i++)

@@ -18,6 +18,7 @@
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/proc.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 
@@ -149,7 +150,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
         memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
     cluster->lock_fd = -1;
 
-    if (setup->experiment->cluster.system == EXPERIMENT_POSTGRES)
+    if (system_type_of(setup->experiment->cluster.system)->needs_postgres_path)
         postgres_path_add("/usr");
     code = cluster->backend->acquire(cluster, setup, error);
     if (code == 0)

@@ -17,6 +17,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/text_file.h"
 
 /* The command has the variables of the first node, but reaches that node as it does the others. */
@@ -152,7 +153,7 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
 {
     uint64_t sum = 0;
-    bool has_command = cluster->experiment->workload.kind == EXPERIMENT_COMMAND;
+    bool has_command = workload_type_of(cluster->experiment->workload.kind)->runs_command;
     for (size_t i = 1; i + has_command <= cluster->client_node_count; i++)
         sum += count_traffic(cluster, i);
     return sum;

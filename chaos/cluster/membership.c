@@ -37,8 +37,8 @@ bool cluster_get_membership(const struct real_cluster *cluster, size_t node,
 int cluster_send_request(struct real_cluster *cluster, size_t slot, enum experiment_action action,
                          size_t node, size_t subject, struct error *error)
 {
-    struct driver_place place = {.target = cluster_private_address(cluster, node),
-                                 .abort_fd = cluster->abort_fd};
+    struct driver_endpoint place = {.target = cluster_private_address(cluster, node),
+                                    .abort_fd = cluster->abort_fd};
     struct text request = {0};
     if (cluster->requests[slot])
         resp_client_close(cluster->requests[slot]);

@@ -62,7 +62,7 @@ void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
 /* Moves the calling thread into the node's network and opens a client. Returns NULL on failure. */
 static void *open_client(const struct real_cluster *cluster, size_t i)
 {
-    struct driver_place place = {
+    struct driver_endpoint place = {
         .target = cluster_private_address(cluster, i),
         .abort_fd = cluster->abort_fd,
         .node_count = cluster->node_count,

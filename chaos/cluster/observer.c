@@ -15,6 +15,7 @@
 #include "chaos/cluster/membership.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
 #define ROUND_NS (50 * NS_PER_MS)
@@ -79,8 +80,7 @@ static void poll_status(struct watched *self, void *client)
         atomic_store(unanswered_ns, 0);
     /* Other systems may give their status before they serve, as Redis does while it loads. */
     enum experiment_system system = observer->cluster->experiment->cluster.system;
-    if (code == 0 &&
-        (system == EXPERIMENT_ETCD || system == EXPERIMENT_RAFTKV || system == EXPERIMENT_POSTGRES))
+    if (code == 0 && system_type_of(system)->status_proves_service)
         atomic_store(&observer->cluster->nodes[self->node].answered_ns, sent_ns);
     if (code == 0 && observer->cluster->experiment->cluster.membership.is_described)
         cluster_note_membership(observer->cluster, self->node, &info);
@@ -105,7 +105,7 @@ static bool wait_until(const struct observer *observer, uint64_t due_ns)
 static bool watch_here(struct watched *self)
 {
     struct observer *observer = self->observer;
-    struct driver_place place = {
+    struct driver_endpoint place = {
         .target = cluster_private_address(observer->cluster, self->node),
         .abort_fd = observer->stop_fd,
         .node_count = cluster_node_count(observer->cluster),

@@ -129,7 +129,7 @@ static bool status_has_line(struct real_cluster *cluster, size_t node, const cha
 static bool lacks_system(const struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return section->system == EXPERIMENT_CLIENT && !section->speaks;
+    return system_type_of(section->system)->answers_by_program && !section->speaks;
 }
 
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */

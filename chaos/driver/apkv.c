@@ -21,9 +21,9 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
     const struct resp_client *self = client;
-    int code = resp_client_ask(client, words, 1, deadline_ns, out);
+    int code = resp_client_query(client, words, 1, deadline_ns, out);
     if (code == 0)
-        driver_describe_apkv(self->place.node_count, out);
+        workload_describe_apkv(self->endpoint.node_count, out);
     return code;
 }
 
@@ -40,7 +40,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         return code == -ECANCELED ? code : 0;
     if (reply.kind != RESP_INTEGER)
         return error_set(error, 0, "%s answers '%.*s'", node, (int)reply.length, reply.text);
-    return reply.integer == 0 || *driver_prefix(&self->place)
+    return reply.integer == 0 || *driver_prefix(&self->endpoint)
                ? 1
                : error_set(error, -EEXIST,
                            "%s already has keys: an experiment must start with an empty cluster",

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
-#include "chaos/driver/external/answer.h"
 #include "chaos/driver/external/programs.h"
+#include "chaos/driver/protocol.h"
 #include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -18,26 +18,26 @@
 #define DEQUEUE_NS (10 * NS_PER_S) /* the timeout for each dequeue of the final read */
 
 struct client {
-    struct driver_place place;
-    struct program_asker asker;
+    struct driver_endpoint endpoint;
+    struct program_caller caller;
     char name[16];
     struct program *program; /* a workload client's program, or NULL if it could not start */
     struct error error;      /* why it could not start */
 };
 
-static void *open_client(const struct driver_place *place)
+static void *open_client(const struct driver_endpoint *endpoint)
 {
     struct client *self = memory_allocate_zeroed(1, sizeof(*self));
-    self->place = *place;
-    snprintf(self->name, sizeof(self->name), "c%u", place->client - 1);
-    self->asker = (struct program_asker){
-        .name = place->client ? self->name : "sever",
+    self->endpoint = *endpoint;
+    snprintf(self->name, sizeof(self->name), "c%u", endpoint->client - 1);
+    self->caller = (struct program_caller){
+        .name = endpoint->client ? self->name : "sever",
         .wake_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
-        .abort_fd = place->abort_fd,
+        .abort_fd = endpoint->abort_fd,
     };
-    if (place->client)
-        self->program =
-            programs_enter(place->programs, place->client - 1, place->node, &self->error);
+    if (endpoint->client)
+        self->program = programs_acquire(endpoint->programs, endpoint->client - 1, endpoint->node,
+                                         &self->error);
     return self;
 }
 
@@ -45,9 +45,9 @@ static void close_client(void *client)
 {
     struct client *self = client;
     if (self->program)
-        programs_leave(self->place.programs, self->place.client - 1, self->program);
-    if (self->asker.wake_fd >= 0)
-        close(self->asker.wake_fd);
+        programs_release(self->endpoint.programs, self->endpoint.client - 1, self->program);
+    if (self->caller.wake_fd >= 0)
+        close(self->caller.wake_fd);
     free(self);
 }
 
@@ -55,21 +55,22 @@ static int await(void *client, uint64_t deadline_ns, struct error *error)
 {
     struct client *self = client;
     if (self->program)
-        return program_await(self->program, &self->asker, deadline_ns, error);
+        return program_await(self->program, &self->caller, deadline_ns, error);
     *error = self->error;
     return self->error.code;
 }
 
 /* Consumes the request. On success, the caller frees the response. */
-static int call_program(struct client *self, json_t *request, uint64_t deadline_ns, json_t **answer,
-                        bool *sent, struct error *error)
+static int call_program(struct client *self, json_t *request, uint64_t deadline_ns,
+                        json_t **response, bool *sent, struct error *error)
 {
     *error = self->error;
-    if (!self->place.client)
-        return programs_ask_node(self->place.programs, self->place.node, &self->asker, request,
-                                 deadline_ns, answer, error);
+    if (!self->endpoint.client)
+        return programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
+                                  request, deadline_ns, response, error);
     if (self->program)
-        return program_ask(self->program, &self->asker, request, deadline_ns, answer, sent, error);
+        return program_call(self->program, &self->caller, request, deadline_ns, response, sent,
+                            error);
     json_decref(request);
     return error->code;
 }
@@ -77,13 +78,12 @@ static int call_program(struct client *self, json_t *request, uint64_t deadline_
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct error error;
-    json_t *answer = NULL;
+    json_t *response = NULL;
     bool sent = false;
-    int code =
-        call_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
-    driver_interpret_response(operation, sent, answer, error.message);
-    operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
-    json_decref(answer);
+    int code = call_program(client, protocol_build_request(operation), deadline_ns, &response,
+                            &sent, &error);
+    protocol_interpret_response(operation, sent, response, error.message);
+    json_decref(response);
     return code;
 }
 
@@ -91,13 +91,12 @@ static int list(void *client, struct history_operation *operation, int64_t **ele
                 size_t *count, uint64_t deadline_ns)
 {
     struct error error;
-    json_t *answer = NULL;
+    json_t *response = NULL;
     bool sent = false;
-    int code =
-        call_program(client, driver_build_request(operation), deadline_ns, &answer, &sent, &error);
-    driver_interpret_list(operation, answer, error.message, elements, count);
-    operation->could_not_start = json_is_true(json_object_get(answer, ANSWER_COULD_NOT_START));
-    json_decref(answer);
+    int code = call_program(client, protocol_build_request(operation), deadline_ns, &response,
+                            &sent, &error);
+    protocol_interpret_list(operation, response, error.message, elements, count);
+    json_decref(response);
     return code;
 }
 
@@ -105,20 +104,20 @@ static int transact(void *client, struct history_operation *operation, struct tx
                     uint64_t deadline_ns)
 {
     struct error error;
-    json_t *answer = NULL;
+    json_t *response = NULL;
     bool sent = false;
-    int code = call_program(client, driver_build_txn(txns, txns->count - 1), deadline_ns, &answer,
-                            &sent, &error);
-    driver_interpret_txn(operation, sent, answer, error.message, txns);
-    json_decref(answer);
+    int code = call_program(client, protocol_build_txn(txns, txns->count - 1), deadline_ns,
+                            &response, &sent, &error);
+    protocol_interpret_txn(operation, sent, response, error.message, txns);
+    json_decref(response);
     return code;
 }
 
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     const struct client *self = client;
-    return programs_report(self->place.programs, self->place.node, self->place.since_ns,
-                           deadline_ns, self->place.abort_fd, out);
+    return programs_report(self->endpoint.programs, self->endpoint.node, self->endpoint.since_ns,
+                           deadline_ns, self->endpoint.abort_fd, out);
 }
 
 static bool ping(void *client, uint64_t deadline_ns)
@@ -134,17 +133,18 @@ static bool ping(void *client, uint64_t deadline_ns)
 
 /* Sends a request without arguments. Returns -EAGAIN with the reason if the response is an
  * error. */
-static int ask(struct client *self, const char *request, uint64_t deadline_ns, json_t **answer,
-               struct error *error)
+static int send_query(struct client *self, const char *request, uint64_t deadline_ns,
+                      json_t **response, struct error *error)
 {
-    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
-                                 json_pack("{s:s}", "type", request), deadline_ns, answer, error);
-    const char *type = json_string_value(json_object_get(*answer, "type"));
-    const char *text = json_string_value(json_object_get(*answer, "text"));
+    int code =
+        programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
+                           json_pack("{s:s}", "type", request), deadline_ns, response, error);
+    const char *type = json_string_value(json_object_get(*response, "type"));
+    const char *text = json_string_value(json_object_get(*response, "text"));
     if (code < 0 || !type || strcmp(type, "error") != 0)
         return code;
-    json_int_t number = json_integer_value(json_object_get(*answer, "code"));
-    const char *node = programs_node_name(self->place.programs, self->place.node);
+    json_int_t number = json_integer_value(json_object_get(*response, "code"));
+    const char *node = programs_node_name(self->endpoint.programs, self->endpoint.node);
     return text && *text ? error_set(error, -EAGAIN, "'%s' failed on %s: %s", request, node, text)
                          : error_set(error, -EAGAIN, "'%s' failed on %s with error %lld", request,
                                      node, (long long)number);
@@ -154,14 +154,14 @@ static int ask(struct client *self, const char *request, uint64_t deadline_ns, j
 static int check_key(struct client *self, const char *key, const char *node, uint64_t deadline_ns,
                      struct error *error)
 {
-    bool strings = self->place.workload->kind == EXPERIMENT_KV;
+    bool strings = workload_type_of(self->endpoint.workload->kind)->data == WORKLOAD_DATA_STRINGS;
     struct history_operation read = {.function = strings ? HISTORY_GET : HISTORY_READ};
-    json_t *answer = NULL;
+    json_t *response = NULL;
     snprintf(read.key, sizeof(read.key), "%s", key);
-    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
-                                 driver_build_request(&read), deadline_ns, &answer, error);
-    driver_interpret_response(&read, code == 0, answer, error->message);
-    json_decref(answer);
+    int code = programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
+                                  protocol_build_request(&read), deadline_ns, &response, error);
+    protocol_interpret_response(&read, code == 0, response, error->message);
+    json_decref(response);
     bool empty = strings ? read.string && !*read.string
                          /* A counter starts at 0. */
                          : read.value == HISTORY_NIL || read.value == 0;
@@ -187,15 +187,15 @@ static int drain(struct client *self, uint64_t deadline_ns, int64_t **values, si
     *values = NULL;
     for (*count = 0;; (*count)++) {
         struct history_operation taken = {.function = HISTORY_DEQUEUE};
-        json_t *answer = NULL;
+        json_t *response = NULL;
         uint64_t now_ns = monotonic_now_ns();
         if (*count > 0 && now_ns >= deadline_ns)
             return error_set(error, -EAGAIN, "%s is still returning messages",
-                             programs_node_name(self->place.programs, self->place.node));
-        int code = ask(self, "dequeue", now_ns + DEQUEUE_NS, &answer, error);
+                             programs_node_name(self->endpoint.programs, self->endpoint.node));
+        int code = send_query(self, "dequeue", now_ns + DEQUEUE_NS, &response, error);
         bool sent = code == 0 || code == -ETIMEDOUT || code == -ECONNRESET;
-        driver_interpret_response(&taken, sent, answer, error->message);
-        json_decref(answer);
+        protocol_interpret_response(&taken, sent, response, error->message);
+        json_decref(response);
         if (taken.is_garbage)
             return error_set(error, -EBADMSG, "%s", taken.reason);
         if (code == 0 && taken.outcome != HISTORY_OK)
@@ -213,15 +213,15 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
                     struct error *error)
 {
     struct client *self = client;
-    json_t *answer = NULL;
-    bool final = programs_client(self->place.programs)->answers[EXPERIMENT_REQUEST_FINAL];
+    json_t *response = NULL;
+    bool final = programs_client(self->endpoint.programs)->answers[EXPERIMENT_REQUEST_FINAL];
     const char *request = final ? "final" : "read";
-    if (!final && self->place.workload->kind == EXPERIMENT_QUEUE)
+    if (!final && workload_type_of(self->endpoint.workload->kind)->data == WORKLOAD_DATA_QUEUE)
         return drain(self, deadline_ns, values, count, error);
-    int code = ask(self, request, deadline_ns, &answer, error);
+    int code = send_query(self, request, deadline_ns, &response, error);
     if (code == 0)
-        code = driver_read_elements(answer, values, count, error);
-    json_decref(answer);
+        code = protocol_read_elements(response, values, count, error);
+    json_decref(response);
     return code;
 }
 
@@ -254,15 +254,15 @@ static int check_logs(struct client *self, const char *node, uint64_t deadline_n
                       struct error *error)
 {
     size_t count = 0;
-    for (unsigned k = 1; k <= self->place.workload->keys && count == 0; k++) {
+    for (unsigned k = 1; k <= self->endpoint.workload->keys && count == 0; k++) {
         struct history_operation poll = {.function = HISTORY_POLL};
         int64_t *messages = NULL;
-        json_t *answer = NULL;
+        json_t *response = NULL;
         snprintf(poll.key, sizeof(poll.key), "k%u", k);
-        int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
-                                     driver_build_request(&poll), deadline_ns, &answer, error);
-        driver_interpret_list(&poll, answer, error->message, &messages, &count);
-        json_decref(answer);
+        int code = programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
+                                      protocol_build_request(&poll), deadline_ns, &response, error);
+        protocol_interpret_list(&poll, response, error->message, &messages, &count);
+        json_decref(response);
         free(messages);
         if (code < 0)
             return code == -ECANCELED ? code : 0;
@@ -292,22 +292,23 @@ static bool has_data(const struct txn_history *txns)
 static int check_keys(struct client *self, const char *node, uint64_t deadline_ns,
                       struct error *error)
 {
-    const struct experiment_workload *workload = self->place.workload;
-    struct txn_history txns = {.lists = workload->kind == EXPERIMENT_LIST_APPEND,
-                               .balances = workload->kind == EXPERIMENT_BANK};
+    const struct experiment_workload *workload = self->endpoint.workload;
+    struct txn_history txns = {
+        .lists = workload_type_of(workload->kind)->data == WORKLOAD_DATA_LISTS,
+        .balances = workload_type_of(workload->kind)->data == WORKLOAD_DATA_ACCOUNTS};
     struct history_operation operation = {.function = HISTORY_TXN};
-    json_t *answer = NULL;
+    json_t *response = NULL;
     txn_begin(&txns, &(struct txn){0});
     for (unsigned k = 1; k <= workload->keys; k++) {
         char name[HISTORY_KEY_MAX];
         snprintf(name, sizeof(name), "k%u", k);
         txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, name)});
     }
-    int code = programs_ask_node(self->place.programs, self->place.node, &self->asker,
-                                 driver_build_txn(&txns, 0), deadline_ns, &answer, error);
-    driver_interpret_txn(&operation, code == 0, answer, error->message, &txns);
+    int code = programs_call_node(self->endpoint.programs, self->endpoint.node, &self->caller,
+                                  protocol_build_txn(&txns, 0), deadline_ns, &response, error);
+    protocol_interpret_txn(&operation, code == 0, response, error->message, &txns);
     bool begun = has_data(&txns), bank = txns.balances;
-    json_decref(answer);
+    json_decref(response);
     txn_history_free(&txns);
     if (code < 0)
         return code == -ECANCELED ? code : 0;
@@ -330,11 +331,11 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                    struct error *error)
 {
     struct client *self = client;
-    const struct experiment_client *can = programs_client(self->place.programs);
+    const struct experiment_client *can = programs_client(self->endpoint.programs);
     if (can->answers[EXPERIMENT_REQUEST_SETUP]) {
-        json_t *answer = NULL;
-        int code = ask(self, "setup", deadline_ns, &answer, error);
-        json_decref(answer);
+        json_t *response = NULL;
+        int code = send_query(self, "setup", deadline_ns, &response, error);
+        json_decref(response);
         if (code < 0 && code != -EAGAIN && code != -ECANCELED) { /* There was no response. */
             struct error cause = *error;
             error_set(error, code, "'setup' failed on %s: %s", node, cause.message);
@@ -342,16 +343,16 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
         if (code < 0)
             return code == -ECANCELED ? code : 0;
     }
-    const struct workload_type *type = workload_type_of(self->place.workload->kind);
-    if (!workload_has_clients(self->place.workload))
+    const struct workload_type *type = workload_type_of(self->endpoint.workload->kind);
+    if (!workload_has_clients(self->endpoint.workload))
         return 1; /* A command or a probe does not need an empty cluster. */
     if (type->transactions)
         return check_keys(self, node, deadline_ns, error);
     if (type->reads_final)
         return check_set(self, node, deadline_ns, error);
-    if (self->place.workload->kind == EXPERIMENT_COUNTER)
+    if (type->data == WORKLOAD_DATA_COUNTER)
         return check_key(self, HISTORY_COUNTER_KEY, node, deadline_ns, error);
-    if (self->place.workload->kind == EXPERIMENT_LOG)
+    if (type->data == WORKLOAD_DATA_LOGS)
         return check_logs(self, node, deadline_ns, error);
     if (!can->answers[EXPERIMENT_REQUEST_READ])
         return 1; /* Without reads, existing data cannot affect the history. */
@@ -375,24 +376,24 @@ const struct driver driver_client = {
     .ping = ping,
     .prepare = prepare,
     .read_set = read_set,
-    .patience_ns = 15 * NS_PER_S,
+    .prepare_timeout_ns = 15 * NS_PER_S,
 };
 
 /* A probe changes nothing, so every result but a success is a definite failure. */
 static int send_probe(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
     struct error error;
-    json_t *answer = NULL;
+    json_t *response = NULL;
     bool sent = false;
-    int code = call_program(client, json_pack("{s:s}", "type", "ready"), deadline_ns, &answer,
+    int code = call_program(client, json_pack("{s:s}", "type", "ready"), deadline_ns, &response,
                             &sent, &error);
-    const char *type = json_string_value(json_object_get(answer, "type"));
-    const char *text = json_string_value(json_object_get(answer, "text"));
+    const char *type = json_string_value(json_object_get(response, "type"));
+    const char *text = json_string_value(json_object_get(response, "text"));
     const char *reason = code < 0 ? error.message : text && *text ? text : "no output";
     operation->outcome = type && strcmp(type, "ready_ok") == 0 ? HISTORY_OK : HISTORY_FAIL;
     if (operation->outcome == HISTORY_FAIL)
-        driver_set_reason(operation, reason, strlen(reason));
-    json_decref(answer);
+        outcome_set_reason(operation, reason, strlen(reason));
+    json_decref(response);
     return code;
 }
 

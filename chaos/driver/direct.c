@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
 #define REQUEST_TIMEOUT_NS NS_PER_S
@@ -14,11 +15,11 @@
 enum { PAUSE_MS = 50 };
 
 struct visit {
-    const struct workload_setup *setup;
+    const struct driver_setup *setup;
     const struct driver *driver;
     size_t node;
     int abort_fd;
-    uint64_t since_ns; /* See struct driver_place. */
+    uint64_t since_ns; /* See struct driver_endpoint. */
     uint64_t deadline_ns;
     int code;
     struct error error;
@@ -26,7 +27,7 @@ struct visit {
     struct workload_request *request;
 };
 
-static const struct address *direct_address(const struct workload_setup *setup, size_t node)
+static const struct address *direct_address(const struct driver_setup *setup, size_t node)
 {
     if (setup->locate)
         return setup->locate(setup->context, node);
@@ -38,9 +39,9 @@ static const struct address *direct_address(const struct workload_setup *setup, 
 static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uint64_t deadline_ns,
                       void (*action)(struct visit *visit, void *client))
 {
-    const struct workload_setup *setup = visit->setup;
+    const struct driver_setup *setup = visit->setup;
     uint64_t until_ns = monotonic_now_ns() + timeout_ns;
-    struct driver_place place = {
+    struct driver_endpoint endpoint = {
         .target = direct_address(setup, node),
         .abort_fd = visit->abort_fd,
         .node_count = setup->node_count,
@@ -56,7 +57,7 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
     visit->code = setup->go_to_node ? setup->go_to_node(setup->context, node, &visit->error) : 0;
     if (visit->code < 0)
         return visit->code;
-    void *client = visit->driver->open(&place);
+    void *client = visit->driver->open(&endpoint);
     action(visit, client);
     visit->driver->close(client);
     return visit->code;
@@ -77,7 +78,7 @@ static void keep_error(struct error *last_error, const struct error *now, uint64
         *last_error = *now;
 }
 
-static void report_when_due(const struct workload_setup *setup, const struct error *last_error,
+static void report_when_due(const struct driver_setup *setup, const struct error *last_error,
                             uint64_t *reported_ns)
 {
     if (!setup->on_waiting || monotonic_now_ns() - *reported_ns < REPORT_NS)
@@ -91,23 +92,25 @@ static void report_when_due(const struct workload_setup *setup, const struct err
 static void prepare_node(struct visit *visit, void *client)
 {
     const struct experiment_workload *workload = visit->setup->workload;
-    bool keyed = workload->kind == EXPERIMENT_REGISTER || workload->kind == EXPERIMENT_KV;
+    const struct workload_type *type = workload_type_of(workload->kind);
+    bool keyed = !type->transactions &&
+                 (type->data == WORKLOAD_DATA_REGISTERS || type->data == WORKLOAD_DATA_STRINGS);
     unsigned keys = keyed ? workload->keys : 0;
     visit->code = visit->driver->prepare(client, keys, visit->setup->nodes[visit->node],
                                          visit->deadline_ns, &visit->error);
 }
 
-int direct_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
+int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int abort_fd,
                    struct error *error)
 {
     struct visit visit = {.setup = setup, .driver = driver_of(setup->system), .abort_fd = abort_fd};
-    uint64_t patience_ns =
-        visit.driver->patience_ns ? visit.driver->patience_ns : REQUEST_TIMEOUT_NS;
+    uint64_t prepare_timeout_ns =
+        visit.driver->prepare_timeout_ns ? visit.driver->prepare_timeout_ns : REQUEST_TIMEOUT_NS;
     struct error last_error = {0};
     uint64_t reported_ns = monotonic_now_ns();
     for (;;) {
         for (size_t i = 0; i < setup->node_count; i++) {
-            int code = visit_node(&visit, i, patience_ns, deadline_ns, prepare_node);
+            int code = visit_node(&visit, i, prepare_timeout_ns, deadline_ns, prepare_node);
             if (code == -ECANCELED)
                 return error_set(error, code, "interrupted");
             if (code == -EEXIST)
@@ -138,34 +141,34 @@ static void perform(struct visit *visit, void *client)
     visit->code = driver_perform(visit->driver, client, visit->request, true, visit->deadline_ns);
 }
 
-int direct_send(const struct workload_setup *setup, const struct driver *driver, size_t node,
+int direct_send(const struct driver_setup *setup, const struct driver *driver, size_t node,
                 struct workload_request *request, uint64_t deadline_ns)
 {
     struct visit visit = {
         .setup = setup, .driver = driver, .abort_fd = setup->abort_fd, .request = request};
     int code = visit_node(&visit, node, deadline_ns, deadline_ns, perform);
     if (visit.error.code)
-        driver_refuse(&request->operation, visit.error.message);
+        outcome_refuse(&request->operation, visit.error.message);
     return code;
 }
 
 static void end_abandoned(struct visit *visit, void *client)
 {
-    visit->code = visit->driver->end_given_up(client, visit->deadline_ns);
+    visit->code = visit->driver->end_abandoned(client, visit->deadline_ns);
 }
 
-void direct_end_abandoned(const struct workload_setup *setup, node_set nodes)
+void direct_end_abandoned(const struct driver_setup *setup, node_set nodes)
 {
     struct visit visit = {
         .setup = setup, .driver = driver_of(setup->system), .abort_fd = setup->abort_fd};
-    for (size_t i = 0; visit.driver->end_given_up && i < setup->node_count; i++)
+    for (size_t i = 0; visit.driver->end_abandoned && i < setup->node_count; i++)
         if (node_set_has(nodes, i))
             visit_node(&visit, i, REQUEST_TIMEOUT_NS, UINT64_MAX, end_abandoned);
 }
 
 /* Returns whether a sentinel's address is that of the node. Sentinels may be set to use host
  * names. */
-static bool refers_to_node(const struct workload_setup *setup, const char *status, size_t node)
+static bool refers_to_node(const struct driver_setup *setup, const char *status, size_t node)
 {
     struct address address;
     size_t length = strlen(setup->nodes[node]);
@@ -177,7 +180,7 @@ static bool refers_to_node(const struct workload_setup *setup, const char *statu
 }
 
 /* More than half of the sentinels must respond, and all of those must name the leader. */
-static int check_sentinels(const struct workload_setup *setup, node_set answered,
+static int check_sentinels(const struct driver_setup *setup, node_set answered,
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {
     for (size_t i = 0; i < setup->node_count; i++)
@@ -190,7 +193,7 @@ static int check_sentinels(const struct workload_setup *setup, node_set answered
     return 0;
 }
 
-int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint64_t since_ns,
+int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64_t since_ns,
                         node_set *leaders, struct error *error)
 {
     struct visit visit = {.setup = setup,
@@ -199,7 +202,7 @@ int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint
                           .since_ns = since_ns};
     char masters[EXPERIMENT_NODES_MAX][ADDRESS_TEXT_MAX];
     node_set answered = 0;
-    uint64_t timeout_ns = visit.driver->patience_ns ? SLOW_ROLE_NS : REQUEST_TIMEOUT_NS;
+    uint64_t timeout_ns = visit.driver->prepare_timeout_ns ? SLOW_ROLE_NS : REQUEST_TIMEOUT_NS;
     for (size_t i = 0; i < setup->node_count && visit.code != -ECANCELED; i++) {
         text_clear(&visit.status);
         if (!node_set_has(nodes, i) ||

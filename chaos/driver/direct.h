@@ -7,17 +7,17 @@
 
 /* Tries one node after another until one has created what the workload needs and has found it
  * empty. Returns -EEXIST if there is data, and -ETIMEDOUT at the deadline. */
-int direct_prepare(const struct workload_setup *setup, uint64_t deadline_ns, int abort_fd,
+int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int abort_fd,
                    struct error *error);
 /* Ends the requests that clients have abandoned, so that none of them takes effect later. */
-void direct_end_abandoned(const struct workload_setup *setup, node_set nodes);
+void direct_end_abandoned(const struct driver_setup *setup, node_set nodes);
 /* Adds those of `nodes` to *leaders that have reported the leader's role since `since_ns`. If there
  * is one and Redis Sentinels disagree with it, this returns -EAGAIN with the reason. */
-int direct_find_leaders(const struct workload_setup *setup, node_set nodes, uint64_t since_ns,
+int direct_find_leaders(const struct driver_setup *setup, node_set nodes, uint64_t since_ns,
                         node_set *leaders, struct error *error);
 /* Performs the request, and fills in its outcome. A read of all elements is the final read, which
  * drains a queue. */
-int direct_send(const struct workload_setup *setup, const struct driver *driver, size_t node,
+int direct_send(const struct driver_setup *setup, const struct driver *driver, size_t node,
                 struct workload_request *request, uint64_t deadline_ns);
 
 #endif

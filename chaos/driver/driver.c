@@ -34,9 +34,9 @@ const char *driver_password(void)
     return password;
 }
 
-const char *driver_prefix(const struct driver_place *place)
+const char *driver_prefix(const struct driver_endpoint *endpoint)
 {
-    return place->prefix ? place->prefix : "";
+    return endpoint->prefix ? endpoint->prefix : "";
 }
 
 /* Recognizes NOAUTH and WRONGPASS of Redis, "no password supplied" and "password authentication
@@ -71,7 +71,7 @@ static int read_elements(const struct driver *driver, void *client,
     struct error error = {0};
     int code = driver->read_set(client, deadline_ns, &request->elements, &request->count, &error);
     if (code < 0)
-        driver_refuse(operation, error.message[0] ? error.message : strerror(-code));
+        outcome_refuse(operation, error.message[0] ? error.message : strerror(-code));
     operation->is_garbage = code == -EBADMSG;
     if (code == 0 || (operation->is_garbage && request->count))
         operation->outcome = HISTORY_OK;
@@ -80,18 +80,52 @@ static int read_elements(const struct driver *driver, void *client,
     return code;
 }
 
-int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
-                   bool is_final, uint64_t deadline_ns)
+static int dispatch(const struct driver *driver, void *client, struct workload_request *request,
+                    bool is_final, uint64_t deadline_ns)
 {
     struct history_operation *operation = &request->operation;
     if (request->txns) {
         int code = driver->transact(client, operation, request->txns, deadline_ns);
-        driver_take_garbage(operation, request->txns);
+        workload_take_garbage(operation, request->txns);
         return code;
     }
-    if (operation->function == HISTORY_LIST && (is_final || !driver->list))
+    if (operation_returns(operation->function, OPERATION_RETURNS_ELEMENTS) &&
+        (is_final || !driver->list))
         return read_elements(driver, client, request, deadline_ns);
-    if (operation->function == HISTORY_LIST || operation->function == HISTORY_POLL)
+    if (operation_returns_list(operation->function))
         return driver->list(client, operation, &request->elements, &request->count, deadline_ns);
     return driver->operate(client, operation, deadline_ns);
+}
+
+int driver_perform(const struct driver *driver, void *client, struct workload_request *request,
+                   bool is_final, uint64_t deadline_ns)
+{
+    int code = dispatch(driver, client, request, is_final, deadline_ns);
+    request->operation.timed_out |= code == -ETIMEDOUT;
+    return code;
+}
+
+int driver_check_client(const struct history *history, struct error *error)
+{
+    /* This has the reason that all operations of a function share, or "" if they differ. */
+    const char *same[HISTORY_FUNCTIONS] = {NULL};
+    bool timed_out[HISTORY_FUNCTIONS] = {false};
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *operation = &history->operations[i];
+        const char **reason = &same[operation->function];
+        bool failed = operation->outcome == HISTORY_FAIL || operation->outcome == HISTORY_UNKNOWN;
+        timed_out[operation->function] |= operation->timed_out;
+        if (!failed || (*reason && strcmp(*reason, operation->reason) != 0))
+            *reason = "";
+        else if (!*reason)
+            *reason = operation->reason;
+    }
+    for (unsigned f = 0; f < HISTORY_FUNCTIONS; f++)
+        if (!operation_takes(f, OPERATION_TAKES_PAIR) && same[f] &&
+            *same[f]) /* A cas may never find its expected value. */
+            return error_set(
+                error, -EOPNOTSUPP, "every '%s' was answered with '%s'%s",
+                operation_type_of(f)->request, same[f],
+                timed_out[f] ? ": increase the workload's 'timeout', for example to 10s" : "");
+    return 0;
 }

@@ -27,7 +27,7 @@
 struct exchange_session;
 struct programs;
 
-struct driver_place {
+struct driver_endpoint {
     const struct address *target; /* the node's address with the workload's port (borrowed) */
     const struct address *source; /* the local address, or NULL for any; postgres ignores it */
     int abort_fd;                 /* Calls return -ECANCELED once this is readable. It may be -1. */
@@ -44,10 +44,10 @@ struct driver_place {
 
 /* Returns the prefix of each key. It is "" if the run owns the whole server, which must be
  * empty. */
-const char *driver_prefix(const struct driver_place *place);
+const char *driver_prefix(const struct driver_endpoint *endpoint);
 
 struct driver {
-    void *(*open)(const struct driver_place *place); /* This does not connect yet. */
+    void *(*open)(const struct driver_endpoint *endpoint); /* This does not connect yet. */
     void (*close)(void *client);
     /* Waits until the client can send requests, and returns 0 or a negative errno. It is NULL if
      * the client is always ready. */
@@ -85,8 +85,8 @@ struct driver {
                     struct error *error);
     /* Ends abandoned requests that the server may still be processing, so that none takes effect
      * later. It is NULL if the system has no such requests. */
-    int (*end_given_up)(void *client, uint64_t deadline_ns);
-    uint64_t patience_ns; /* If this is 0, `prepare` gets one second. */
+    int (*end_abandoned)(void *client, uint64_t deadline_ns);
+    uint64_t prepare_timeout_ns; /* If this is 0, `prepare` gets one second. */
 };
 
 const struct driver *driver_of(enum experiment_system system);
@@ -123,51 +123,6 @@ int driver_check_client(const struct history *history, struct error *error);
  * no sentinel or it does not respond. */
 void driver_describe_redis(const char *info, const char *sentinel, bool has_sentinel,
                            size_t node_count, struct text *out);
-
-/* Encodes and decodes standard base64. Decoding returns false if the text is invalid or too
- * long. */
-void driver_append_base64(struct text *out, const void *bytes, size_t length);
-bool driver_decode_base64(const char *text, char *bytes, size_t size, size_t *length);
-/* Appends the JSON body of the operation's request, and returns its path, such as "/v3/kv/put". In
- * all of these functions, `prefix` is put before each key. */
-const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
-                              struct text *body);
-/* Sets the operation's outcome from the HTTP status and the body. */
-void driver_interpret_etcd(struct history_operation *operation, long status, const char *body,
-                           size_t length);
-/* The last transaction of `txns` takes two requests to /v3/kv/txn. The first reads its keys, and
- * the second writes them if none has changed. The second function fills in the reads and appends
- * the second request, unless the transaction is read-only. It returns 0, -EPROTO for a malformed
- * response, or -ERANGE for an overdraft. */
-void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body);
-int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
-                           size_t length, struct text *writes);
-/* These do the same for a string. A get stores the value, and an append makes a second request. */
-void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
-                           struct text *body);
-int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
-                         size_t length, struct text *write);
-/* Appends the message of an error response, or else its HTTP status. */
-void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out);
-/* Converts a status response into status lines. Returns -EPROTO if it is malformed. */
-int driver_describe_etcd(const char *body, size_t length, struct text *out);
-
-/* Returns the body of the operation's request, as a new reference. */
-json_t *driver_build_request(const struct history_operation *operation);
-/* These build a transaction's request, and interpret its response, which fills in its reads. */
-json_t *driver_build_txn(const struct txn_history *txns, size_t index);
-void driver_interpret_txn(struct history_operation *operation, bool sent, const json_t *answer,
-                          const char *message, struct txn_history *txns);
-/* Sets the outcome from the body of the response. If that is NULL, `message` is the reason. */
-void driver_interpret_response(struct history_operation *operation, bool sent, const json_t *answer,
-                               const char *message);
-/* Reads the elements in a response to `read` or `final`. Returns -EBADMSG if it holds garbage,
- * which `error` quotes. The caller always frees *values. */
-int driver_read_elements(const json_t *answer, int64_t **values, size_t *count,
-                         struct error *error);
-/* Interprets the response to an operation that returns a list. The caller frees *elements. */
-void driver_interpret_list(struct history_operation *operation, const json_t *answer,
-                           const char *message, int64_t **elements, size_t *count);
 
 struct driver_insert {    /* the result of a statement in PostgreSQL */
     bool done, sent;      /* whether it succeeded, and whether the server may have seen it */

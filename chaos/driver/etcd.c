@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/driver/etcd_codec.h"
 #include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
 
@@ -27,11 +28,11 @@
 enum { RESPONSE_MAX = 16 * 1024 * 1024, HTTP_OK = 200, HTTP_UNAUTHORIZED = 401 };
 
 struct etcd_client {
-    struct driver_place place;
+    struct driver_endpoint endpoint;
     CURL *curl;
     struct curl_slist *headers; /* After a login, the last one holds the token. */
     char base[ADDRESS_TEXT_MAX + 8], interface[ADDRESS_TEXT_MAX + 8];
-    struct text answer;
+    struct text response;
 };
 
 static pthread_once_t curl_once = PTHREAD_ONCE_INIT;
@@ -55,17 +56,17 @@ static void set_headers(struct etcd_client *self, const char *token)
     text_free(&authorization);
 }
 
-static void *open_client(const struct driver_place *place)
+static void *open_client(const struct driver_endpoint *endpoint)
 {
     struct etcd_client *self = memory_allocate_zeroed(1, sizeof(*self));
     char text[ADDRESS_TEXT_MAX];
     pthread_once(&curl_once, start_curl);
-    self->place = *place;
+    self->endpoint = *endpoint;
     self->curl = memory_must(curl_easy_init());
     set_headers(self, NULL);
-    snprintf(self->base, sizeof(self->base), "http://%s", address_format(place->target, text));
-    if (place->source) {
-        struct address source = *place->source;
+    snprintf(self->base, sizeof(self->base), "http://%s", address_format(endpoint->target, text));
+    if (endpoint->source) {
+        struct address source = *endpoint->source;
         address_set_port(&source, 0);
         snprintf(self->interface, sizeof(self->interface), "host!%s",
                  address_format(&source, text));
@@ -81,16 +82,16 @@ static void close_client(void *client)
     struct etcd_client *self = client;
     curl_easy_cleanup(self->curl);
     curl_slist_free_all(self->headers);
-    text_free(&self->answer);
+    text_free(&self->response);
     free(self);
 }
 
 static size_t collect_body(char *data, size_t size, size_t count, void *context)
 {
-    struct text *answer = context;
-    if (answer->length + size * count > RESPONSE_MAX)
+    struct text *response = context;
+    if (response->length + size * count > RESPONSE_MAX)
         return 0;
-    text_append_bytes(answer, data, size * count);
+    text_append_bytes(response, data, size * count);
     return size * count;
 }
 
@@ -98,7 +99,7 @@ static int look_for_abort(void *context, curl_off_t down_total, curl_off_t down,
                           curl_off_t up_total, curl_off_t up)
 {
     const struct etcd_client *self = context;
-    struct pollfd abort = {.fd = self->place.abort_fd, .events = POLLIN};
+    struct pollfd abort = {.fd = self->endpoint.abort_fd, .events = POLLIN};
     (void)down_total, (void)down, (void)up_total, (void)up;
     return poll(&abort, 1, 0) == 1;
 }
@@ -134,7 +135,7 @@ static void set_options(struct etcd_client *self, const char *url, const char *b
     curl_easy_setopt(curl, CURLOPT_HTTPHEADER, self->headers);
     curl_easy_setopt(curl, CURLOPT_POSTFIELDS, body);
     curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, collect_body);
-    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &self->answer);
+    curl_easy_setopt(curl, CURLOPT_WRITEDATA, &self->response);
     curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, timeout_ms);
     curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, look_for_abort);
     curl_easy_setopt(curl, CURLOPT_XFERINFODATA, self);
@@ -155,7 +156,7 @@ static int request(struct etcd_client *self, const char *path, const char *body,
     curl_off_t connected = 0;
     *sent = false;
     *status = 0;
-    text_clear(&self->answer);
+    text_clear(&self->response);
     if (now_ns + NS_PER_MS >= deadline_ns)
         return -ETIMEDOUT;
     snprintf(url, sizeof(url), "%s%s", self->base, path);
@@ -178,9 +179,9 @@ static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
     int code = body ? request(self, "/v3/auth/authenticate", body, true, deadline_ns, status, &sent)
                     : -EINVAL;
     if (code == 0) {
-        json_t *answer = json_loadb(text_get(&self->answer), self->answer.length, 0, NULL);
-        set_headers(self, json_string_value(json_object_get(answer, "token")));
-        json_decref(answer);
+        json_t *response = json_loadb(text_get(&self->response), self->response.length, 0, NULL);
+        set_headers(self, json_string_value(json_object_get(response, "token")));
+        json_decref(response);
     }
     free(body);
     json_decref(credentials);
@@ -191,7 +192,7 @@ static int log_in(struct etcd_client *self, uint64_t deadline_ns, long *status)
 static bool wants_token(const struct etcd_client *self, long status)
 {
     return status == HTTP_UNAUTHORIZED ||
-           (status != HTTP_OK && strstr(text_get(&self->answer), "user name is empty"));
+           (status != HTTP_OK && strstr(text_get(&self->response), "user name is empty"));
 }
 
 /* Sends the request, and logs in if etcd requires it. */
@@ -216,14 +217,14 @@ static int send_operation(struct etcd_client *self, const char *path, const stru
     bool sent;
     int code = post(self, path, text_get(body), true, deadline_ns, &status, &sent);
     if (code == 0) {
-        driver_interpret_etcd(operation, status, text_get(&self->answer), self->answer.length);
+        etcd_codec_interpret(operation, status, text_get(&self->response), self->response.length);
         return 0;
     }
     const char *reason = code == -ETIMEDOUT ? (sent ? HISTORY_TIMED_OUT : HISTORY_CONNECT_TIMED_OUT)
                          : code == -ECONNREFUSED ? "connection refused"
                          : code == -ECONNRESET   ? "connection closed"
                                                  : strerror(-code);
-    driver_set_reason(operation, reason, strlen(reason));
+    outcome_set_reason(operation, reason, strlen(reason));
     operation->outcome =
         !sent || operation->function == HISTORY_READ ? HISTORY_FAIL : HISTORY_UNKNOWN;
     return code;
@@ -244,23 +245,23 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
     int code = send_operation(self, path, reads, &step, deadline_ns);
     int taken = 0;
     if (step.outcome == HISTORY_OK)
-        taken = on_response(driver_prefix(&self->place), context, text_get(&self->answer),
-                            self->answer.length, &writes);
+        taken = on_response(driver_prefix(&self->endpoint), context, text_get(&self->response),
+                            self->response.length, &writes);
     if (taken < 0)
-        driver_refuse(&step, "unexpected answer");
+        outcome_refuse(&step, "unexpected answer");
     if (step.outcome == HISTORY_OK && writes.length > 0) {
         step.function = HISTORY_CAS;
         code = send_operation(self, path, &writes, &step, deadline_ns);
     }
     if (step.outcome == HISTORY_MISMATCH)
-        driver_refuse(&step, DRIVER_OVERTAKEN);
+        outcome_refuse(&step, OUTCOME_CONFLICT);
     operation->outcome = step.outcome;
     if (!operation->is_garbage)
-        driver_set_reason(operation, step.reason, strlen(step.reason));
+        outcome_set_reason(operation, step.reason, strlen(step.reason));
     if (taken == -EPROTO)
-        driver_set_garbage(operation, text_get(&self->answer), self->answer.length);
+        outcome_set_garbage(operation, text_get(&self->response), self->response.length);
     if (taken == -ERANGE)
-        driver_decline(operation);
+        outcome_decline(operation);
     text_free(&writes);
     return code;
 }
@@ -268,7 +269,7 @@ static int read_and_write(struct etcd_client *self, struct history_operation *op
 static int take_string(const char *prefix, void *context, const char *body, size_t length,
                        struct text *writes)
 {
-    return driver_take_etcd_get(prefix, context, body, length, writes);
+    return etcd_codec_take_get(prefix, context, body, length, writes);
 }
 
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
@@ -277,10 +278,10 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
     struct text body = {0};
     int code;
     if (operation->function == HISTORY_GET || operation->function == HISTORY_APPEND) {
-        driver_build_etcd_get(driver_prefix(&self->place), operation, &body);
+        etcd_codec_build_get(driver_prefix(&self->endpoint), operation, &body);
         code = read_and_write(client, operation, &body, take_string, operation, deadline_ns);
     } else {
-        const char *path = driver_build_etcd(driver_prefix(&self->place), operation, &body);
+        const char *path = etcd_codec_build(driver_prefix(&self->endpoint), operation, &body);
         code = send_operation(client, path, &body, operation, deadline_ns);
     }
     text_free(&body);
@@ -290,7 +291,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 static int take_reads(const char *prefix, void *context, const char *body, size_t length,
                       struct text *writes)
 {
-    return driver_take_etcd_reads(prefix, context, body, length, writes);
+    return etcd_codec_take_reads(prefix, context, body, length, writes);
 }
 
 static int transact(void *client, struct history_operation *operation, struct txn_history *txns,
@@ -298,7 +299,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
 {
     const struct etcd_client *self = client;
     struct text reads = {0};
-    driver_build_etcd_reads(driver_prefix(&self->place), txns, &reads);
+    etcd_codec_build_reads(driver_prefix(&self->endpoint), txns, &reads);
     int code = read_and_write(client, operation, &reads, take_reads, txns, deadline_ns);
     text_free(&reads);
     return code;
@@ -312,13 +313,14 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     int code = post(self, STATUS_PATH, "{}", false, deadline_ns, &status, &sent);
     if (code == 0 && status != HTTP_OK) {
         struct text message = {0};
-        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &message);
+        etcd_codec_append_error(status, text_get(&self->response), self->response.length, &message);
         driver_describe_refusal(text_get(&message), message.length, out);
         text_free(&message);
         return -EPROTO;
     }
-    return code < 0 ? code
-                    : driver_describe_etcd(text_get(&self->answer), self->answer.length, out);
+    return code < 0
+               ? code
+               : etcd_codec_describe_status(text_get(&self->response), self->response.length, out);
 }
 
 static bool ping(void *client, uint64_t deadline_ns)
@@ -338,32 +340,32 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
     long status;
     bool sent;
     struct text first = {0};
-    const char *prefix = driver_prefix(&self->place);
+    const char *prefix = driver_prefix(&self->endpoint);
     (void)keys;
     if (*prefix) /* Keys without the prefix belong to the user, and are not read. */
-        driver_build_etcd(
-            prefix, &(struct history_operation){.function = HISTORY_READ, .key = "k1"}, &first);
+        etcd_codec_build(prefix, &(struct history_operation){.function = HISTORY_READ, .key = "k1"},
+                         &first);
     int code = post(self, "/v3/kv/range", *prefix ? text_get(&first) : all, false, deadline_ns,
                     &status, &sent);
     text_free(&first);
     if (code == 0 && status != HTTP_OK) {
         struct text message = {0};
-        driver_append_etcd_error(status, text_get(&self->answer), self->answer.length, &message);
+        etcd_codec_append_error(status, text_get(&self->response), self->response.length, &message);
         error_set(error, 0, "%s answers '%s'%s", node, text_get(&message),
                   driver_advise_login(text_get(&message)));
         text_free(&message);
     }
     if (code < 0 || status != HTTP_OK)
         return code == -ECANCELED ? code : 0;
-    json_t *answer = json_loadb(text_get(&self->answer), self->answer.length, 0, NULL);
-    bool fine = json_is_object(json_object_get(answer, "header"));
-    bool empty = json_array_size(json_object_get(answer, "kvs")) == 0;
-    json_decref(answer);
-    if (fine && !empty)
+    json_t *response = json_loadb(text_get(&self->response), self->response.length, 0, NULL);
+    bool is_valid = json_is_object(json_object_get(response, "header"));
+    bool empty = json_array_size(json_object_get(response, "kvs")) == 0;
+    json_decref(response);
+    if (is_valid && !empty)
         return error_set(error, -EEXIST,
                          "%s already has keys: an experiment must start with an empty cluster",
                          node);
-    return fine;
+    return is_valid;
 }
 
 const struct driver driver_etcd = {

@@ -21,6 +21,7 @@
 #include <unistd.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/experiment/type.h"
 #include "chaos/history/history.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/wait.h"
@@ -29,7 +30,7 @@
 enum { LAG_PAUSE_MS = 20, NAME_BYTES = 48 };
 
 struct postgres_client {
-    struct driver_place place;
+    struct driver_endpoint endpoint;
     PGconn *connection; /* This is NULL while it is not connected. */
     char host[ADDRESS_TEXT_MAX], port[8];
     char name[NAME_BYTES]; /* the application_name of its sessions */
@@ -57,7 +58,7 @@ void driver_interpret_insert(struct history_operation *operation,
     operation->outcome = HISTORY_OK;
     if (insert->done && !insert->warning)
         return;
-    driver_set_reason(operation, message, strcspn(message, "\n"));
+    outcome_set_reason(operation, message, strcspn(message, "\n"));
     const char *state = insert->done ? NULL : insert->sqlstate;
     bool rolled_back = state && *state && !insert->fatal && !is_undecided(state);
     operation->outcome = !insert->sent || rolled_back ? HISTORY_FAIL : HISTORY_UNKNOWN;
@@ -65,12 +66,12 @@ void driver_interpret_insert(struct history_operation *operation,
 
 /* ---- the connection -------------------------------------------------------------------------- */
 
-static void *open_client(const struct driver_place *place)
+static void *open_client(const struct driver_endpoint *endpoint)
 {
     struct postgres_client *self = memory_allocate_zeroed(1, sizeof(*self));
-    self->place = *place;
-    self->tables = *driver_prefix(place) ? place->prefix : "sever_";
-    address_format(place->target, self->host);
+    self->endpoint = *endpoint;
+    self->tables = *driver_prefix(endpoint) ? endpoint->prefix : "sever_";
+    address_format(endpoint->target, self->host);
     char *colon = strrchr(self->host, ':');
     if (colon)
         *colon = '\0';
@@ -79,7 +80,7 @@ static void *open_client(const struct driver_place *place)
         *bracket = '\0';
         memmove(self->host, self->host + 1, strlen(self->host));
     }
-    snprintf(self->port, sizeof(self->port), "%u", address_port(place->target));
+    snprintf(self->port, sizeof(self->port), "%u", address_port(endpoint->target));
     snprintf(self->name, sizeof(self->name), "sever");
     return self;
 }
@@ -107,7 +108,7 @@ static void take_notice(void *context, const PGresult *notice)
 
 static int wait_for(struct postgres_client *self, short events, uint64_t deadline_ns)
 {
-    return wait_ready(PQsocket(self->connection), events, self->place.abort_fd, deadline_ns);
+    return wait_ready(PQsocket(self->connection), events, self->endpoint.abort_fd, deadline_ns);
 }
 
 /* Keeps the reason from libpq's message "connection to server at ... failed: REASON". */
@@ -284,8 +285,8 @@ static void interpret_get(struct history_operation *operation, const PGresult *r
 {
     bool there = operation->outcome == HISTORY_OK && PQntuples(result) > 0;
     if (operation->outcome == HISTORY_OK)
-        driver_set_string(operation, there ? PQgetvalue(result, 0, 0) : "",
-                          there ? (size_t)PQgetlength(result, 0, 0) : 0);
+        outcome_set_string(operation, there ? PQgetvalue(result, 0, 0) : "",
+                           there ? (size_t)PQgetlength(result, 0, 0) : 0);
     else
         operation->outcome = HISTORY_FAIL;
 }
@@ -370,9 +371,9 @@ static int take_step(struct postgres_client *self, struct txn_history *txns, uin
             return code;
         const char *text = PQntuples(*result) > 0 ? PQgetvalue(*result, 0, 0) : "";
         if (writes)
-            code = driver_new_value(txns, operation, text, &value);
+            code = workload_new_value(txns, operation, text, &value);
         else
-            driver_take_read(txns, operation, text);
+            workload_take_read(txns, operation, text);
         PQclear(*result);
         *result = NULL;
         if (!writes || code < 0)
@@ -428,7 +429,7 @@ static int transact(void *client, struct history_operation *operation, struct tx
     end.message = reason_of(self, code, result);
     driver_interpret_insert(operation, &end);
     if (code == -ERANGE)
-        driver_decline(operation);
+        outcome_decline(operation);
     PQclear(result);
     result = NULL;
     bool is_usable = end.done;
@@ -464,13 +465,13 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     struct text missing = {0};
     if (standby && receivers == 0)
         text_append(&missing, "a primary that it can follow");
-    else if (!standby && senders + 1 < self->place.node_count)
+    else if (!standby && senders + 1 < self->endpoint.node_count)
         text_append(&missing, "its standbys: %lu of %zu are streaming", senders,
-                    self->place.node_count - 1);
+                    self->endpoint.node_count - 1);
     else if (!standby && !synchronous)
         text_append(&missing, "a synchronous standby");
     text_append(out, "role:%s\r\n", standby ? "standby" : "primary");
-    driver_describe_ready(text_get(&missing), out);
+    workload_describe_ready(text_get(&missing), out);
     text_free(&missing);
     PQclear(result);
     return 0;
@@ -488,15 +489,17 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
                    struct error *error)
 {
     struct postgres_client *self = client;
-    enum experiment_workload_kind kind = self->place.workload->kind;
+    enum experiment_workload_kind kind = self->endpoint.workload->kind;
     PGresult *result;
     bool sent;
-    const char *table = kind == EXPERIMENT_SET  ? "set"
-                        : kind == EXPERIMENT_KV ? "strings"
-                                                : "lists";
-    const char *columns = kind == EXPERIMENT_SET  ? "value bigint PRIMARY KEY"
-                          : kind == EXPERIMENT_KV ? "key text PRIMARY KEY, value text"
-                                                  : "key text PRIMARY KEY, elements bigint[]";
+    const char *table = workload_type_of(kind)->data == WORKLOAD_DATA_SET       ? "set"
+                        : workload_type_of(kind)->data == WORKLOAD_DATA_STRINGS ? "strings"
+                                                                                : "lists";
+    const char *columns = workload_type_of(kind)->data == WORKLOAD_DATA_SET
+                              ? "value bigint PRIMARY KEY"
+                          : workload_type_of(kind)->data == WORKLOAD_DATA_STRINGS
+                              ? "key text PRIMARY KEY, value text"
+                              : "key text PRIMARY KEY, elements bigint[]";
     char statement[128];
     (void)keys;
     snprintf(statement, sizeof(statement), "CREATE TABLE %s%s (%s)", self->tables, table, columns);
@@ -519,7 +522,7 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
 
 static int pause_briefly(const struct postgres_client *self, uint64_t deadline_ns)
 {
-    struct pollfd abort = {.fd = self->place.abort_fd, .events = POLLIN};
+    struct pollfd abort = {.fd = self->endpoint.abort_fd, .events = POLLIN};
     if (poll(&abort, 1, LAG_PAUSE_MS) == 1)
         return -ECANCELED;
     return monotonic_now_ns() >= deadline_ns ? -ETIMEDOUT : 0;
@@ -555,7 +558,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
     char select[64];
     snprintf(select, sizeof(select), "SELECT value FROM %sset", self->tables);
     int code =
-        self->place.client ? 0 : catch_up(self, deadline_ns); /* Clients may read stale data. */
+        self->endpoint.client ? 0 : catch_up(self, deadline_ns); /* Clients may read stale data. */
     if (code == 0)
         code = query(self, select, deadline_ns, &result);
     if (code < 0)
@@ -570,7 +573,7 @@ static int read_set(void *client, uint64_t deadline_ns, int64_t **values, size_t
 
 /* Terminates sessions until none is left. One that waits for a standby commits locally as it
  * ends. */
-static int end_given_up(void *client, uint64_t deadline_ns)
+static int end_abandoned(void *client, uint64_t deadline_ns)
 {
     struct postgres_client *self = client;
     for (;;) {
@@ -600,5 +603,5 @@ const struct driver driver_postgres = {
     .ping = ping,
     .prepare = prepare,
     .read_set = read_set,
-    .end_given_up = end_given_up,
+    .end_abandoned = end_abandoned,
 };

@@ -5,6 +5,7 @@
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/resp_client.h"
+#include "chaos/experiment/type.h"
 
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
@@ -14,7 +15,7 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 static int read_status(void *client, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO"};
-    return resp_client_ask(client, words, 1, deadline_ns, out);
+    return resp_client_query(client, words, 1, deadline_ns, out);
 }
 
 /* Returns 1 if the key is empty, 0 if it could not be read, -EEXIST or -ECANCELED. */
@@ -22,7 +23,7 @@ static int check_empty(struct resp_client *self, const char *name, const char *n
                        uint64_t deadline_ns, struct error *error)
 {
     char key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
-    snprintf(key, sizeof(key), "%s%s", driver_prefix(&self->place), name);
+    snprintf(key, sizeof(key), "%s%s", driver_prefix(&self->endpoint), name);
     const char *words[] = {"GET", key};
     struct resp_reply reply;
     bool sent;
@@ -44,11 +45,11 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
 {
     const struct resp_client *self = client;
     /* Transactions begin with these keys. */
-    unsigned first = keys ? keys : self->place.workload->keys;
+    unsigned first = keys ? keys : self->endpoint.workload->keys;
     int result = 1;
-    if (self->place.workload->kind == EXPERIMENT_SET)
+    if (workload_type_of(self->endpoint.workload->kind)->data == WORKLOAD_DATA_SET)
         return check_empty(client, HISTORY_SET_KEY, node, deadline_ns, error);
-    if (self->place.workload->kind == EXPERIMENT_COUNTER)
+    if (workload_type_of(self->endpoint.workload->kind)->data == WORKLOAD_DATA_COUNTER)
         return check_empty(client, HISTORY_COUNTER_KEY, node, deadline_ns, error);
     for (unsigned k = 0; k < first && result == 1; k++) {
         char key[HISTORY_KEY_MAX];

@@ -5,6 +5,7 @@
 
 #include "chaos/driver/driver.h"
 #include "chaos/driver/resp_client.h"
+#include "chaos/experiment/type.h"
 
 /* ---- pure ------------------------------------------------------------------------------------ */
 
@@ -60,7 +61,7 @@ void driver_describe_redis(const char *info, const char *sentinel, bool has_sent
     append_missing(info, node_count, &missing);
     if (has_sentinel && missing.length == 0)
         append_unknown(line, node_count, &missing);
-    driver_describe_ready(text_get(&missing), out);
+    workload_describe_ready(text_get(&missing), out);
     text_free(&missing);
 }
 
@@ -77,20 +78,20 @@ static int operate(void *client, struct history_operation *operation, uint64_t d
 static void query_sentinel(struct resp_client *self, uint64_t deadline_ns, struct text *out)
 {
     static const char *const words[] = {"INFO", "sentinel"};
-    const struct driver_place *place = &self->place;
-    struct address target = *place->target;
+    const struct driver_endpoint *endpoint = &self->endpoint;
+    struct address target = *endpoint->target;
     struct resp_reply reply = {.kind = RESP_NIL};
     bool sent;
-    address_set_port(&target, place->sentinel_port);
+    address_set_port(&target, endpoint->sentinel_port);
     int code = resp_is_usable(&self->sentinel)
                    ? 0
                    : resp_client_connect(self, &self->sentinel, &target, deadline_ns, NULL);
     if (code == -EACCES) /* A sentinel has its own users, and may need no login. */
-        code = resp_connect(&self->sentinel, &target, place->source, deadline_ns, place->abort_fd,
-                            NULL);
+        code = resp_connect(&self->sentinel, &target, endpoint->source, deadline_ns,
+                            endpoint->abort_fd, NULL);
     if (code == 0)
-        code =
-            resp_call(&self->sentinel, words, 2, deadline_ns, place->abort_fd, &reply, &sent, NULL);
+        code = resp_call(&self->sentinel, words, 2, deadline_ns, endpoint->abort_fd, &reply, &sent,
+                         NULL);
     if (code < 0)
         resp_close(&self->sentinel);
     else if (reply.kind == RESP_BULK)
@@ -102,12 +103,12 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     static const char *const words[] = {"INFO", "replication"};
     struct resp_client *self = client;
     struct text info = {0}, sentinel = {0};
-    int code = resp_client_ask(self, words, 2, deadline_ns, &info);
-    if (code == 0 && self->place.sentinel_port)
+    int code = resp_client_query(self, words, 2, deadline_ns, &info);
+    if (code == 0 && self->endpoint.sentinel_port)
         query_sentinel(self, deadline_ns, &sentinel);
     if (code == 0)
-        driver_describe_redis(text_get(&info), text_get(&sentinel), self->place.sentinel_port != 0,
-                              self->place.node_count, out);
+        driver_describe_redis(text_get(&info), text_get(&sentinel),
+                              self->endpoint.sentinel_port != 0, self->endpoint.node_count, out);
     else
         text_append(out, "%s", text_get(&info)); /* This is the refusal, if there is one. */
     text_free(&info);
@@ -120,11 +121,12 @@ static int prepare(void *client, unsigned keys, const char *node, uint64_t deadl
 {
     static const char *const set[] = {"SCARD", HISTORY_SET_KEY}, *const all[] = {"DBSIZE"};
     const struct resp_client *self = client;
-    bool set_alone = self->place.workload->kind == EXPERIMENT_SET; /* Others keep using new keys. */
+    bool set_alone = workload_type_of(self->endpoint.workload->kind)->data ==
+                     WORKLOAD_DATA_SET; /* Others keep using new keys. */
     struct resp_reply reply;
     bool sent;
     (void)keys;
-    if (*driver_prefix(&self->place))
+    if (*driver_prefix(&self->endpoint))
         return 1; /* The prefix is new, so no key has it. */
     int code = resp_client_call(client, set_alone ? set : all, set_alone ? 2 : 1, deadline_ns,
                                 &reply, &sent, error);

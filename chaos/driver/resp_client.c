@@ -8,10 +8,10 @@
 #include "chaos/history/history.h"
 #include "chaos/workload/exchange.h"
 
-void *resp_client_open(const struct driver_place *place)
+void *resp_client_open(const struct driver_endpoint *endpoint)
 {
     struct resp_client *self = memory_allocate_zeroed(1, sizeof(*self));
-    self->place = *place;
+    self->endpoint = *endpoint;
     resp_init(&self->connection);
     resp_init(&self->sentinel);
     return self;
@@ -37,7 +37,7 @@ static int log_in(struct resp_client *self, struct resp_connection *connection,
         return 0;
     words[skipped] = "AUTH";
     int code = resp_call(connection, words + skipped, 3 - skipped, deadline_ns,
-                         self->place.abort_fd, &reply, &sent, error);
+                         self->endpoint.abort_fd, &reply, &sent, error);
     if (code < 0 || reply.kind != RESP_ERROR || strncmp(reply.text, "ERR", 3) == 0)
         return code;
     return error_set(error, -EACCES, "%.*s", (int)reply.length, reply.text);
@@ -46,8 +46,8 @@ static int log_in(struct resp_client *self, struct resp_connection *connection,
 int resp_client_connect(struct resp_client *self, struct resp_connection *connection,
                         const struct address *target, uint64_t deadline_ns, struct error *error)
 {
-    int code = resp_connect(connection, target, self->place.source, deadline_ns,
-                            self->place.abort_fd, error);
+    int code = resp_connect(connection, target, self->endpoint.source, deadline_ns,
+                            self->endpoint.abort_fd, error);
     if (code < 0)
         return error_set(error, code, "%s",
                          code == -ETIMEDOUT      ? HISTORY_CONNECT_TIMED_OUT
@@ -65,14 +65,15 @@ static int send_request(struct resp_client *self, const struct text *request, bo
                         uint64_t deadline_ns, struct resp_reply *reply, bool *sent,
                         struct error *error)
 {
-    const struct driver_place *place = &self->place;
+    const struct driver_endpoint *endpoint = &self->endpoint;
     int code = 0;
     *sent = false;
     if (!bound && !resp_is_usable(&self->connection))
-        code = resp_client_connect(self, &self->connection, place->target, deadline_ns, error);
+        code = resp_client_connect(self, &self->connection, endpoint->target, deadline_ns, error);
     if (code < 0)
         return code;
-    code = resp_send(&self->connection, request, deadline_ns, place->abort_fd, reply, sent, error);
+    code =
+        resp_send(&self->connection, request, deadline_ns, endpoint->abort_fd, reply, sent, error);
     if (code == -EPROTO) {
         reply->length =
             reply->length < sizeof(self->garbage) ? reply->length : sizeof(self->garbage);
@@ -100,14 +101,14 @@ static void run_exchange(struct resp_client *self, struct exchange *exchange, ui
 {
     struct resp_reply reply;
     struct error error;
-    struct exchange_response answer = {.reply = &reply, .message = error.message};
+    struct exchange_response response = {.reply = &reply, .message = error.message};
     do {
         reply = (struct resp_reply){.kind = RESP_NIL, .text = ""};
         error = (struct error){0};
-        answer.code = send_request(self, &exchange->request, exchange->bound, deadline_ns, &reply,
-                                   &answer.sent, &error);
-    } while (exchange_take(exchange, &answer));
-    if (exchange->spoiled)
+        response.code = send_request(self, &exchange->request, exchange->bound, deadline_ns, &reply,
+                                     &response.sent, &error);
+    } while (exchange_take(exchange, &response));
+    if (exchange->must_close)
         resp_close(&self->connection);
 }
 
@@ -116,8 +117,8 @@ int resp_client_exchange(struct resp_client *self, enum experiment_system system
                          uint64_t deadline_ns)
 {
     struct exchange exchange;
-    exchange_begin(&exchange, system, driver_prefix(&self->place), operation, txns);
-    exchange_use_session(&exchange, self->place.session);
+    exchange_begin(&exchange, system, driver_prefix(&self->endpoint), operation, txns);
+    exchange_use_session(&exchange, self->endpoint.session);
     run_exchange(self, &exchange, deadline_ns);
     exchange_end(&exchange);
     return exchange.code;
@@ -140,7 +141,7 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
 {
     struct history_operation operation = {.function = HISTORY_LIST, .key = HISTORY_SET_KEY};
     struct exchange exchange;
-    exchange_begin(&exchange, system, driver_prefix(&self->place), &operation, NULL);
+    exchange_begin(&exchange, system, driver_prefix(&self->endpoint), &operation, NULL);
     run_exchange(self, &exchange, deadline_ns);
     exchange_end(&exchange);
     *values = exchange.elements;
@@ -154,8 +155,8 @@ int resp_client_read_set(struct resp_client *self, enum experiment_system system
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
-int resp_client_ask(struct resp_client *self, const char *const *words, size_t count,
-                    uint64_t deadline_ns, struct text *out)
+int resp_client_query(struct resp_client *self, const char *const *words, size_t count,
+                      uint64_t deadline_ns, struct text *out)
 {
     struct resp_reply reply;
     bool sent;
@@ -176,7 +177,7 @@ bool resp_client_ping(void *client, uint64_t deadline_ns)
 {
     static const char *const words[] = {"PING"};
     struct text reply = {0};
-    bool answers = resp_client_ask(client, words, 1, deadline_ns, &reply) == 0 &&
+    bool answers = resp_client_query(client, words, 1, deadline_ns, &reply) == 0 &&
                    strcmp(text_get(&reply), "PONG") == 0;
     text_free(&reply);
     return answers;

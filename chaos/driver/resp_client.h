@@ -7,12 +7,12 @@
 
 struct resp_client {
     char garbage[HISTORY_REASON_MAX]; /* the start of a malformed reply */
-    struct driver_place place;
+    struct driver_endpoint endpoint;
     struct resp_connection connection;
     struct resp_connection sentinel; /* Only the Redis driver uses this. */
 };
 
-void *resp_client_open(const struct driver_place *place);
+void *resp_client_open(const struct driver_endpoint *endpoint);
 void resp_client_close(void *client);
 bool resp_client_ping(void *client, uint64_t deadline_ns);
 /* Connects to the target and logs in. Returns -EACCES if the login is refused. */
@@ -24,8 +24,8 @@ int resp_client_call(struct resp_client *client, const char *const *words, size_
                      struct error *error);
 /* Sends a command, and appends the text of its reply. Returns -EPROTO for any other kind of reply.
  * For an error reply, it also appends a "refused:" line. */
-int resp_client_ask(struct resp_client *client, const char *const *words, size_t count,
-                    uint64_t deadline_ns, struct text *out);
+int resp_client_query(struct resp_client *client, const char *const *words, size_t count,
+                      uint64_t deadline_ns, struct text *out);
 /* Implements a driver's `operate`. */
 int resp_client_operate(struct resp_client *client, enum experiment_system system,
                         struct history_operation *operation, uint64_t deadline_ns);

@@ -36,7 +36,6 @@
 #include <unistd.h>
 
 #include "chaos/experiment/type.h"
-#include "chaos/history/reads.h"
 #include "chaos/workload/read_back.h"
 #include "chaos/workload/watchdog.h"
 #include "proxy/base/kernel.h"
@@ -45,7 +44,7 @@
 enum { STACK_BYTES = 512 * 1024 };
 
 struct client_thread {
-    struct workload *workload;
+    struct threads *workload;
     struct workload_client client;
     unsigned first_slot;          /* It is 0 unless the client has several threads. */
     void *connection;             /* the driver's client */
@@ -62,8 +61,8 @@ struct client_thread {
 
 enum attempt_result { ATTEMPT_DONE, ATTEMPT_FAILED, ATTEMPT_NOT_SENT };
 
-struct workload {
-    struct workload_setup setup;
+struct threads {
+    struct driver_setup setup;
     const struct driver *driver;
     struct experiment_workload parameters;
     struct client_thread *clients; /* followed by the watchdogs */
@@ -97,7 +96,7 @@ static unsigned place_of(const struct client_thread *self)
 }
 
 /* The operation is NULL if it was not sent. */
-static void count(struct workload *workload, size_t node, const struct history_operation *operation)
+static void count(struct threads *workload, size_t node, const struct history_operation *operation)
 {
     pthread_mutex_lock(&workload->lock);
     if (operation)
@@ -115,28 +114,25 @@ static int perform(struct client_thread *self, struct history_operation *operati
     int code =
         driver_perform(self->workload->driver, self->connection, &request, false, deadline_ns);
     *operation = request.operation;
-    if (operation->outcome == HISTORY_OK && operation->function == HISTORY_LIST)
-        reads_record(&self->history, operation, request.elements, request.count);
-    else if (operation->outcome == HISTORY_OK && operation->function == HISTORY_POLL)
-        operation->expected = history_add_list(&self->history, request.elements, request.count);
+    workload_store_list(&self->history, operation, request.elements, request.count);
     free(request.elements);
     return code;
 }
 
-static int go_to_client(const struct workload_setup *setup, unsigned client, struct error *error)
+static int go_to_client(const struct driver_setup *setup, unsigned client, struct error *error)
 {
     return setup->go_to_client ? setup->go_to_client(setup->context, client, error) : 0;
 }
 
-static const struct address *locate(const struct workload_setup *setup, size_t node)
+static const struct address *locate(const struct driver_setup *setup, size_t node)
 {
     return setup->locate ? setup->locate(setup->context, node) : &setup->targets[node];
 }
 
 static void open_connection(struct client_thread *self)
 {
-    const struct workload_setup *setup = &self->workload->setup;
-    struct driver_place place = {
+    const struct driver_setup *setup = &self->workload->setup;
+    struct driver_endpoint endpoint = {
         .target = self->target,
         .source = setup->sources ? &setup->sources[place_of(self)] : NULL,
         .abort_fd = self->workload->abort_fd,
@@ -148,12 +144,12 @@ static void open_connection(struct client_thread *self)
         .client = self->client.index + 1,
         .session = workload_session(&self->client, &self->workload->parameters),
     };
-    self->connection = self->workload->driver->open(&place);
+    self->connection = self->workload->driver->open(&endpoint);
 }
 
 static void follow_node(struct client_thread *self)
 {
-    const struct workload_setup *setup = &self->workload->setup;
+    const struct driver_setup *setup = &self->workload->setup;
     const struct address *target = locate(setup, self->node);
     if (target == self->target || go_to_client(setup, place_of(self), NULL) < 0)
         return;
@@ -165,7 +161,7 @@ static void follow_node(struct client_thread *self)
 /* The time that a client's program takes to start for the next node is part of the failover. */
 static void fail_over(struct client_thread *self)
 {
-    const struct workload *workload = self->workload;
+    const struct threads *workload = self->workload;
     struct error error = {0};
     if (!self->has_failed || !workload->parameters.fails_over || is_watchdog(self))
         return;
@@ -194,7 +190,7 @@ static void record(struct client_thread *self, uint32_t *process,
 static enum attempt_result operate(struct client_thread *self, uint32_t *process,
                                    struct workload_attempt *attempt, uint64_t timeout_ns)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     struct history_operation operation = {.process = *process, .client = self->client.index};
     unsigned key = 0;
     fail_over(self);
@@ -230,7 +226,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
 }
 
 /* Returns false if the workload stops first. */
-static bool wait_until(struct workload *workload, uint64_t due_ns)
+static bool wait_until(struct threads *workload, uint64_t due_ns)
 {
     for (;;) {
         uint64_t now = monotonic_now_ns();
@@ -248,7 +244,7 @@ static bool wait_until(struct workload *workload, uint64_t due_ns)
 /* Performs the slot's operation. With `retry`, it repeats that until there is a response. */
 static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t slot)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     const struct experiment_retry *retry = &workload->parameters.retry;
     struct workload_attempt attempt = {.slot = slot, .number = 1};
     self->client.slot = slot;
@@ -277,7 +273,7 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
 /* Records a slot that passed while the client was waiting for a response. */
 static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     struct history_missed missed = {.due_ns = due_ns};
     if (due_ns < self->waited_from_ns || due_ns >= self->waited_until_ns ||
         due_ns >= atomic_load(&workload->stopped_ns))
@@ -290,7 +286,7 @@ static void record_missed_slot(struct client_thread *self, uint64_t due_ns)
 /* Reports that the client is ready, and waits for the others. */
 static void wait_at_barrier(struct client_thread *self)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     struct error error = {0};
     if (workload->driver->await)
         workload->driver->await(self->connection,
@@ -309,7 +305,7 @@ static void wait_at_barrier(struct client_thread *self)
 
 static void send_load(struct client_thread *self)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     const struct experiment_workload *parameters = &workload->parameters;
     uint32_t process = (uint32_t)(self - workload->clients);
     for (uint64_t slot = self->first_slot;; slot += workload->threads_per_client) {
@@ -331,7 +327,7 @@ static void send_load(struct client_thread *self)
 
 static void watch_node(struct client_thread *self)
 {
-    struct workload *workload = self->workload;
+    struct threads *workload = self->workload;
     struct watchdog watchdog =
         watchdog_begin(&workload->parameters, workload->setup.node_count, self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
@@ -380,7 +376,7 @@ static void raise_flag(int fd)
     (void)n; /* The write can fail only if the flag is already raised. */
 }
 
-static void destroy(struct workload *workload)
+static void destroy(struct threads *workload)
 {
     for (size_t i = 0; i < workload->count; i++) {
         workload_client_free(&workload->clients[i].client);
@@ -397,12 +393,13 @@ static void destroy(struct workload *workload)
     free(workload);
 }
 
-static struct workload *create(const struct workload_setup *setup)
+static struct threads *create(const struct driver_setup *setup)
 {
-    struct workload *workload = memory_allocate_zeroed(1, sizeof(*workload));
+    struct threads *workload = memory_allocate_zeroed(1, sizeof(*workload));
     workload->setup = *setup;
-    workload->driver =
-        setup->workload->kind == EXPERIMENT_PROBES ? &driver_probe : driver_of(setup->system);
+    workload->driver = workload_type_of(setup->workload->kind)->sends_probes
+                           ? &driver_probe
+                           : driver_of(setup->system);
     workload->parameters = *setup->workload;
     workload->setup.workload = &workload->parameters;
     workload->stop_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -433,7 +430,7 @@ static struct workload *create(const struct workload_setup *setup)
 }
 
 /* Starts the next client's thread. */
-static int start_client(struct workload *workload, const pthread_attr_t *attributes,
+static int start_client(struct threads *workload, const pthread_attr_t *attributes,
                         struct error *error)
 {
     struct client_thread *client = &workload->clients[workload->started];
@@ -450,7 +447,7 @@ static int start_client(struct workload *workload, const pthread_attr_t *attribu
 }
 
 /* Waits until all clients are ready. Returns 0, the first client's error, or -ECANCELED. */
-static int await_clients(struct workload *workload, struct error *error)
+static int await_clients(struct threads *workload, struct error *error)
 {
     struct pollfd wait[] = {{.fd = workload->ready_fd, .events = POLLIN},
                             {.fd = workload->setup.abort_fd, .events = POLLIN}};
@@ -469,7 +466,7 @@ static int await_clients(struct workload *workload, struct error *error)
     return workload->start_error.code;
 }
 
-static void open_barrier(struct workload *workload)
+static void open_barrier(struct threads *workload)
 {
     pthread_mutex_lock(&workload->lock);
     workload->start_ns = monotonic_now_ns();
@@ -478,10 +475,10 @@ static void open_barrier(struct workload *workload)
     pthread_mutex_unlock(&workload->lock);
 }
 
-int workload_start(const struct workload_setup *setup, struct workload **out, uint64_t *start_ns,
-                   struct error *error)
+int threads_start(const struct driver_setup *setup, struct threads **out, uint64_t *start_ns,
+                  struct error *error)
 {
-    struct workload *workload = create(setup);
+    struct threads *workload = create(setup);
     if (workload->stop_fd < 0 || workload->abort_fd < 0 || workload->ready_fd < 0) {
         int code = error_set(error, -errno, "can't make an eventfd: %s", strerror(errno));
         destroy(workload);
@@ -503,7 +500,7 @@ int workload_start(const struct workload_setup *setup, struct workload **out, ui
         *start_ns = workload->start_ns;
     } else {
         struct history nothing = {0};
-        workload_stop(workload, true, &nothing);
+        threads_stop(workload, true, &nothing);
         history_free(&nothing);
         return code;
     }
@@ -511,21 +508,21 @@ int workload_start(const struct workload_setup *setup, struct workload **out, ui
     return 0;
 }
 
-void workload_read_counts(struct workload *workload, struct workload_counts *counts)
+void threads_read_counts(struct threads *workload, struct workload_counts *counts)
 {
     pthread_mutex_lock(&workload->lock);
     memcpy(counts, workload->counts, workload->setup.node_count * sizeof(*counts));
     pthread_mutex_unlock(&workload->lock);
 }
 
-void workload_read_back(struct workload *workload, node_set nodes)
+void threads_read_back(struct threads *workload, node_set nodes)
 {
     pthread_mutex_lock(&workload->lock);
     read_back_note_fault(&workload->read_back, nodes, monotonic_now_ns());
     pthread_mutex_unlock(&workload->lock);
 }
 
-void workload_end_schedule(struct workload *workload)
+void threads_end_schedule(struct threads *workload)
 {
     if (!atomic_load(&workload->stopping))
         atomic_store(&workload->stopped_ns, monotonic_now_ns());
@@ -533,9 +530,9 @@ void workload_end_schedule(struct workload *workload)
     raise_flag(workload->stop_fd);
 }
 
-void workload_stop(struct workload *workload, bool abandon, struct history *history)
+void threads_stop(struct threads *workload, bool abandon, struct history *history)
 {
-    workload_end_schedule(workload);
+    threads_end_schedule(workload);
     if (abandon)
         raise_flag(workload->abort_fd);
     if (!workload->barrier_is_open)

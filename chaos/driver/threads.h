@@ -19,7 +19,7 @@
 #include "chaos/workload/workload.h"
 #include "proxy/base/address.h"
 
-struct workload_setup {
+struct driver_setup {
     enum experiment_system system;
     const struct experiment_workload *workload;
     const char *leader_line;   /* the status line that marks a leader, or NULL */
@@ -50,22 +50,22 @@ struct workload_setup {
     uint64_t start_within_ns;
 };
 
-struct workload;
+struct threads;
 
 /* Starts the threads, and waits until all clients are ready. That is the workload's time 0, which
  * is stored in *start_ns as monotonic time. The setup is copied, but the arrays that it points to
  * must outlive the threads. */
-int workload_start(const struct workload_setup *setup, struct workload **workload,
-                   uint64_t *start_ns, struct error *error);
+int threads_start(const struct driver_setup *setup, struct threads **workload, uint64_t *start_ns,
+                  struct error *error);
 /* Copies the counters of each node. Any thread may call it. */
-void workload_read_counts(struct workload *workload, struct workload_counts *counts);
-/* Lets no further operation begin, and does not wait. workload_stop must follow. */
-void workload_end_schedule(struct workload *workload);
+void threads_read_counts(struct threads *workload, struct workload_counts *counts);
+/* Lets no further operation begin, and does not wait. threads_stop must follow. */
+void threads_end_schedule(struct threads *workload);
 /* Waits for the operations in flight, or cancels them if `abandon` is set. It then joins and frees
  * the threads, and returns the sorted history, which the caller frees. */
-void workload_stop(struct workload *workload, bool abandon, struct history *history);
+void threads_stop(struct threads *workload, bool abandon, struct history *history);
 
 /* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */
-void workload_read_back(struct workload *workload, node_set nodes);
+void threads_read_back(struct threads *workload, node_set nodes);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "chaos/experiment/reader.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
 enum { TARGET_MAX = 1024, POD_TARGETS_MAX = 8 };
@@ -171,8 +172,8 @@ int experiment_check_own_keys(const struct reader *reader, const struct document
 {
     const struct experiment *experiment = reader->experiment;
     const struct document_node *client = document_get(cluster, "client");
-    bool stores = experiment->workload.kind != EXPERIMENT_ECHO &&
-                  experiment->workload.kind != EXPERIMENT_UNIQUE_IDS;
+    bool stores = !workload_has_clients(&experiment->workload) ||
+                  workload_type_of(experiment->workload.kind)->data != WORKLOAD_DATA_NONE;
     if (!reader_adopts(reader) || !client || !stores || names_prefix(client))
         return 0;
     return reader_refuse(

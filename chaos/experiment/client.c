@@ -27,21 +27,6 @@ const char *experiment_pattern_name(enum experiment_pattern pattern)
     return patterns[pattern];
 }
 
-/* These are the variables that each kind of request may use. */
-static const char *const variables[EXPERIMENT_REQUESTS][EXPERIMENT_VARIABLES_MAX] = {
-    [EXPERIMENT_REQUEST_READ] = {"key"},
-    [EXPERIMENT_REQUEST_WRITE] = {"key", "value"},
-    [EXPERIMENT_REQUEST_CAS] = {"key", "from", "to"},
-    [EXPERIMENT_REQUEST_ADD] = {"value"},
-    [EXPERIMENT_REQUEST_ENQUEUE] = {"value"},
-    [EXPERIMENT_REQUEST_SEND] = {"key", "value"},
-    [EXPERIMENT_REQUEST_POLL] = {"key", "offset"},
-    [EXPERIMENT_REQUEST_ECHO] = {"value"},
-    [EXPERIMENT_REQUEST_TRANSFER] = {"from", "to", "value"},
-    [EXPERIMENT_REQUEST_APPEND] = {"key", "value"},
-    [EXPERIMENT_REQUEST_REMOVE] = {"value"},
-};
-
 /* Searches for a variable, ignoring the shell's ${key} and the escaped form {{key}}. */
 static bool has_variable(const char *text, const char *variable)
 {
@@ -246,7 +231,7 @@ static int check_http_keys(const struct reader *reader, const struct document_no
 int experiment_read_request(const struct reader *reader, const struct document_node *node,
                             struct experiment_request *request)
 {
-    const char *const *none = variables[EXPERIMENT_REQUEST_READY];
+    const char *const *none = request_type_of(EXPERIMENT_REQUEST_READY)->variables;
     return node->kind == DOCUMENT_MAP
                ? read_http(reader, node, none, request)
                : read_template(reader, node, "a shell command", none, &request->command);
@@ -284,7 +269,7 @@ static bool request_uses(const struct reader *reader, unsigned request_kind, con
 {
     const struct experiment_request *request =
         &reader->experiment->cluster.client.requests[request_kind];
-    const char *const *more = variables[request_kind];
+    const char *const *more = request_type_of(request_kind)->variables;
     if (request->command)
         return experiment_template_uses(reader, request->command, true, more, name);
     bool uses =
@@ -300,8 +285,9 @@ static bool request_uses(const struct reader *reader, unsigned request_kind, con
 static int check_variables(const struct reader *reader, const struct document_node *node,
                            unsigned request_kind)
 {
-    for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && variables[request_kind][i]; i++) {
-        const char *name = variables[request_kind][i];
+    for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && request_type_of(request_kind)->variables[i];
+         i++) {
+        const char *name = request_type_of(request_kind)->variables[i];
         if (strcmp(name, "key") != 0 && !request_uses(reader, request_kind, name))
             return reader_refuse(reader, node,
                                  "'%s' does not use {%s}, so its results cannot be checked: add "
@@ -325,15 +311,16 @@ static int read_requests(const struct reader *reader, const struct document_node
         if (!part)
             continue;
         client->answers[i] = true;
-        if (i == EXPERIMENT_REQUEST_TXN)
+        if (request_type_of(i)->needs_program)
             return reader_refuse(reader, part,
                                  "transactions need a client program: give the client a 'command'");
         if (part->kind != DOCUMENT_MAP)
-            result = read_template(reader, part, request_names[i], variables[i], &request->command);
+            result = read_template(reader, part, request_names[i], request_type_of(i)->variables,
+                                   &request->command);
         else if ((result = check_http_keys(reader, part)) == 0)
-            result = read_http(reader, part, variables[i], request);
+            result = read_http(reader, part, request_type_of(i)->variables, request);
         if (!result && request->command)
-            result = check_names(reader, part, variables[i]);
+            result = check_names(reader, part, request_type_of(i)->variables);
         if (!result)
             result = check_variables(reader, part, i);
     }
@@ -350,13 +337,13 @@ int experiment_read_client(const struct reader *reader, const struct document_no
 {
     const struct document_node *node = document_get(cluster, "client");
     struct experiment_cluster *here = &reader->experiment->cluster;
-    if (!node && (here->system != EXPERIMENT_CLIENT || !here->speaks))
+    if (!node && (!system_type_of(here->system)->answers_by_program || !here->speaks))
         return 0;
     if (!node)
         return reader_refuse(reader, document_get(cluster, "system"),
                              "the cluster has no 'client': add client: {command: [./driver.py, "
                              "\"{address}\"]}, or define its operations as shell commands");
-    if (here->system != EXPERIMENT_CLIENT)
+    if (!system_type_of(here->system)->answers_by_program)
         return reader_refuse(reader, node, "'client' requires system: client");
     int result =
         document_get(node, "command") ? read_program(reader, node) : read_requests(reader, node);
@@ -374,7 +361,7 @@ static int refuse_lack(const struct reader *reader, const struct document_node *
                        const char *request_kind)
 {
     const char *kind = workload_type_of(reader->experiment->workload.kind)->name;
-    if (strcmp(request_kind, "txn") == 0)
+    if (request_type_of(request_find(request_kind))->needs_program)
         return reader_refuse(reader, workload,
                              "transactions need a client program: give the client a 'command'");
     return reader_refuse(reader, workload, "the client has no '%s', which the %s workload needs",
@@ -385,10 +372,10 @@ static int refuse_lack(const struct reader *reader, const struct document_node *
 static bool lacks_key(const struct reader *reader, unsigned request_kind)
 {
     const struct experiment *experiment = reader->experiment;
-    const char *first = variables[request_kind][0];
+    const char *first = request_type_of(request_kind)->variables[0];
     return experiment->cluster.client.command.count == 0 && experiment->workload.keys > 1 &&
-           experiment->workload.kind != EXPERIMENT_BANK && first && strcmp(first, "key") == 0 &&
-           !request_uses(reader, request_kind, "key");
+           workload_type_of(experiment->workload.kind)->data != WORKLOAD_DATA_ACCOUNTS && first &&
+           strcmp(first, "key") == 0 && !request_uses(reader, request_kind, "key");
 }
 
 /* Checks that the client supports every operation in the mix. Without an explicit mix, a register
@@ -400,18 +387,16 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
     const struct document_node *given = document_get(workload, "mix");
     unsigned sum = 0;
     for (unsigned i = 0; i < EXPERIMENT_MIX_MAX && mix[i].name; i++) {
-        unsigned request_kind = 0;
+        unsigned request_kind = request_find(mix[i].name);
         if (here->weights[i] == 0)
             continue;
-        while (strcmp(request_names[request_kind], mix[i].name) != 0)
-            request_kind++;
         bool can = reader->experiment->cluster.client.answers[request_kind];
         if (here->weights[i] && !can && given)
             return reader_refuse(
                 reader, given,
                 "the client does not define '%s': add it to the client, or remove it from the mix",
                 mix[i].name);
-        if (here->weights[i] && !can && here->kind != EXPERIMENT_REGISTER)
+        if (here->weights[i] && !can && !workload_type_of(here->kind)->adapts_mix)
             return refuse_lack(reader, workload, mix[i].name);
         if (can && lacks_key(reader, request_kind))
             return reader_refuse(
@@ -431,10 +416,10 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
 int experiment_check_client(const struct reader *reader, const struct document_node *workload)
 {
     const bool *answers = reader->experiment->cluster.client.answers;
-    if (reader->experiment->cluster.system != EXPERIMENT_CLIENT)
+    if (!system_type_of(reader->experiment->cluster.system)->answers_by_program)
         return 0;
     int result = check_mix(reader, workload);
-    if (result || reader->experiment->workload.kind != EXPERIMENT_SET)
+    if (result || workload_type_of(reader->experiment->workload.kind)->data != WORKLOAD_DATA_SET)
         return result;
     return answers[EXPERIMENT_REQUEST_FINAL] || answers[EXPERIMENT_REQUEST_READ]
                ? 0

@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 
+#include "chaos/experiment/limits.h"
 #include "chaos/experiment/template.h"
 
 /* These requests to an external client cover the workload's operations and the node's status. */
@@ -22,6 +23,28 @@ enum experiment_request_kind {
     EXPERIMENT_REQUEST_FIRST_NAMED = EXPERIMENT_REQUEST_READY,
 };
 const char *experiment_request_name(enum experiment_request_kind kind);
+
+/* This is what a successful command or HTTP request prints. Zero is invalid. */
+enum request_output {
+    REQUEST_PRINTS_NOTHING = 1,
+    REQUEST_PRINTS_VALUE,
+    REQUEST_PRINTS_LIST,
+    REQUEST_PRINTS_ROLE,
+};
+
+/* This describes how a shell command or an HTTP request performs one kind of request. */
+struct request_type {
+    const char *variables[EXPERIMENT_VARIABLES_MAX]; /* the placeholders for its arguments */
+    enum request_output output;
+    const char *member; /* the member of the response that holds a single value */
+    bool may_list;      /* It prints a list if the workload reads lists. */
+    bool may_miss;      /* The pattern `missing` and HTTP 404 apply. */
+    bool compares;      /* The pattern `mismatch`, HTTP 409 and HTTP 412 apply. */
+    bool needs_program; /* Only a client program can perform it. */
+};
+const struct request_type *request_type_of(enum experiment_request_kind kind);
+/* Returns EXPERIMENT_REQUESTS if no request has this name. */
+enum experiment_request_kind request_find(const char *name);
 
 struct experiment_request { /* A shell command or an HTTP request. Unused members are NULL. */
     char *command;          /* the script for sh -c */

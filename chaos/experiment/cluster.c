@@ -299,7 +299,8 @@ static int check_start(const struct reader *reader, const struct document_node *
 {
     const struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *start = document_get(cluster, "start");
-    bool detectable = here->port_count > 0 || (here->speaks && here->system != EXPERIMENT_CLIENT) ||
+    bool detectable = here->port_count > 0 ||
+                      (here->speaks && !system_type_of(here->system)->answers_by_program) ||
                       here->client.answers[EXPERIMENT_REQUEST_READY];
     return !here->one_by_one || detectable
                ? 0

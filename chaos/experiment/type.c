@@ -11,6 +11,8 @@
 /* A node reports its role in INFO, as in "role:leader". */
 static const struct system_type raftkv = {
     .name = "raftkv",
+    .changes_members = true,
+    .status_proves_service = true,
     .is_replicated = true,
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true,
@@ -28,6 +30,8 @@ static const struct system_type raftkv = {
 /* A node's status gives its role and term. It is ready once it knows a leader. */
 static const struct system_type etcd = {
     .name = "etcd",
+    .has_late_terms = true,
+    .status_proves_service = true,
     .is_replicated = true,
     .leader_line = "role:leader",
     .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
@@ -55,6 +59,8 @@ static const struct system_type redis = {
  * synchronized replicas of the primary. */
 static const struct system_type postgres = {
     .name = "postgres",
+    .status_proves_service = true,
+    .needs_postgres_path = true,
     .is_replicated = true,
     .has_standbys = true,
     .leader_line = "role:primary",
@@ -95,6 +101,8 @@ static const struct system_type client = {
 
 static const struct workload_type workload_register = {
     .name = "register",
+    .data = WORKLOAD_DATA_REGISTERS,
+    .adapts_mix = true,
     .overwrites = true,
     .keys = {"mix", "keys", "resend"},
     .mix = {{"read", 50}, {"write", 30}, {"cas", 20}},
@@ -103,6 +111,7 @@ static const struct workload_type workload_register = {
 
 static const struct workload_type workload_set = {
     .name = "set",
+    .data = WORKLOAD_DATA_SET,
     .keys = {"mix", "final", "sentinel"},
     .mix = {{"add", 100}, {"read", 0}, {"remove", 0}},
     .reads_lists = true,
@@ -112,6 +121,7 @@ static const struct workload_type workload_set = {
 
 static const struct workload_type workload_list_append = {
     .name = "list-append",
+    .data = WORKLOAD_DATA_LISTS,
     .keys = {"keys", "sentinel"},
     .mix = {{"txn", 100}},
     .transactions = true,
@@ -120,6 +130,7 @@ static const struct workload_type workload_list_append = {
 
 static const struct workload_type workload_rw_register = {
     .name = "rw-register",
+    .data = WORKLOAD_DATA_REGISTERS,
     .overwrites = true,
     .keys = {"keys", "sentinel"},
     .mix = {{"txn", 100}},
@@ -129,6 +140,7 @@ static const struct workload_type workload_rw_register = {
 
 static const struct workload_type workload_bank = {
     .name = "bank",
+    .data = WORKLOAD_DATA_ACCOUNTS,
     .keys = {"mix", "keys", "sentinel"},
     .keys_least = 2, /* A transfer needs two accounts. */
     .mix = {{"transfer", 50}, {"read", 50}},
@@ -139,6 +151,7 @@ static const struct workload_type workload_bank = {
 
 static const struct workload_type workload_counter = {
     .name = "counter",
+    .data = WORKLOAD_DATA_COUNTER,
     .keys = {"mix", "resend"},
     .mix = {{"add", 50}, {"read", 50}},
     .main_expectation = "counter adds up",
@@ -146,6 +159,7 @@ static const struct workload_type workload_counter = {
 
 static const struct workload_type workload_queue = {
     .name = "queue",
+    .data = WORKLOAD_DATA_QUEUE,
     .drains = true,
     .keys = {"mix"},
     .mix = {{"enqueue", 50}, {"dequeue", 50}},
@@ -155,6 +169,7 @@ static const struct workload_type workload_queue = {
 
 static const struct workload_type workload_log = {
     .name = "log",
+    .data = WORKLOAD_DATA_LOGS,
     .keys = {"mix", "keys"},
     .mix = {{"send", 50}, {"poll", 50}},
     .main_expectation = "offsets agree",
@@ -162,18 +177,21 @@ static const struct workload_type workload_log = {
 
 static const struct workload_type workload_unique_ids = {
     .name = "unique-ids",
+    .data = WORKLOAD_DATA_NONE,
     .mix = {{"generate", 100}},
     .main_expectation = "ids are unique",
 };
 
 static const struct workload_type workload_echo = {
     .name = "echo",
+    .data = WORKLOAD_DATA_NONE,
     .mix = {{"echo", 100}},
     .main_expectation = "echoes match",
 };
 
 static const struct workload_type workload_kv = {
     .name = "kv",
+    .data = WORKLOAD_DATA_STRINGS,
     .overwrites = true,
     .keys = {"mix", "keys", "sentinel", "resend"},
     .mix = {{"read", 45}, {"write", 5}, {"append", 50}},
@@ -182,6 +200,8 @@ static const struct workload_type workload_kv = {
 
 static const struct workload_type workload_long_fork = {
     .name = "long-fork",
+    .data = WORKLOAD_DATA_REGISTERS,
+    .writes_in_turns = true,
     .keys = {"keys", "sentinel"},
     .keys_least = 2, /* A fork needs two keys, so that a reader can see only one write. */
     .mix = {{"txn", 100}},
@@ -191,12 +211,16 @@ static const struct workload_type workload_long_fork = {
 
 static const struct workload_type workload_probes = {
     .name = "probes",
+    .data = WORKLOAD_DATA_NONE,
+    .sends_probes = true,
     .mix = {{"read", 100}},
     .main_expectation = "recovers within 3s",
 };
 
 static const struct workload_type workload_command = {
     .name = "command",
+    .data = WORKLOAD_DATA_NONE,
+    .runs_command = true,
     .main_expectation = "command succeeds",
 };
 

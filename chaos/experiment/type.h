@@ -22,14 +22,18 @@ struct system_type {
     /* Its clients are external programs that open their own connections. They need no declared
      * port, and a response may come from the program rather than the node. */
     bool answers_by_program;
-    bool is_replicated;      /* Every member holds all data. */
-    bool has_standbys;       /* The other nodes copy the leader, and may refuse reads. */
-    bool unordered_sets;     /* A read does not return a set in insertion order. */
-    const char *leader_line; /* the default `leader` of an adopted cluster, or NULL */
-    const char *lacks;       /* an operation that its clients do not support, or NULL */
-    bool has_sessions;       /* Its driver can send writes in a client session. */
-    bool adds_one;           /* It can only increment a counter by 1. */
-    int leaves_with;         /* a non-zero exit status that is allowed after losing the majority */
+    bool is_replicated;         /* Every member holds all data. */
+    bool has_standbys;          /* The other nodes copy the leader, and may refuse reads. */
+    bool unordered_sets;        /* A read does not return a set in insertion order. */
+    const char *leader_line;    /* the default `leader` of an adopted cluster, or NULL */
+    const char *lacks;          /* an operation that its clients do not support, or NULL */
+    bool has_late_terms;        /* A new leader reports its old term for a while. */
+    bool changes_members;       /* Sever can add and remove its members. */
+    bool status_proves_service; /* A node reports its status only once it serves. */
+    bool needs_postgres_path;   /* Its programs are in PostgreSQL's own directory. */
+    bool has_sessions;          /* Its driver can send writes in a client session. */
+    bool adds_one;              /* It can only increment a counter by 1. */
+    int leaves_with; /* a non-zero exit status that is allowed after losing the majority */
 };
 
 struct workload_mix {
@@ -39,16 +43,34 @@ struct workload_mix {
 
 enum { WORKLOAD_KEYS_MAX = 4 };
 
+/* This is the kind of data that a workload stores. Zero is invalid. */
+enum workload_data {
+    WORKLOAD_DATA_NONE = 1,
+    WORKLOAD_DATA_REGISTERS,
+    WORKLOAD_DATA_STRINGS,
+    WORKLOAD_DATA_LISTS,
+    WORKLOAD_DATA_ACCOUNTS,
+    WORKLOAD_DATA_COUNTER,
+    WORKLOAD_DATA_SET,
+    WORKLOAD_DATA_QUEUE,
+    WORKLOAD_DATA_LOGS,
+};
+
 struct workload_type {
     const char *name;
     const char *keys[WORKLOAD_KEYS_MAX]; /* the YAML keys specific to this workload */
     struct workload_mix mix[EXPERIMENT_MIX_MAX];
-    unsigned keys_least;          /* the minimum number of keys; 0 means 1 */
-    bool transactions;            /* Every operation is a transaction. */
-    bool reads_lists;             /* A read returns the whole collection. */
-    bool reads_final;             /* All data is read at the end. */
-    bool drains;                  /* The final read removes what it returns, so it happens once. */
-    bool overwrites;              /* A write can hide the loss of earlier ones. */
+    unsigned keys_least; /* the minimum number of keys; 0 means 1 */
+    bool transactions;   /* Every operation is a transaction. */
+    bool reads_lists;    /* A read returns the whole collection. */
+    bool reads_final;    /* All data is read at the end. */
+    bool drains;         /* The final read removes what it returns, so it happens once. */
+    bool overwrites;     /* A write can hide the loss of earlier ones. */
+    enum workload_data data;
+    bool adapts_mix;              /* Its default mix omits what an external client lacks. */
+    bool writes_in_turns;         /* A client may go a long time without a write. */
+    bool sends_probes;            /* Its operations are probes. */
+    bool runs_command;            /* The user's command is the load. */
     const char *main_expectation; /* the expectation that it is made for */
 };
 

@@ -112,7 +112,8 @@ static const char *find_reading_part(enum experiment_workload_kind kind)
 
 static bool client_answers(const struct experiment_cluster *cluster, const char *name)
 {
-    for (unsigned i = 0; cluster->system == EXPERIMENT_CLIENT && i < EXPERIMENT_REQUESTS; i++)
+    for (unsigned i = 0;
+         system_type_of(cluster->system)->answers_by_program && i < EXPERIMENT_REQUESTS; i++)
         if (strcmp(experiment_request_name((enum experiment_request_kind)i), name) == 0)
             return cluster->client.answers[i];
     return true;
@@ -169,7 +170,7 @@ static int read_resend(const struct reader *reader, const struct document_node *
 static size_t list_workloads(const struct system_type *system, const char **names)
 {
     size_t count = 0;
-    for (unsigned i = 0; i < EXPERIMENT_PROBES; i++)
+    for (unsigned i = 0; i < EXPERIMENT_NAMED_WORKLOADS; i++)
         if (!system || system->workloads[i])
             names[count++] = workload_type_of((enum experiment_workload_kind)i)->name;
     return count;
@@ -292,7 +293,7 @@ static int read_side(const struct reader *reader, const struct document_node *ma
     struct experiment_workload *workload = &reader->experiment->workload;
     unsigned fails_over = 0;
     int result = read_choice(reader, map, "failover", flags, 2, &fails_over);
-    bool roams = fails_over || workload->kind == EXPERIMENT_COMMAND;
+    bool roams = fails_over || workload_type_of(workload->kind)->runs_command;
     unsigned side = fails_over ? EXPERIMENT_WITH_ALL : workload->side;
     if (!result)
         result = read_choice(reader, map, "side", sides, 3, &side);

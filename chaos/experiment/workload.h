@@ -19,7 +19,8 @@ enum experiment_workload_kind {
     /* A file can't name these two. Sever has no clients of its own for them. */
     EXPERIMENT_PROBES,  /* Only the probes send requests. */
     EXPERIMENT_COMMAND, /* The user's command is the load. */
-    EXPERIMENT_WORKLOADS
+    EXPERIMENT_WORKLOADS,
+    EXPERIMENT_NAMED_WORKLOADS = EXPERIMENT_PROBES
 };
 
 /* Where the clients are when a split or an isolation divides the nodes. */

@@ -82,23 +82,12 @@ static size_t line_of(const struct history_file *file, size_t index)
     return search.line;
 }
 
+/* A read that has returned a number cannot be the read of a set. */
 static unsigned kinds_of(const struct history_operation *operation)
 {
-    static const unsigned kinds[HISTORY_FUNCTIONS] = {
-        [HISTORY_READ] = HISTORY_KIND_REGISTERS | HISTORY_KIND_COUNTER | HISTORY_KIND_SET,
-        [HISTORY_WRITE] = HISTORY_KIND_REGISTERS,
-        [HISTORY_CAS] = HISTORY_KIND_REGISTERS,
-        [HISTORY_ADD] = HISTORY_KIND_COUNTER | HISTORY_KIND_SET,
-        [HISTORY_LIST] = HISTORY_KIND_SET,
-        [HISTORY_REMOVE] = HISTORY_KIND_SET,
-        [HISTORY_ENQUEUE] = HISTORY_KIND_QUEUE,
-        [HISTORY_DEQUEUE] = HISTORY_KIND_QUEUE,
-        [HISTORY_SEND] = HISTORY_KIND_LOG,
-        [HISTORY_POLL] = HISTORY_KIND_LOG,
-        [HISTORY_GENERATE] = HISTORY_KIND_IDS,
-        [HISTORY_ECHO] = HISTORY_KIND_ECHO};
-    bool number = operation->function == HISTORY_READ && operation->outcome == HISTORY_OK;
-    return kinds[operation->function] & ~(number ? (unsigned)HISTORY_KIND_SET : 0);
+    const struct operation_type *type = operation_type_of(operation->function);
+    bool number = type->result == OPERATION_RETURNS_NUMBER && operation->outcome == HISTORY_OK;
+    return type->kinds & ~(number ? (unsigned)HISTORY_KIND_SET : 0);
 }
 
 static int compare_keys(const void *left, const void *right, void *context)

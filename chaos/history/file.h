@@ -20,21 +20,6 @@
 #include "chaos/history/names.h"
 #include "chaos/history/txn.h"
 
-/* Each kind is one bit. If the operations fit several kinds, the lowest bit is meant. */
-enum history_kind {
-    HISTORY_KIND_STRINGS = 1 << 0,
-    HISTORY_KIND_REGISTERS = 1 << 1,
-    HISTORY_KIND_COUNTER = 1 << 2,
-    HISTORY_KIND_SET = 1 << 3,
-    HISTORY_KIND_BANK = 1 << 4,
-    HISTORY_KIND_QUEUE = 1 << 5,
-    HISTORY_KIND_LOCK = 1 << 6,
-    HISTORY_KIND_TRANSACTIONS = 1 << 7,
-    HISTORY_KIND_IDS = 1 << 8,
-    HISTORY_KIND_LOG = 1 << 9,
-    HISTORY_KIND_ECHO = 1 << 10,
-    HISTORY_KIND_ANY = (1 << 11) - 1,
-};
 /* Returns the name of the lowest of the kinds as messages use it: "registers", "a set". */
 const char *history_kind_name(unsigned kinds);
 

@@ -16,38 +16,17 @@
 
 const char *history_function_name(enum history_function function)
 {
-    static const char *const names[HISTORY_FUNCTIONS] = {
-        "read", "write", "cas",      "add",  "txn", "read", "enqueue", "dequeue",
-        "send", "poll",  "generate", "echo", "get", "put",  "append",  "remove",
-    };
-    assert((unsigned)function < HISTORY_FUNCTIONS);
-    return names[function];
+    return operation_type_of(function)->name;
 }
 
 bool history_reads(enum history_function function)
 {
-    return function == HISTORY_READ || function == HISTORY_LIST || function == HISTORY_POLL ||
-           function == HISTORY_GET;
+    return operation_type_of(function)->only_reads;
 }
 
 bool history_has_strings(enum history_function function)
 {
-    return function == HISTORY_GET || function == HISTORY_PUT || function == HISTORY_APPEND;
-}
-
-const struct history_write_type *history_write_type_of(enum history_function function)
-{
-    static const struct history_write_type effects[HISTORY_FUNCTIONS] = {
-        [HISTORY_WRITE] = {HISTORY_REPLACES, HISTORY_READ},
-        [HISTORY_CAS] = {HISTORY_REPLACES, HISTORY_READ},
-        [HISTORY_PUT] = {HISTORY_REPLACES, HISTORY_GET},
-        [HISTORY_APPEND] = {HISTORY_INSERTS, HISTORY_GET},
-        [HISTORY_ADD] = {HISTORY_INSERTS, HISTORY_LIST},
-        [HISTORY_REMOVE] = {HISTORY_REMOVES, HISTORY_LIST},
-        [HISTORY_ENQUEUE] = {HISTORY_INSERTS, HISTORY_LIST},
-        [HISTORY_SEND] = {HISTORY_INSERTS, HISTORY_POLL},
-    };
-    return &effects[function];
+    return operation_type_of(function)->kinds == HISTORY_KIND_STRINGS;
 }
 
 unsigned history_key_number(const char *name)
@@ -58,7 +37,8 @@ unsigned history_key_number(const char *name)
 bool history_is_acknowledged_write(const struct history *history,
                                    const struct history_operation *operation)
 {
-    bool found_nothing = operation->function == HISTORY_DEQUEUE && operation->value == HISTORY_NIL;
+    bool found_nothing = operation_returns(operation->function, OPERATION_RETURNS_NUMBER) &&
+                         operation->value == HISTORY_NIL;
     return operation->outcome == HISTORY_OK && !found_nothing &&
            !history_only_reads(history, operation);
 }
@@ -66,7 +46,7 @@ bool history_is_acknowledged_write(const struct history *history,
 bool history_only_reads(const struct history *history, const struct history_operation *operation)
 {
     const struct txn_history *txns = history->txns;
-    if (operation->function != HISTORY_TXN || !txns)
+    if (!operation_takes(operation->function, OPERATION_TAKES_STEPS) || !txns)
         return history_reads(operation->function);
     const struct txn *txn = &txns->txns[operation->value];
     for (uint32_t i = 0; i < txn->count; i++)
@@ -118,15 +98,14 @@ int64_t history_add_list(struct history *history, const int64_t *elements, size_
 
 static bool has_list(const struct history_operation *operation)
 {
-    return operation->outcome == HISTORY_OK &&
-           (operation->function == HISTORY_LIST || operation->function == HISTORY_POLL);
+    return operation->outcome == HISTORY_OK && operation_returns_list(operation->function);
 }
 
 const int64_t *history_list(const struct history *history,
                             const struct history_operation *operation, size_t *count)
 {
-    assert(has_list(operation) && (size_t)operation->expected < history->element_count);
-    const int64_t *list = history->elements + operation->expected;
+    assert(has_list(operation) && (size_t)operation->list_index < history->element_count);
+    const int64_t *list = history->elements + operation->list_index;
     assert(list[0] >= 0);
     *count = (size_t)list[0];
     return list + 1;
@@ -135,13 +114,13 @@ const int64_t *history_list(const struct history *history,
 void history_copy(struct history *history, const struct history *from, size_t index)
 {
     struct history_operation operation = from->operations[index];
-    if (has_list(&operation) && operation.function == HISTORY_LIST) {
-        struct reads_response answer = reads_response_of(from, &operation);
-        operation.expected = reads_store(history, &answer);
+    if (has_list(&operation) && operation_returns(operation.function, OPERATION_RETURNS_ELEMENTS)) {
+        struct reads_response response = reads_response_of(from, &operation);
+        operation.list_index = reads_store(history, &response);
     } else if (has_list(&operation)) {
         size_t count;
         const int64_t *list = history_list(from, &operation, &count);
-        operation.expected = history_add_list(history, list, count);
+        operation.list_index = history_add_list(history, list, count);
     }
     if (operation.string)
         operation.string = memory_copy_text(operation.string);
@@ -256,74 +235,80 @@ static void append_list(const struct history *history, const struct history_oper
 {
     size_t count;
     const int64_t *list = history_list(history, operation, &count);
-    append_items(list, count, operation->function == HISTORY_POLL ? 2 : 1, out);
+    append_items(list, count,
+                 operation_returns(operation->function, OPERATION_RETURNS_MESSAGES) ? 2 : 1, out);
 }
 
 /* Returns false, and appends nothing, unless the operation is a read stored as a difference. */
 static bool append_difference(const struct history *history,
                               const struct history_operation *operation, struct text *out)
 {
-    if (operation->function != HISTORY_LIST || operation->outcome != HISTORY_OK)
+    if (!operation_returns(operation->function, OPERATION_RETURNS_ELEMENTS) ||
+        operation->outcome != HISTORY_OK)
         return false;
-    struct reads_response answer = reads_response_of(history, operation);
-    if (answer.whole)
+    struct reads_response response = reads_response_of(history, operation);
+    if (response.whole)
         return false;
-    text_append(out, ",\"difference\":{\"size\":%zu,\"added\":", answer.size);
-    append_items(answer.added, answer.added_count, 1, out);
+    text_append(out, ",\"difference\":{\"size\":%zu,\"added\":", response.size);
+    append_items(response.added, response.added_count, 1, out);
     text_append(out, ",\"removed\":");
-    append_items(answer.removed, answer.removed_count, 1, out);
+    append_items(response.removed, response.removed_count, 1, out);
     text_append_bytes(out, "}", 1);
     return true;
+}
+
+static void append_argument(const struct history *history,
+                            const struct history_operation *operation, struct text *out)
+{
+    char piece[HISTORY_PIECE_MAX];
+    switch (operation_type_of(operation->function)->argument) {
+    case OPERATION_TAKES_NOTHING:
+        append_number(out, HISTORY_NIL);
+        break;
+    case OPERATION_TAKES_NUMBER:
+    case OPERATION_TAKES_OFFSET:
+        append_number(out, operation->value);
+        break;
+    case OPERATION_TAKES_PAIR:
+        append_pair(out, operation->expected, operation->value);
+        break;
+    case OPERATION_TAKES_STRING:
+        history_piece(operation->value, piece);
+        append_string(out, piece);
+        break;
+    case OPERATION_TAKES_STEPS:
+        txn_write(history->txns, (size_t)operation->value, true, out);
+        break;
+    }
 }
 
 void history_append_value(const struct history *history, const struct history_operation *operation,
                           bool invoke, struct text *out)
 {
-    bool answered = !invoke && operation->outcome == HISTORY_OK;
-    char piece[HISTORY_PIECE_MAX];
-    switch (operation->function) {
-    case HISTORY_READ:
-    case HISTORY_DEQUEUE:
-    case HISTORY_GENERATE:
-        append_number(out, answered ? operation->value : HISTORY_NIL);
+    bool has_result = !invoke && operation->outcome == HISTORY_OK;
+    enum operation_result result =
+        has_result ? operation_type_of(operation->function)->result : OPERATION_RETURNS_NOTHING;
+    switch (result) {
+    case OPERATION_RETURNS_NOTHING:
+    case OPERATION_RETURNS_ARGUMENT:
+        append_argument(history, operation, out);
         break;
-    case HISTORY_CAS:
-        append_pair(out, operation->expected, operation->value);
-        break;
-    case HISTORY_SEND:
-        if (answered)
-            append_pair(out, operation->expected, operation->value);
-        else
-            append_number(out, operation->value);
-        break;
-    case HISTORY_LIST:
-    case HISTORY_POLL:
-        if (answered)
-            append_list(history, operation, out);
-        else
-            append_number(out, operation->value);
-        break;
-    case HISTORY_GET:
-        if (answered)
-            append_string(out, operation->string ? operation->string : "");
-        else
-            append_number(out, HISTORY_NIL);
-        break;
-    case HISTORY_PUT:
-    case HISTORY_APPEND:
-        history_piece(operation->value, piece);
-        append_string(out, piece);
-        break;
-    case HISTORY_TXN:
-        txn_write(history->txns, (size_t)operation->value, !answered, out);
-        break;
-    case HISTORY_WRITE:
-    case HISTORY_ADD:
-    case HISTORY_ENQUEUE:
-    case HISTORY_ECHO:
-    case HISTORY_REMOVE:
-    case HISTORY_FUNCTIONS:
+    case OPERATION_RETURNS_NUMBER:
+    case OPERATION_RETURNS_IDENTIFIER:
         append_number(out, operation->value);
+        break;
+    case OPERATION_RETURNS_STRING:
+        append_string(out, operation->string ? operation->string : "");
+        break;
+    case OPERATION_RETURNS_ELEMENTS:
+    case OPERATION_RETURNS_MESSAGES:
+        append_list(history, operation, out);
+        break;
+    case OPERATION_RETURNS_OFFSET:
+        append_pair(out, operation->offset, operation->value);
+        break;
+    case OPERATION_RETURNS_STEPS:
+        txn_write(history->txns, (size_t)operation->value, false, out);
         break;
     }
 }
@@ -337,7 +322,7 @@ static void append_line(const struct history *history, const struct history_oper
                 invoke ? operation->invoke_ns : operation->settled_ns, operation->process,
                 invoke ? "invoke" : outcomes[operation->outcome],
                 history_function_name(operation->function));
-    if (operation->function != HISTORY_TXN) {
+    if (!operation_takes(operation->function, OPERATION_TAKES_STEPS)) {
         text_append(out, ",\"key\":");
         append_string(out, operation->key);
     }

@@ -34,43 +34,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/history/operation.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
-enum history_function {
-    HISTORY_READ,
-    HISTORY_WRITE,
-    HISTORY_CAS,
-    HISTORY_ADD,
-    HISTORY_TXN,
-    HISTORY_LIST, /* a read of all elements of a set */
-    HISTORY_ENQUEUE,
-    HISTORY_DEQUEUE,
-    HISTORY_SEND, /* an append to a log */
-    HISTORY_POLL,
-    HISTORY_GENERATE,
-    HISTORY_ECHO,
-    HISTORY_GET, /* a read of a string */
-    HISTORY_PUT,
-    HISTORY_APPEND,
-    HISTORY_REMOVE, /* a removal from a set */
-    HISTORY_FUNCTIONS
-};
 const char *history_function_name(enum history_function function);
 /* Returns whether the operation changes nothing. Its outcome is then never unknown. */
 bool history_reads(enum history_function function);
 bool history_has_strings(enum history_function function);
-enum history_effect {
-    HISTORY_REPLACES = 1, /* The value replaces everything under its key. */
-    HISTORY_INSERTS,      /* The value joins a set, list, string or log. */
-    HISTORY_REMOVES,
-    HISTORY_ADDS, /* The value is added to a counter or an account. */
-};
-struct history_write_type {
-    enum history_effect effect; /* It is 0 if the operation stores nothing, or is a transaction. */
-    enum history_function read; /* the operation that reads what was stored */
-};
-const struct history_write_type *history_write_type_of(enum history_function function);
 /* Returns 3 for the key "k3", and 0 for the set, the counter and the queue. */
 unsigned history_key_number(const char *name);
 #define HISTORY_SET_KEY "set"
@@ -100,7 +71,11 @@ struct history_operation {
      * and for a poll the first offset. For a put or an append, history_piece makes the string from
      * it. */
     int64_t value;
-    int64_t expected; /* cas; send: the message's offset; of a list see history_add_list */
+    union {
+        int64_t expected;   /* the value with which a cas compares */
+        int64_t offset;     /* where a send stored its message, or HISTORY_NIL */
+        int64_t list_index; /* where the history stores the list that was returned */
+    };
     uint64_t invoke_ns;
     uint64_t return_ns;  /* This is HISTORY_NEVER if the outcome is unknown. */
     uint64_t settled_ns; /* when the client stopped waiting (equals return_ns when known) */
@@ -108,6 +83,7 @@ struct history_operation {
      * "error". */
     char reason[HISTORY_REASON_MAX];
     /* These flags are not in the file. */
+    bool timed_out;       /* No response came by the deadline. */
     bool is_garbage;      /* The response made no sense, and `reason` quotes it. */
     bool replaces_write;  /* The client read in place of a write (chaos/workload/read_back.h). */
     bool could_not_start; /* The client's program is missing, or its URL is invalid. */
@@ -117,7 +93,7 @@ struct history_operation {
 /* These values of `reason` are part of the history format, in which they mark a timeout. */
 #define HISTORY_TIMED_OUT "timed out"
 #define HISTORY_CONNECT_TIMED_OUT "connect timed out"
-/* Returns whether the reason begins with one of them. */
+/* Only the readers of history files need this, to restore `timed_out`. */
 bool history_is_timeout(const char *reason);
 enum { HISTORY_PIECE_MAX = 24 };
 /* Formats a non-negative number as a piece such as "12,". No piece is a prefix of another, so a

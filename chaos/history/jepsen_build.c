@@ -68,7 +68,7 @@ static void set_values(struct history_file *file, const struct call *call, struc
     } else if (call->function->has_argument) {
         operation->value = number_of(file, call->argument);
     } else if (has_result(call) && operation->function == HISTORY_LIST) {
-        operation->expected = add_list(file, history, call->result);
+        operation->list_index = add_list(file, history, call->result);
     } else if (call->outcome == HISTORY_OK) {
         operation->value = number_of(file, call->result);
     }
@@ -130,7 +130,7 @@ static void add_to_final(struct history *history, const struct call *call,
     dequeue.return_ns = call->end;
     const int64_t *list = history_list(history, &dequeue, &count);
     dequeue.function = HISTORY_DEQUEUE;
-    dequeue.expected = 0;
+    dequeue.list_index = 0;
     bool ok = call->outcome == HISTORY_OK;
     bool early = call->function->function == HISTORY_LIST && (!ok || call->end < ending->changing);
     final->values = memory_resize(final->values, final->count + count + 1, sizeof(*list));
@@ -318,6 +318,7 @@ int jepsen_build_recorded(struct history_file *file, struct history *history)
             .settled_ns = call->end};
         copy_plain(origin->node, &scratch, operation.node, sizeof(operation.node));
         copy_plain(call->error, &scratch, operation.reason, sizeof(operation.reason));
+        operation.timed_out = history_is_timeout(operation.reason);
         if (!history->txns)
             result = set_string(file, call, &scratch, &operation);
         history_add(history, &operation);

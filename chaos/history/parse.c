@@ -74,7 +74,14 @@ static bool read_number(const json_t *json, bool nil, int64_t *value)
 /* Returns whether the operation has no argument, and returns a number or null. */
 static bool finds_number(enum history_function function)
 {
-    return function == HISTORY_READ || function == HISTORY_DEQUEUE || function == HISTORY_GENERATE;
+    return operation_returns(function, OPERATION_RETURNS_NUMBER) ||
+           operation_returns(function, OPERATION_RETURNS_IDENTIFIER);
+}
+
+/* Only its result shows whether a "read" is the read of a set. */
+static bool may_read_set(enum history_function function)
+{
+    return history_reads(function) && operation_type_of(function)->kinds & HISTORY_KIND_SET;
 }
 
 static bool read_pair(const json_t *value, bool nil, int64_t *first, int64_t *second)
@@ -92,7 +99,7 @@ static int read_call_value(const struct parser *parser, const json_t *value,
         operation->value = HISTORY_NIL;
         return 0;
     }
-    if (operation->function == HISTORY_CAS)
+    if (operation_takes(operation->function, OPERATION_TAKES_PAIR))
         return read_pair(value, true, &operation->expected, &operation->value)
                    ? 0
                    : refuse(parser, "the \"value\" of a cas must be [expected, new]");
@@ -107,10 +114,10 @@ static int read_call_value(const struct parser *parser, const json_t *value,
 static int read_response(const struct parser *parser, const json_t *value,
                          struct history_operation *operation)
 {
-    bool polls = operation->function == HISTORY_POLL;
-    if (operation->function == HISTORY_SEND) {
+    bool polls = operation_returns(operation->function, OPERATION_RETURNS_MESSAGES);
+    if (operation_returns(operation->function, OPERATION_RETURNS_OFFSET)) {
         int64_t message;
-        return read_pair(value, true, &operation->expected, &message) && message == operation->value
+        return read_pair(value, true, &operation->offset, &message) && message == operation->value
                    ? 0
                    : refuse(parser, "the \"value\" of an ok send must be [offset, message]");
     }
@@ -119,21 +126,23 @@ static int read_response(const struct parser *parser, const json_t *value,
                    ? 0
                    : refuse(parser, "the \"value\" of an ok %s must be a whole number or null",
                             history_function_name(operation->function));
-    if (operation->function != HISTORY_READ && !polls)
+    if (!may_read_set(operation->function) && !polls)
         return 0;
     size_t count = json_array_size(value), step = polls ? 2 : 1;
     int64_t *list = memory_allocate_zeroed(step * count + 1, sizeof(*list));
-    bool fine = json_is_array(value);
-    for (size_t i = 0; i < count && fine; i++)
-        fine = polls ? read_pair(json_array_get(value, i), false, &list[2 * i], &list[2 * i + 1])
-                     : read_number(json_array_get(value, i), false, &list[i]);
+    bool is_valid = json_is_array(value);
+    for (size_t i = 0; i < count && is_valid; i++)
+        is_valid = polls
+                       ? read_pair(json_array_get(value, i), false, &list[2 * i], &list[2 * i + 1])
+                       : read_number(json_array_get(value, i), false, &list[i]);
     operation->function = polls ? HISTORY_POLL : HISTORY_LIST;
-    if (fine)
-        operation->expected = history_add_list(parser->history, list, step * count);
+    if (is_valid)
+        operation->list_index = history_add_list(parser->history, list, step * count);
     free(list);
-    return fine ? 0
-                : refuse(parser, "the \"value\" of an ok %s must be a list of %s",
-                         polls ? "poll" : "read", polls ? "[offset, message]" : "whole numbers");
+    return is_valid
+               ? 0
+               : refuse(parser, "the \"value\" of an ok %s must be a list of %s",
+                        polls ? "poll" : "read", polls ? "[offset, message]" : "whole numbers");
 }
 
 static bool read_numbers(const json_t *list, int64_t *numbers)
@@ -152,28 +161,29 @@ static int read_difference(struct parser *parser, const json_t *line,
     const json_t *added = json_object_get(difference, "added");
     const json_t *removed = json_object_get(difference, "removed");
     const json_t *size = json_object_get(difference, "size");
-    if (read->function != HISTORY_READ || json_object_get(line, "value"))
+    if (!may_read_set(read->function) || json_object_get(line, "value"))
         return refuse(parser, "only an ok read without a \"value\" can have a \"difference\"");
-    struct reads_response answer = {.size = (size_t)json_integer_value(size),
-                                    .added_count = json_array_size(added),
-                                    .removed_count = json_array_size(removed)};
+    struct reads_response response = {.size = (size_t)json_integer_value(size),
+                                      .added_count = json_array_size(added),
+                                      .removed_count = json_array_size(removed)};
     int64_t *numbers =
-        memory_allocate_zeroed(answer.added_count + answer.removed_count + 1, sizeof(*numbers));
-    bool fine = json_is_integer(size) && json_integer_value(size) >= 0 &&
-                json_integer_value(size) <= INT32_MAX && read_numbers(added, numbers) &&
-                read_numbers(removed, numbers + answer.added_count);
-    if (fine) {
-        answer.added = numbers;
-        answer.removed = numbers + answer.added_count;
+        memory_allocate_zeroed(response.added_count + response.removed_count + 1, sizeof(*numbers));
+    bool is_valid = json_is_integer(size) && json_integer_value(size) >= 0 &&
+                    json_integer_value(size) <= INT32_MAX && read_numbers(added, numbers) &&
+                    read_numbers(removed, numbers + response.added_count);
+    if (is_valid) {
+        response.added = numbers;
+        response.removed = numbers + response.added_count;
         read->function = HISTORY_LIST;
-        read->expected = reads_store(parser->history, &answer);
+        read->list_index = reads_store(parser->history, &response);
         hash_table_add(&parser->difference_lines, read - parser->history->operations,
                        (int64_t)parser->line);
     }
     free(numbers);
-    return fine ? 0
-                : refuse(parser, "a \"difference\" must have a \"size\", and the lists \"added\" "
-                                 "and \"removed\" of whole numbers");
+    return is_valid
+               ? 0
+               : refuse(parser, "a \"difference\" must have a \"size\", and the lists \"added\" "
+                                "and \"removed\" of whole numbers");
 }
 
 static int check_differences(struct parser *parser)
@@ -195,7 +205,7 @@ static int read_function(const struct parser *parser, const json_t *line,
 {
     const char *name = json_string_value(json_object_get(line, "f"));
     for (unsigned i = 0; name && i < HISTORY_FUNCTIONS; i++) {
-        if (i == HISTORY_TXN || history_has_strings(i) ||
+        if (operation_takes(i, OPERATION_TAKES_STEPS) || history_has_strings(i) ||
             strcmp(name, history_function_name(i)) != 0)
             continue;
         *function = (enum history_function)i;
@@ -210,17 +220,14 @@ static int read_function(const struct parser *parser, const json_t *line,
 static int read_key(const struct parser *parser, const json_t *line,
                     struct history_operation *operation)
 {
-    bool alone = operation->function == HISTORY_GENERATE || operation->function == HISTORY_ECHO;
+    bool alone = operation_type_of(operation->function)->key == OPERATION_KEYLESS;
     return read_string(parser, line, "key", alone ? "" : NULL, HISTORY_KEY_MAX, operation->key);
 }
 
-/* What is judged together: registers, sets and counters; a queue; a log; and so on. */
-static int kind_of(enum history_function function)
+/* Registers, counters and sets share their read, so they count as one kind here. */
+static unsigned kind_of(enum history_function function)
 {
-    static const int kinds[HISTORY_FUNCTIONS] = {
-        [HISTORY_ENQUEUE] = 1, [HISTORY_DEQUEUE] = 1,  [HISTORY_SEND] = 2,
-        [HISTORY_POLL] = 2,    [HISTORY_GENERATE] = 3, [HISTORY_ECHO] = 4};
-    return kinds[function];
+    return operation_type_of(function)->kinds & ~operation_type_of(HISTORY_READ)->kinds;
 }
 
 static int on_invoke(struct parser *parser, const json_t *line, uint64_t process, uint64_t time_ns)
@@ -282,7 +289,8 @@ static int check_same(const struct parser *parser, const json_t *line,
 /* Whether "fail" without an "error" means that something else came back. */
 static bool may_differ(enum history_function function)
 {
-    return function == HISTORY_CAS || function == HISTORY_ECHO || function == HISTORY_REMOVE;
+    return operation_type_of(function)->is_conditional ||
+           operation_returns(function, OPERATION_RETURNS_ARGUMENT);
 }
 
 static int on_end(struct parser *parser, const json_t *line, const char *type, uint64_t process,
@@ -294,8 +302,7 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     struct history_operation *operation = &parser->history->operations[*flight];
     bool ok = strcmp(type, "ok") == 0, known = strcmp(type, "info") != 0;
     const json_t *reason = json_object_get(line, "error");
-    bool has_offsets =
-        ok && (operation->function == HISTORY_SEND || operation->function == HISTORY_POLL);
+    bool has_offsets = ok && operation_type_of(operation->function)->key == OPERATION_LOG_KEY;
     const json_t *value = json_object_get(line, "value");
     bool has_value = known || (value && !json_is_null(value)); /* An "info" may omit it. */
     int result = check_same(parser, line, operation, has_value && !has_offsets);
@@ -313,6 +320,7 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
             may_differ(operation->function) && !reason ? HISTORY_MISMATCH : HISTORY_FAIL;
     if (reason)
         snprintf(operation->reason, sizeof(operation->reason), "%s", json_string_value(reason));
+    operation->timed_out = history_is_timeout(operation->reason);
     operation->settled_ns = time_ns;
     operation->return_ns = known ? time_ns : HISTORY_NEVER;
     *flight = known ? FLIGHT_NONE : FLIGHT_RETIRED;
@@ -402,8 +410,7 @@ static bool scan_invoke(struct parser *parser, const struct scan_line *line, int
                                           .invoke_ns = line->time_ns,
                                           .return_ns = HISTORY_NEVER,
                                           .settled_ns = HISTORY_NEVER};
-    if (*flight != FLIGHT_NONE ||
-        (line->value == HISTORY_NIL) != (line->function == HISTORY_READ) ||
+    if (*flight != FLIGHT_NONE || (line->value == HISTORY_NIL) != history_reads(line->function) ||
         !copy(&line->key, sizeof(operation.key), operation.key) ||
         !copy(&line->node, sizeof(operation.node), operation.node))
         return false;
@@ -418,7 +425,7 @@ static bool scan_end(struct parser *parser, const struct scan_line *line, int64_
         return false;
     struct history_operation *operation = &parser->history->operations[*flight];
     bool ok = line->type == SCAN_OK, known = line->type != SCAN_INFO;
-    bool read = line->function == HISTORY_READ;
+    bool read = history_reads(line->function);
     if (operation->function != line->function || operation->key[line->key.length] ||
         memcmp(operation->key, line->key.bytes, line->key.length) != 0 ||
         (!read && (operation->value != line->value || operation->expected != line->expected)) ||
@@ -426,11 +433,12 @@ static bool scan_end(struct parser *parser, const struct scan_line *line, int64_
         return false;
     if (ok && read)
         operation->value = line->value;
-    bool mismatch = line->function == HISTORY_CAS && !line->reason.bytes;
+    bool mismatch = may_differ(line->function) && !line->reason.bytes;
     operation->outcome = ok         ? HISTORY_OK
                          : !known   ? HISTORY_UNKNOWN
                          : mismatch ? HISTORY_MISMATCH
                                     : HISTORY_FAIL;
+    operation->timed_out = history_is_timeout(operation->reason);
     operation->settled_ns = line->time_ns;
     operation->return_ns = known ? line->time_ns : HISTORY_NEVER;
     *flight = known ? FLIGHT_NONE : FLIGHT_RETIRED;

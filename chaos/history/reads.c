@@ -18,8 +18,8 @@ enum { HEADER = 3 };
 struct reads_response reads_response_of(const struct history *history,
                                         const struct history_operation *read)
 {
-    assert(read->function == HISTORY_LIST && (size_t)read->expected < history->element_count);
-    const int64_t *stored = history->elements + read->expected;
+    assert(read->function == HISTORY_LIST && (size_t)read->list_index < history->element_count);
+    const int64_t *stored = history->elements + read->list_index;
     if (stored[0] >= 0)
         return (struct reads_response){.whole = true,
                                        .size = (size_t)stored[0],
@@ -37,19 +37,19 @@ static void push(struct reads_values *values, int64_t value)
     ARRAY_PUSH(values->items, values->count, values->capacity, value);
 }
 
-int64_t reads_store(struct history *history, const struct reads_response *answer)
+int64_t reads_store(struct history *history, const struct reads_response *response)
 {
-    if (answer->whole)
-        return history_add_list(history, answer->added, answer->added_count);
+    if (response->whole)
+        return history_add_list(history, response->added, response->added_count);
     struct reads_values rest = {0};
-    push(&rest, (int64_t)answer->added_count);
-    push(&rest, (int64_t)answer->removed_count);
-    for (size_t i = 0; i < answer->added_count; i++)
-        push(&rest, answer->added[i]);
-    for (size_t i = 0; i < answer->removed_count; i++)
-        push(&rest, answer->removed[i]);
+    push(&rest, (int64_t)response->added_count);
+    push(&rest, (int64_t)response->removed_count);
+    for (size_t i = 0; i < response->added_count; i++)
+        push(&rest, response->added[i]);
+    for (size_t i = 0; i < response->removed_count; i++)
+        push(&rest, response->removed[i]);
     int64_t at = history_add_list(history, rest.items, rest.count);
-    history->elements[at] = -1 - (int64_t)answer->size;
+    history->elements[at] = -1 - (int64_t)response->size;
     free(rest.items);
     return at;
 }
@@ -145,7 +145,7 @@ void reads_record(struct history *history, struct history_operation *read, const
     }
     struct reads_values *kept = &latest->elements;
     int64_t at = count > READS_WHOLE_MAX ? store_difference(history, kept, elements, count) : -1;
-    read->expected = at >= 0 ? at : history_add_list(history, elements, count);
+    read->list_index = at >= 0 ? at : history_add_list(history, elements, count);
     ARRAY_RESERVE(kept->items, kept->capacity, count);
     if (count)
         memcpy(kept->items, elements, count * sizeof(*elements));
@@ -188,34 +188,34 @@ static void push_missing(const struct hash_table *these, const struct hash_table
             push(out, these->entries[i].key);
 }
 
-static void take_whole(struct reads_walk *walk, const struct reads_response *answer)
+static void take_whole(struct reads_walk *walk, const struct reads_response *response)
 {
     struct hash_table now = {0};
-    for (size_t i = 0; i < answer->size; i++)
-        hash_table_add(&now, answer->added[i], 1);
+    for (size_t i = 0; i < response->size; i++)
+        hash_table_add(&now, response->added[i], 1);
     push_missing(&now, &walk->elements, &walk->entered);
     push_missing(&walk->elements, &now, &walk->left);
     hash_table_free(&walk->elements);
     walk->elements = now;
-    walk->duplicates = answer->size - now.count;
+    walk->duplicates = response->size - now.count;
 }
 
 /* Elements are added first, so that none is reported as having left while the read has it. */
-static void take_difference(struct reads_walk *walk, const struct reads_response *answer)
+static void take_difference(struct reads_walk *walk, const struct reads_response *response)
 {
-    walk->broken |= walk->size + answer->added_count != answer->size + answer->removed_count;
-    for (size_t i = 0; i < answer->removed_count; i++)
-        walk->broken |= !reads_walk_has(walk, answer->removed[i]);
-    for (size_t i = 0; i < answer->added_count; i++) {
-        if (hash_table_add(&walk->elements, answer->added[i], 1) == 1)
-            push(&walk->entered, answer->added[i]);
+    walk->broken |= walk->size + response->added_count != response->size + response->removed_count;
+    for (size_t i = 0; i < response->removed_count; i++)
+        walk->broken |= !reads_walk_has(walk, response->removed[i]);
+    for (size_t i = 0; i < response->added_count; i++) {
+        if (hash_table_add(&walk->elements, response->added[i], 1) == 1)
+            push(&walk->entered, response->added[i]);
         else
             walk->duplicates++;
     }
-    for (size_t i = 0; i < answer->removed_count; i++) {
-        int64_t count = hash_table_add(&walk->elements, answer->removed[i], -1);
+    for (size_t i = 0; i < response->removed_count; i++) {
+        int64_t count = hash_table_add(&walk->elements, response->removed[i], -1);
         if (count == 0)
-            push(&walk->left, answer->removed[i]);
+            push(&walk->left, response->removed[i]);
         walk->duplicates -= count > 0;
         walk->broken |= count < 0;
     }
@@ -227,18 +227,18 @@ bool reads_walk_next(struct reads_walk *walk)
         return false;
     const struct history_operation *before = walk->next ? walk->reads[walk->next - 1] : NULL;
     const struct history_operation *read = walk->reads[walk->next++];
-    struct reads_response answer = reads_response_of(walk->history, read);
+    struct reads_response response = reads_response_of(walk->history, read);
     bool follows = before && compare_readers(before, read) == 0;
     walk->index = (size_t)(read - walk->history->operations);
     walk->starts_run =
         !follows || read->invoke_ns < before->invoke_ns || read->return_ns < before->return_ns;
-    walk->broken = !follows && !answer.whole;
+    walk->broken = !follows && !response.whole;
     walk->entered.count = walk->left.count = 0;
-    if (answer.whole)
-        take_whole(walk, &answer);
+    if (response.whole)
+        take_whole(walk, &response);
     else
-        take_difference(walk, &answer);
-    walk->size = answer.size;
+        take_difference(walk, &response);
+    walk->size = response.size;
     if (walk->starts_run) {
         walk->entered.count = walk->left.count = 0;
         push_missing(&walk->elements, &(struct hash_table){0}, &walk->entered);

@@ -26,7 +26,7 @@ struct reads_response {
 struct reads_response reads_response_of(const struct history *history,
                                         const struct history_operation *read);
 /* Stores a response as it is, and returns the read's `list_index`. */
-int64_t reads_store(struct history *history, const struct reads_response *answer);
+int64_t reads_store(struct history *history, const struct reads_response *response);
 
 /* Stores what a read has just returned, whole or as a difference, and sets its `list_index`. The
  * history must be that of one client and one set, and the read must then be added to it. */

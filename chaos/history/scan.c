@@ -95,7 +95,7 @@ static inline bool take_function(struct scanner *scanner, enum history_function 
 static inline bool take_value(struct scanner *scanner, struct scan_line *line)
 {
     line->expected = 0;
-    if (line->function != HISTORY_CAS)
+    if (!operation_takes(line->function, OPERATION_TAKES_PAIR))
         return take_number(scanner, &line->value);
     return TAKE(scanner, "[") && take_number(scanner, &line->expected) && TAKE(scanner, ",") &&
            take_number(scanner, &line->value) && TAKE(scanner, "]");

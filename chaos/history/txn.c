@@ -88,7 +88,7 @@ void txn_from_registers(const struct history *registers, struct txn_history *his
     *history = (struct txn_history){.timed = !registers->counted};
     for (size_t i = 0; i < registers->count; i++) {
         const struct history_operation *operation = &registers->operations[i];
-        bool cas = operation->function == HISTORY_CAS,
+        bool cas = operation_takes(operation->function, OPERATION_TAKES_PAIR),
              other = operation->outcome == HISTORY_MISMATCH;
         int64_t found = cas ? operation->expected : operation->value;
         uint32_t key = txn_key(history, operation->key);
@@ -97,10 +97,10 @@ void txn_from_registers(const struct history *registers, struct txn_history *his
                                          .process = operation->process,
                                          .outcome = other ? HISTORY_FAIL : operation->outcome,
                                          .reads_known = cas});
-        if (cas || operation->function == HISTORY_READ)
+        if (cas || history_reads(operation->function))
             txn_add(history, &(struct txn_operation){
                                  .key = key, .length = found != HISTORY_NIL, .value = found});
-        if (operation->function != HISTORY_READ)
+        if (!history_reads(operation->function))
             txn_add(history, &(struct txn_operation){
                                  .key = key, .length = TXN_WRITES, .value = operation->value});
     }

@@ -347,7 +347,7 @@ static void add_poll(struct maelstrom *test, size_t index, struct raw key, struc
                            poll.key, poll.node, from, pairs[0]))
         maelstrom_blame(test, index);
     poll.value = from > 0 ? from : pairs[0]; /* Maelstrom lets a first poll begin anywhere */
-    poll.expected = history_add_list(&test->results.history, pairs, count);
+    poll.list_index = history_add_list(&test->results.history, pairs, count);
     history_add(&test->results.history, &poll);
     free(pairs);
 }
@@ -359,7 +359,7 @@ static void add_operation(struct maelstrom *test, size_t index)
         struct history_operation send =
             entry_of(test, index, HISTORY_SEND, raw_member(raw_of(operation->request), "key"));
         send.value = maelstrom_request_integer(operation, "msg");
-        send.expected = raw_integer(operation->result, HISTORY_NIL);
+        send.offset = raw_integer(operation->result, HISTORY_NIL);
         history_add(&test->results.history, &send);
     } else if (maelstrom_function_of(test, operation) == POLL) {
         for (struct raw logs = operation->result, key, list;

@@ -10,6 +10,7 @@
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
 #include "chaos/run/command.h"
 #include "chaos/run/details.h"
 #include "chaos/run/directory.h"
@@ -260,7 +261,7 @@ static void warn_of_large_reads(const struct run_context *context)
     const struct experiment_workload *workload = &context->experiment.workload;
     double adds = workload->weights[0], reads = workload->weights[1];
     double removals = workload->weights[2];
-    if (workload->kind != EXPERIMENT_SET || reads == 0)
+    if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_SET || reads == 0)
         return;
     double seconds = (double)context->experiment.duration_ns / (double)NS_PER_S;
     double per_weight = workload->rate_per_s * seconds / (adds + reads + removals);

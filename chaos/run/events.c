@@ -29,7 +29,7 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
         event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
                       experiment->probes[i].workload.probe,
                       units_format_duration(experiment->probes[i].workload.interval_ns, duration));
-    if (experiment->workload.kind == EXPERIMENT_COMMAND)
+    if (workload_type_of(experiment->workload.kind)->runs_command)
         event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
                       "running %s for at most %s; its output goes to command.log",
                       experiment->workload.command.items[0],

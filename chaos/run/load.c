@@ -117,7 +117,7 @@ static void end_command(struct load *load, bool timed_out)
 int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
 {
     uint64_t next_ns;
-    if (load->experiment->workload.kind != EXPERIMENT_COMMAND)
+    if (!workload_type_of(load->experiment->workload.kind)->runs_command)
         return nemesis_play(nemesis, error);
     load->nemesis = nemesis;
     int code = nemesis_advance(nemesis, &next_ns, error);
@@ -143,7 +143,7 @@ static bool probes_need_traffic(const struct experiment *experiment)
            experiment->workload.side != EXPERIMENT_WITH_NODE;
 }
 
-int load_start(struct load *load, const struct workload_setup *setup, uint64_t *start_ns,
+int load_start(struct load *load, const struct driver_setup *setup, uint64_t *start_ns,
                struct error *error)
 {
     int code = 0;
@@ -151,13 +151,13 @@ int load_start(struct load *load, const struct workload_setup *setup, uint64_t *
         load->probe_traffic = cluster_count_probe_traffic(load->cluster);
     uint64_t now_ns = monotonic_now_ns();
     for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
-        struct workload_setup probe = *setup;
+        struct driver_setup probe = *setup;
         probe.workload = &load->experiment->probes[i].workload;
         probe.programs = cluster_probe_programs(load->cluster, i);
-        code = workload_start(&probe, &load->probes[i], &now_ns, error);
+        code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }
     if (code == 0 && workload_has_clients(setup->workload))
-        code = workload_start(setup, &load->clients, &now_ns, error);
+        code = threads_start(setup, &load->clients, &now_ns, error);
     if (code == 0)
         *start_ns = now_ns;
     else
@@ -172,10 +172,10 @@ void load_tick(struct load *load, struct workload_counts *counts)
     for (size_t node = 0; node < nodes; node++)
         counts[node] = (struct workload_counts){0};
     if (load->clients)
-        workload_read_counts(load->clients, counts);
+        threads_read_counts(load->clients, counts);
     for (size_t i = 0; !load->clients && i < load->experiment->probe_count; i++) {
         struct workload_counts more[EXPERIMENT_NODES_MAX];
-        workload_read_counts(load->probes[i], more);
+        threads_read_counts(load->probes[i], more);
         for (size_t node = 0; node < nodes; node++) {
             struct workload_counts sum = more[node].reason[0] ? more[node] : counts[node];
             sum.ok = counts[node].ok + more[node].ok;
@@ -239,13 +239,13 @@ void load_stop(struct load *load, bool abandon, struct report *report)
     const struct experiment *experiment = load->experiment;
     for (size_t i = 0; i < experiment->probe_count; i++)
         if (load->probes[i])
-            workload_end_schedule(load->probes[i]);
+            threads_end_schedule(load->probes[i]);
     if (load->clients)
-        workload_stop(load->clients, abandon, &load->history);
+        threads_stop(load->clients, abandon, &load->history);
     load->clients = NULL;
     for (size_t i = 0; i < experiment->probe_count && load->probes[i]; i++) {
         struct history own = {0};
-        workload_stop(load->probes[i], abandon, &own);
+        threads_stop(load->probes[i], abandon, &own);
         load->probes[i] = NULL;
         struct report bare = {.observed.start_ns = report->observed.start_ns};
         collect_probe(load, i, &own, abandon ? &bare : report);

@@ -13,7 +13,7 @@ struct load {
     struct check_audit audit;
     const struct experiment *experiment;
     struct real_cluster *cluster;
-    struct workload *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
+    struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
     struct history history, probe_history;
     struct check_command command;
     bool command_ended;           /* The command has exited by itself, which stops the nemesis. */
@@ -30,7 +30,7 @@ struct load {
 };
 
 /* Starts the probes and Sever's clients, and sets time 0 of the run. */
-int load_start(struct load *load, const struct workload_setup *setup, uint64_t *start_ns,
+int load_start(struct load *load, const struct driver_setup *setup, uint64_t *start_ns,
                struct error *error);
 /* Plays the timeline, and runs the command meanwhile if there is one. */
 int load_play(struct load *load, struct nemesis *nemesis, struct error *error);
@@ -41,7 +41,7 @@ void load_stop(struct load *load, bool abandon, struct report *report);
 void load_free(struct load *load);
 
 /* Runs the audit after the nemesis has finished. Returns 0 or -ECANCELED. */
-int load_audit(struct load *load, const struct workload_setup *setup, struct nemesis *nemesis,
+int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct error *error);
 
 #endif

@@ -12,7 +12,7 @@
 
 struct access {
     const struct load *load;
-    const struct workload_setup *setup;
+    const struct driver_setup *setup;
     struct nemesis *nemesis;
     uint64_t began_ns;
     struct error progress; /* what the audit is doing */
@@ -64,12 +64,12 @@ static int send_probe(void *context, size_t probe, size_t node, struct workload_
                       uint64_t deadline_ns)
 {
     const struct access *access = context;
-    struct workload_setup setup = *access->setup;
+    struct driver_setup setup = *access->setup;
     setup.programs = cluster_probe_programs(access->load->cluster, probe);
     return direct_send(&setup, &driver_probe, node, request, deadline_ns);
 }
 
-int load_audit(struct load *load, const struct workload_setup *setup, struct nemesis *nemesis,
+int load_audit(struct load *load, const struct driver_setup *setup, struct nemesis *nemesis,
                struct error *error)
 {
     static const struct audit_operations operations = {.now_ns = now_ns,

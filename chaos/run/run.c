@@ -47,8 +47,8 @@ struct run {
     struct real_cluster *cluster;
     struct cluster_control control;
     struct observer *observer;
-    struct workload_setup workload_setup;
-    struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for workload_setup.direct */
+    struct driver_setup driver_setup;
+    struct address direct[EXPERIMENT_NODES_MAX]; /* the storage for driver_setup.direct */
     struct nemesis *nemesis;
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
@@ -77,7 +77,7 @@ static void on_step(void *argument, const struct nemesis_record *record)
 {
     const struct run *run = argument;
     if (run->load.clients && read_back_follows(run->load.experiment, record->step))
-        workload_read_back(run->load.clients, record->nodes);
+        threads_read_back(run->load.clients, record->nodes);
     events_print_step(&run->printer, record, record->evidence);
 }
 
@@ -174,7 +174,7 @@ static int on_adoption(void *argument, const struct experiment_adoption *adoptio
 static void fill_workload_setup(struct run *run)
 {
     const struct experiment *experiment = &run->context.experiment;
-    run->workload_setup = (struct workload_setup){
+    run->driver_setup = (struct driver_setup){
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
         .leader_line = experiment->cluster.leader_line,
@@ -212,8 +212,8 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
             &run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
-    if (code == 0 && (has_setup || workload_has_clients(run->workload_setup.workload)))
-        code = direct_prepare(&run->workload_setup, monotonic_now_ns() + cluster->ready_within_ns,
+    if (code == 0 && (has_setup || workload_has_clients(run->driver_setup.workload)))
+        code = direct_prepare(&run->driver_setup, monotonic_now_ns() + cluster->ready_within_ns,
                               run->abort_fd, error);
     return code == 0 && has_setup ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
@@ -356,7 +356,7 @@ static int play(struct run *run, struct error *error)
     const struct experiment *experiment = &run->context.experiment;
     struct report *report = &run->context.report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
-    int code = load_start(&run->load, &run->workload_setup, &report->observed.start_ns, error);
+    int code = load_start(&run->load, &run->driver_setup, &report->observed.start_ns, error);
     if (code < 0)
         return code;
     events_print_load(&run->printer, report->observed.start_ns);
@@ -380,7 +380,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0)
-        code = load_audit(&run->load, &run->workload_setup, run->nemesis, error);
+        code = load_audit(&run->load, &run->driver_setup, run->nemesis, error);
     if (code == 0) {
         events_print_audit(&run->printer, &run->load.audit, &run->load.history.final);
         report->observed.audit = &run->load.audit;

@@ -10,6 +10,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "chaos/nemesis/verdict.h"
 #include "chaos/run/broken_client.h"
 #include "chaos/run/node_logs.h"
@@ -20,10 +21,10 @@ void verdicts_check_clients(struct report *report)
     struct error error = {0};
     if (report->observed.history == report->observed.probes)
         return;
-    bool is_external = report->experiment->cluster.system == EXPERIMENT_CLIENT;
+    bool is_external = system_type_of(report->experiment->cluster.system)->answers_by_program;
     if (is_external && driver_check_client(report->observed.history, &error) < 0)
         report_set_run_error(report, &error);
-    if ((!is_external && driver_check_commands(report->observed.history, &error) < 0) ||
+    if ((!is_external && workload_check_commands(report->observed.history, &error) < 0) ||
         (report->observed.periods && !report->options.simulated &&
          broken_client_check(report->observed.history, report->observed.periods, is_external,
                              &error) < 0))
@@ -60,9 +61,10 @@ static bool has_read_a_value(const struct history *history)
 {
     for (size_t i = 0; i < history->count; i++) {
         const struct history_operation *read = &history->operations[i];
-        bool number = read->function == HISTORY_READ && read->value != HISTORY_NIL &&
-                      read->value != HISTORY_GARBAGE;
-        bool string = read->function == HISTORY_GET && read->string && *read->string;
+        bool number = operation_returns(read->function, OPERATION_RETURNS_NUMBER) &&
+                      read->value != HISTORY_NIL && read->value != HISTORY_GARBAGE;
+        bool string = operation_returns(read->function, OPERATION_RETURNS_STRING) && read->string &&
+                      *read->string;
         if (read->outcome == HISTORY_OK && (number || string))
             return true;
     }
@@ -87,7 +89,8 @@ static void blame_client(struct report *report, const struct check_result *findi
 
 static void explain(struct report *report, bool linearizable, const struct check_result *finding)
 {
-    bool strings = linearizable && report->experiment->workload.kind == EXPERIMENT_KV;
+    bool strings = linearizable && workload_type_of(report->experiment->workload.kind)->data ==
+                                       WORKLOAD_DATA_STRINGS;
     if (linearizable && !strings)
         text_append(&report->verdicts.explanation,
                     "  Each row shows a client, a node and an operation, "
@@ -96,7 +99,7 @@ static void explain(struct report *report, bool linearizable, const struct check
         finding->reason_at ? report->verdicts.explanation.length + finding->reason_at : 0;
     text_append(&report->verdicts.explanation, "%s%s", text_get(&finding->explanation),
                 strings ? "  Line numbers refer to history.jsonl.\n" : "");
-    if (linearizable && report->experiment->cluster.system == EXPERIMENT_CLIENT)
+    if (linearizable && system_type_of(report->experiment->cluster.system)->answers_by_program)
         blame_client(report, finding);
 }
 

@@ -12,6 +12,7 @@
 #include "chaos/cluster/process/postgres_path.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/directory.h"
 #include "chaos/search/children.h"
@@ -44,7 +45,7 @@ static bool has_programs(const struct experiment_cluster *cluster, struct error 
     if (cluster_type_of(cluster->network)
             ->runs_in_pod) /* The client's programs are in the image. */
         return has_program(&(struct experiment_words){(char *[]){(char[]){"kubectl"}}, 1}, error);
-    if (cluster->system == EXPERIMENT_POSTGRES)
+    if (system_type_of(cluster->system)->needs_postgres_path)
         postgres_path_add("/usr");
     bool found = true;
     for (size_t i = 0; found && cluster->launches && i < cluster->node_count; i++) {

@@ -13,8 +13,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/history/txn.h"
 #include "chaos/sim/system.h"
+#include "chaos/workload/outcome.h"
 #include "examples/apkv/core/options.h"
 #include "examples/apkv/core/turn.h"
 #include "proxy/base/array.h"
@@ -351,9 +353,11 @@ static int64_t peek(void *context, enum experiment_workload_kind kind, const cha
 {
     struct apkv *apkv = context;
     struct bytes reply = {0};
-    bool account = kind == EXPERIMENT_BANK;
+    bool account = workload_type_of(kind)->data == WORKLOAD_DATA_ACCOUNTS;
     apkv->command.count = 0;
-    add_word(&apkv->command, account ? "HGET" : kind == EXPERIMENT_SET ? "SCARD" : "GET");
+    add_word(&apkv->command, account                                             ? "HGET"
+                             : workload_type_of(kind)->data == WORKLOAD_DATA_SET ? "SCARD"
+                                                                                 : "GET");
     if (account)
         add_word(&apkv->command, "bank");
     add_word(&apkv->command, key);
@@ -375,6 +379,7 @@ const struct sim_system sim_apkv = {
     .turn = turn,
     .next_due_ns = next_due_ns,
     .read_status = read_status,
+    .describe_readiness = workload_describe_apkv,
     .view = view,
     .peek = peek,
     .disk_create = disk_create,

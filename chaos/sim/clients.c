@@ -7,7 +7,6 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
-#include "chaos/history/reads.h"
 #include "chaos/sim/world.h"
 #include "chaos/workload/watchdog.h"
 
@@ -93,8 +92,7 @@ static bool note(struct sim_client *client)
     operation->settled_ns = client->attempt.ended_ns = sim_now(world);
     if (workload_defer(&client->choice, &world->experiment->workload, operation, client->key))
         return false;
-    if (operation->function == HISTORY_LIST && operation->outcome == HISTORY_OK)
-        reads_record(&client->history, operation, exchange->elements, exchange->count);
+    workload_store_list(&client->history, operation, exchange->elements, exchange->count);
     free(exchange->elements);
     exchange->elements = NULL;
     if (exchange->code == -ECANCELED && operation->outcome == HISTORY_FAIL)

@@ -416,10 +416,10 @@ bool sim_node_report(struct sim_node *node, struct text *out)
     if (node->state != SIM_RUNNING || node->turns == 0)
         return false;
     world->system->read_status(node->system, time_of(node), out);
-    if (world->experiment->cluster.system == EXPERIMENT_APKV)
-        driver_describe_apkv(world->node_count, out);
+    if (world->system->describe_readiness)
+        world->system->describe_readiness(world->node_count, out);
     else
-        driver_describe_ready("", out);
+        workload_describe_ready("", out);
     return true;
 }
 

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/type.h"
 #include "chaos/history/txn.h"
 #include "chaos/sim/raft_invariants.h"
 #include "chaos/sim/system.h"
@@ -495,9 +496,10 @@ static int64_t peek(void *context, enum experiment_workload_kind kind, const cha
     struct bytes command = {0}, reply = {0};
     kv_encode(&command, KV_GET, &(struct resp_argument){(const uint8_t *)key, strlen(key)}, 1);
     kv_apply(raftkv->node.kv, bytes_get(&command), bytes_length(&command), &reply);
-    int64_t value = sim_reply_number(bytes_get(&reply), bytes_length(&reply),
-                                     kind == EXPERIMENT_BANK ? TXN_BALANCE : HISTORY_NIL);
-    if (kind == EXPERIMENT_SET)
+    int64_t value = sim_reply_number(
+        bytes_get(&reply), bytes_length(&reply),
+        workload_type_of(kind)->data == WORKLOAD_DATA_ACCOUNTS ? TXN_BALANCE : HISTORY_NIL);
+    if (workload_type_of(kind)->data == WORKLOAD_DATA_SET)
         value = value == HISTORY_NIL ? 0 : count_elements(&reply);
     bytes_free(&command);
     bytes_free(&reply);

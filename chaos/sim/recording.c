@@ -8,6 +8,7 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 
 static void add(struct recording *recording, struct recording_track *track, const void *item,
@@ -124,11 +125,11 @@ static void on_packet(void *context, const struct sim_packet *packet, enum sim_f
 static void choose_keys(struct recording *recording)
 {
     const struct experiment_workload *workload = &recording->experiment->workload;
-    enum experiment_workload_kind kind = workload->kind;
-    if (kind == EXPERIMENT_SET || kind == EXPERIMENT_COUNTER)
+    const struct workload_type *type = workload_type_of(workload->kind);
+    if (type->data == WORKLOAD_DATA_SET || type->data == WORKLOAD_DATA_COUNTER)
         snprintf(recording->keys[recording->key_count++], HISTORY_KEY_MAX, "%s",
-                 kind == EXPERIMENT_SET ? HISTORY_SET_KEY : HISTORY_COUNTER_KEY);
-    if (kind != EXPERIMENT_REGISTER && kind != EXPERIMENT_BANK)
+                 type->data == WORKLOAD_DATA_SET ? HISTORY_SET_KEY : HISTORY_COUNTER_KEY);
+    if (type->data != (type->transactions ? WORKLOAD_DATA_ACCOUNTS : WORKLOAD_DATA_REGISTERS))
         return;
     for (unsigned i = 1; i <= workload->keys && i <= RECORDING_KEYS_MAX; i++)
         snprintf(recording->keys[recording->key_count++], HISTORY_KEY_MAX, "k%u", i);

@@ -226,10 +226,11 @@ void recording_write_messages(const struct recording *recording, uint64_t from_n
 
 static int64_t value_of(const struct history *history, const struct history_operation *operation)
 {
-    if (operation->function == HISTORY_TXN || operation->function == HISTORY_GET ||
+    if (operation_takes(operation->function, OPERATION_TAKES_STEPS) ||
+        operation_returns(operation->function, OPERATION_RETURNS_STRING) ||
         (history_reads(operation->function) && operation->outcome != HISTORY_OK))
         return HISTORY_NIL;
-    if (operation->function != HISTORY_LIST)
+    if (!operation_returns(operation->function, OPERATION_RETURNS_ELEMENTS))
         return operation->value;
     return (int64_t)reads_response_of(history, operation).size;
 }
@@ -248,8 +249,9 @@ void recording_write_operation(const struct recording *recording, size_t index, 
     sim_json_string(out, "key", operation->key);
     sim_json_number(out, "value", value_of(history, operation));
     sim_json_number(out, "expected",
-                    operation->function == HISTORY_CAS ? operation->expected : HISTORY_NIL);
-    if (operation->function == HISTORY_TXN) {
+                    operation_takes(operation->function, OPERATION_TAKES_PAIR) ? operation->expected
+                                                                               : HISTORY_NIL);
+    if (operation_takes(operation->function, OPERATION_TAKES_STEPS)) {
         sim_json_raw(out, "parts", "");
         txn_write(history->txns, index, operation->outcome != HISTORY_OK, out);
     }

@@ -54,7 +54,7 @@ static void take(struct sim_session *session, const struct exchange_response *an
         send_request(session);
         return;
     }
-    if (session->exchange.spoiled)
+    if (session->exchange.must_close)
         hang_up(session);
     sim_timer_set(&session->timer, SIM_NEVER);
     exchange_end(&session->exchange);

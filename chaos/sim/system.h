@@ -92,6 +92,8 @@ struct sim_system {
     uint64_t (*next_due_ns)(const void *node); /* when it wants a turn without input */
     /* Appends the node's status, as the "name:value" lines of INFO. */
     void (*read_status)(void *node, struct sim_time time, struct text *out);
+    /* Appends the lines about readiness to a status. If it is NULL, a running node is ready. */
+    void (*describe_readiness)(size_t node_count, struct text *status);
     /* The next three change nothing, so a run is the same whether it is watched or not. The first
      * is a cheap part of the view, and is NULL for a system without leaders. */
     bool (*leads)(const void *node, uint64_t *term);

@@ -8,13 +8,13 @@
 static bool knows_no_transactions(const struct history *history, const char *unknown)
 {
     for (size_t i = 0; i < history->count; i++)
-        if (history->operations[i].function != HISTORY_TXN ||
+        if (!operation_takes(history->operations[i].function, OPERATION_TAKES_STEPS) ||
             strncmp(history->operations[i].reason, unknown, strlen(unknown)) != 0)
             return false;
     return history->count > 0;
 }
 
-int driver_check_commands(const struct history *history, struct error *error)
+int workload_check_commands(const struct history *history, struct error *error)
 {
     static const struct {
         const char *command, *part; /* the command, and its name in the mix */

@@ -8,7 +8,7 @@
 
 #include "chaos/workload/outcome.h"
 
-int64_t driver_parse_number(const char *text, size_t length, int64_t least)
+int64_t workload_parse_number(const char *text, size_t length, int64_t least)
 {
     char digits[24], again[24];
     if (length == 0 || length >= sizeof(digits))
@@ -22,20 +22,20 @@ int64_t driver_parse_number(const char *text, size_t length, int64_t least)
 
 static int64_t take_number(struct txn_history *txns, const char *text, size_t length)
 {
-    int64_t value = driver_parse_number(text, length, !txns->balances);
+    int64_t value = workload_parse_number(text, length, !txns->balances);
     if (value == HISTORY_GARBAGE)
         snprintf(txns->garbage, sizeof(txns->garbage), "%s", text);
     return value;
 }
 
-void driver_take_garbage(struct history_operation *operation, struct txn_history *txns)
+void workload_take_garbage(struct history_operation *operation, struct txn_history *txns)
 {
     if (txns->garbage[0])
-        driver_set_garbage(operation, txns->garbage, strlen(txns->garbage));
+        outcome_set_garbage(operation, txns->garbage, strlen(txns->garbage));
     txns->garbage[0] = '\0';
 }
 
-void driver_take_read(struct txn_history *txns, struct txn_operation *read, const char *text)
+void workload_take_read(struct txn_history *txns, struct txn_operation *read, const char *text)
 {
     if (!txns->lists) {
         bool there = text[0] != '\0';
@@ -52,13 +52,13 @@ void driver_take_read(struct txn_history *txns, struct txn_operation *read, cons
     }
 }
 
-int driver_new_value(const struct txn_history *txns, const struct txn_operation *write,
-                     const char *text, int64_t *value)
+int workload_new_value(const struct txn_history *txns, const struct txn_operation *write,
+                       const char *text, int64_t *value)
 {
     *value = write->value;
     if (!txns->balances)
         return 1;
-    int64_t balance = text[0] ? driver_parse_number(text, strlen(text), 0) : TXN_BALANCE;
+    int64_t balance = text[0] ? workload_parse_number(text, strlen(text), 0) : TXN_BALANCE;
     return __builtin_add_overflow(*value, balance, value) || *value < 0 ? -ERANGE : 1;
 }
 
@@ -66,7 +66,7 @@ static int write_step(const struct txn_history *txns, const struct txn_operation
                       struct text *now)
 {
     int64_t value;
-    int code = driver_new_value(txns, write, text_get(now), &value);
+    int code = workload_new_value(txns, write, text_get(now), &value);
     if (txns->lists && now->length > 0)
         text_append(now, " ");
     else if (!txns->lists)
@@ -75,8 +75,8 @@ static int write_step(const struct txn_history *txns, const struct txn_operation
     return code;
 }
 
-int driver_play(struct txn_history *txns, uint32_t key, const char *text, size_t length,
-                struct text *now)
+int workload_apply_to_key(struct txn_history *txns, uint32_t key, const char *text, size_t length,
+                          struct text *now)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     int changes = 0;
@@ -89,12 +89,12 @@ int driver_play(struct txn_history *txns, uint32_t key, const char *text, size_t
         if (step->length == TXN_WRITES)
             changes = write_step(txns, step, now);
         else
-            driver_take_read(txns, step, text_get(now));
+            workload_take_read(txns, step, text_get(now));
     }
     return changes;
 }
 
-bool driver_is_first(const struct txn_history *txns, uint32_t step)
+bool workload_is_first_use(const struct txn_history *txns, uint32_t step)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     const struct txn_operation *steps = &txns->operations[txn->operation];
@@ -102,16 +102,4 @@ bool driver_is_first(const struct txn_history *txns, uint32_t step)
         if (steps[i].key == steps[step].key)
             return false;
     return true;
-}
-
-void driver_refuse(struct history_operation *operation, const char *reason)
-{
-    operation->outcome = HISTORY_FAIL;
-    driver_set_reason(operation, reason, strlen(reason));
-}
-
-void driver_decline(struct history_operation *operation)
-{
-    driver_refuse(operation, DRIVER_DECLINED);
-    operation->outcome = HISTORY_MISMATCH;
 }

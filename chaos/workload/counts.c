@@ -16,7 +16,7 @@ static size_t significant_length(const char *reason)
  * A history records it as failed because it changed nothing. */
 static bool workload_timed_out(const struct history_operation *operation)
 {
-    return operation->outcome == HISTORY_FAIL && history_is_timeout(operation->reason);
+    return operation->outcome == HISTORY_FAIL && operation->timed_out;
 }
 
 void workload_count(struct workload_counts *counts, const struct history_operation *operation)

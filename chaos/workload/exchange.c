@@ -14,7 +14,7 @@ typedef void interpret_fn(struct history_operation *operation, int code, bool se
 static void interpret_removal(struct history_operation *operation, int code, bool sent,
                               const struct resp_reply *reply, const char *message)
 {
-    driver_interpret_add(operation, code, sent, reply, message);
+    outcome_interpret_add(operation, code, sent, reply, message);
     if (code == 0 && reply->kind == RESP_INTEGER && reply->integer == 0) {
         operation->outcome = HISTORY_MISMATCH;
         operation->reason[0] = '\0';
@@ -25,18 +25,18 @@ static const struct {
     const char *command;
     interpret_fn *interpret;
 } commands[HISTORY_FUNCTIONS] = {
-    [HISTORY_READ] = {"GET", driver_interpret_register},
-    [HISTORY_WRITE] = {"SET", driver_interpret_register},
-    [HISTORY_CAS] = {"CAS", driver_interpret_register},
-    [HISTORY_ADD] = {"SADD", driver_interpret_add},
+    [HISTORY_READ] = {"GET", outcome_interpret_register},
+    [HISTORY_WRITE] = {"SET", outcome_interpret_register},
+    [HISTORY_CAS] = {"CAS", outcome_interpret_register},
+    [HISTORY_ADD] = {"SADD", outcome_interpret_add},
     [HISTORY_REMOVE] = {"SREM", interpret_removal},
-    [HISTORY_GET] = {"GET", driver_interpret_string},
-    [HISTORY_PUT] = {"SET", driver_interpret_string},
-    [HISTORY_APPEND] = {"APPEND", driver_interpret_string},
+    [HISTORY_GET] = {"GET", outcome_interpret_string},
+    [HISTORY_PUT] = {"SET", outcome_interpret_string},
+    [HISTORY_APPEND] = {"APPEND", outcome_interpret_string},
 };
 
 /* A command's key is its first argument; WATCH has nothing but keys. */
-void exchange_ask(struct exchange *exchange, const char *const *words, size_t count)
+void exchange_set_request(struct exchange *exchange, const char *const *words, size_t count)
 {
     size_t keys = strcmp(words[0], "WATCH") == 0 ? count : 1;
     text_clear(&exchange->request);
@@ -48,12 +48,12 @@ static bool is_counter(const struct history_operation *operation)
     return strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;
 }
 
-static bool take_one(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_one(struct exchange *exchange, const struct exchange_response *response)
 {
     struct history_operation *operation = exchange->operation;
     interpret_fn *interpret =
-        is_counter(operation) ? driver_interpret_count : commands[operation->function].interpret;
-    interpret(operation, answer->code, answer->sent, answer->reply, answer->message);
+        is_counter(operation) ? outcome_interpret_count : commands[operation->function].interpret;
+    interpret(operation, response->code, response->sent, response->reply, response->message);
     if (exchange->session && operation->outcome == HISTORY_UNKNOWN &&
         strncmp(operation->reason, "NOSESSION ", strlen("NOSESSION ")) == 0) {
         operation->outcome = HISTORY_FAIL;
@@ -62,7 +62,7 @@ static bool take_one(struct exchange *exchange, const struct exchange_response *
     return false;
 }
 
-/* Makes the request from words like those of exchange_ask, and wraps it in ONCE. */
+/* Makes the request from words like those of exchange_set_request, and wraps it in ONCE. */
 static void request_in_session(struct exchange *exchange, const char *const *words, size_t count)
 {
     char id[24], sequence[24], key[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
@@ -89,22 +89,24 @@ static void request_operation(struct exchange *exchange)
     if (is_counter(operation) && !reads)
         command = "INCRBY";
     const char *words[] = {command, operation->key, swaps ? expected : value, value};
-    (exchange->session ? request_in_session : exchange_ask)(exchange, words,
-                                                            reads   ? 2
-                                                            : swaps ? 4
-                                                                    : 3);
+    (exchange->session ? request_in_session : exchange_set_request)(exchange, words,
+                                                                    reads   ? 2
+                                                                    : swaps ? 4
+                                                                            : 3);
     exchange->take = take_one;
 }
 
 /* If no session can be opened, the write has not been sent, so it has certainly failed. */
-static bool take_session(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_session(struct exchange *exchange, const struct exchange_response *response)
 {
-    if (answer->code == 0 && answer->reply->kind == RESP_INTEGER && answer->reply->integer > 0) {
-        exchange->session->id = answer->reply->integer;
+    if (response->code == 0 && response->reply->kind == RESP_INTEGER &&
+        response->reply->integer > 0) {
+        exchange->session->id = response->reply->integer;
         request_operation(exchange);
         return true;
     }
-    driver_interpret_add(exchange->operation, answer->code, false, answer->reply, answer->message);
+    outcome_interpret_add(exchange->operation, response->code, false, response->reply,
+                          response->message);
     exchange->operation->outcome = HISTORY_FAIL;
     return false;
 }
@@ -137,9 +139,9 @@ static bool read_members(struct exchange *exchange, const struct resp_reply *rep
         long used = resp_parse_reply(at, (size_t)(end - at), &element);
         if (used <= 0 || element.kind != RESP_BULK)
             return false;
-        int64_t value = driver_parse_number(element.text, element.length, 1);
+        int64_t value = workload_parse_number(element.text, element.length, 1);
         if (value == HISTORY_GARBAGE)
-            driver_set_garbage_reply(exchange->operation, &element);
+            outcome_set_garbage_reply(exchange->operation, &element);
         exchange->elements[exchange->count++] = value;
         at += used;
     }
@@ -155,8 +157,8 @@ static bool read_list(struct exchange *exchange, const struct resp_reply *reply)
     if (reply->kind != RESP_BULK && reply->kind != RESP_NIL)
         return false;
     text_append_bytes(&text, reply->text, reply->kind == RESP_BULK ? reply->length : 0);
-    driver_take_read(&txns, &list, text_get(&text));
-    driver_take_garbage(exchange->operation, &txns);
+    workload_take_read(&txns, &list, text_get(&text));
+    workload_take_garbage(exchange->operation, &txns);
     text_free(&text);
     exchange->count = list.length;
     exchange->elements = memory_allocate_zeroed(list.length + 1, sizeof(*exchange->elements));
@@ -166,41 +168,41 @@ static bool read_list(struct exchange *exchange, const struct resp_reply *reply)
     return true;
 }
 
-static bool take_elements(struct exchange *exchange, const struct exchange_response *answer,
+static bool take_elements(struct exchange *exchange, const struct exchange_response *response,
                           bool (*read)(struct exchange *exchange, const struct resp_reply *reply))
 {
-    const struct resp_reply *reply = answer->reply;
+    const struct resp_reply *reply = response->reply;
     exchange->operation->reason[0] = '\0';
     exchange->operation->outcome = HISTORY_OK;
-    if (answer->code == 0 && read(exchange, reply))
+    if (response->code == 0 && read(exchange, reply))
         return false;
     exchange->operation->outcome = HISTORY_FAIL;
-    if (answer->code < 0)
-        driver_refuse(exchange->operation, answer->message);
+    if (response->code < 0)
+        outcome_refuse(exchange->operation, response->message);
     else if (reply->kind == RESP_ERROR)
-        driver_set_reason(exchange->operation, reply->text, reply->length);
+        outcome_set_reason(exchange->operation, reply->text, reply->length);
     else
-        driver_set_garbage_reply(exchange->operation, reply);
+        outcome_set_garbage_reply(exchange->operation, reply);
     free(exchange->elements);
     exchange->elements = NULL;
     exchange->count = 0;
     return false;
 }
 
-static bool take_members(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_members(struct exchange *exchange, const struct exchange_response *response)
 {
-    return take_elements(exchange, answer, read_members);
+    return take_elements(exchange, response, read_members);
 }
 
-static bool take_list(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_list(struct exchange *exchange, const struct exchange_response *response)
 {
-    return take_elements(exchange, answer, read_list);
+    return take_elements(exchange, response, read_list);
 }
 
 static void request_elements(struct exchange *exchange, bool listed)
 {
     const char *words[] = {listed ? "GET" : "SMEMBERS", HISTORY_SET_KEY};
-    exchange_ask(exchange, words, 2);
+    exchange_set_request(exchange, words, 2);
     exchange->take = listed ? take_list : take_members;
 }
 
@@ -221,12 +223,13 @@ void exchange_begin(struct exchange *exchange, enum experiment_system system, co
         request_operation(exchange);
 }
 
-bool exchange_take(struct exchange *exchange, const struct exchange_response *answer)
+bool exchange_take(struct exchange *exchange, const struct exchange_response *response)
 {
-    exchange->code = answer->code;
-    if (exchange->take(exchange, answer) || exchange_adds_again(exchange))
+    exchange->code = response->code;
+    exchange->operation->timed_out = response->code == -ETIMEDOUT;
+    if (exchange->take(exchange, response) || exchange_adds_again(exchange))
         return true;
     if (exchange->code == -EPROTO)
-        driver_set_garbage_reply(exchange->operation, answer->reply);
+        outcome_set_garbage_reply(exchange->operation, response->reply);
     return false;
 }

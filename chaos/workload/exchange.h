@@ -32,7 +32,7 @@ struct exchange {
     bool bound;          /* The command must use the connection of the previous one. */
     /* These hold the result at the end. */
     int code;          /* 0, or a negative errno if there was no response */
-    bool spoiled;      /* The connection has an unfinished transaction. */
+    bool must_close;   /* The connection has an unfinished transaction. */
     int64_t *elements; /* the elements of a successful read, which the caller frees */
     size_t count;
     /* The rest is private. */
@@ -40,10 +40,11 @@ struct exchange {
     struct exchange_session *session;
     struct history_operation *operation;
     struct txn_history *txns, own;
-    bool (*take)(struct exchange *exchange, const struct exchange_response *answer);
+    bool (*take)(struct exchange *exchange, const struct exchange_response *response);
     uint32_t step;                   /* the current step of the transaction, from 0 */
     struct exchange_change *changes; /* the transaction's writes */
     uint32_t change_count, changing; /* how many writes there are, and how many were sent */
+    bool has_conflict;               /* EXEC found that a watched key had changed. */
     bool changed;                    /* The server may have seen a part of a transfer. */
 };
 
@@ -56,11 +57,11 @@ void exchange_begin(struct exchange *exchange, enum experiment_system system, co
  * nothing for a read, or if `session` is NULL. */
 void exchange_use_session(struct exchange *exchange, struct exchange_session *session);
 /* Returns true if there is another request to send. */
-bool exchange_take(struct exchange *exchange, const struct exchange_response *answer);
+bool exchange_take(struct exchange *exchange, const struct exchange_response *response);
 void exchange_end(struct exchange *exchange); /* This may be called at any time. */
 
 /* The rest is private to exchange*.c. This function makes the words the next request. */
-void exchange_ask(struct exchange *exchange, const char *const *words, size_t count);
+void exchange_set_request(struct exchange *exchange, const char *const *words, size_t count);
 void exchange_begin_transaction(struct exchange *exchange);
 /* This appends to a list in a transaction. */
 void exchange_begin_addition(struct exchange *exchange);

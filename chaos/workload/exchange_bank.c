@@ -15,17 +15,17 @@ static struct txn_operation *steps_of(const struct exchange *exchange, uint32_t 
     return &exchange->txns->operations[txn->operation];
 }
 
-static bool is_error(const struct exchange_response *answer)
+static bool is_error(const struct exchange_response *response)
 {
-    return answer->code < 0 || answer->reply->kind == RESP_ERROR;
+    return response->code < 0 || response->reply->kind == RESP_ERROR;
 }
 
-static bool give_up(struct exchange *exchange, const struct exchange_response *answer)
+static bool give_up(struct exchange *exchange, const struct exchange_response *response)
 {
-    const char *why = answer->code < 0 ? answer->message : answer->reply->text;
+    const char *why = response->code < 0 ? response->message : response->reply->text;
     exchange->operation->outcome = exchange->changed ? HISTORY_UNKNOWN : HISTORY_FAIL;
-    driver_set_reason(exchange->operation, why,
-                      answer->code < 0 ? strlen(why) : answer->reply->length);
+    outcome_set_reason(exchange->operation, why,
+                       response->code < 0 ? strlen(why) : response->reply->length);
     return false;
 }
 
@@ -40,17 +40,17 @@ static bool take_balance(const struct resp_reply *reply, int64_t *value)
 }
 
 /* Processes the reply to HGETALL, which has all accounts. */
-static bool take_accounts(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_accounts(struct exchange *exchange, const struct exchange_response *response)
 {
     uint32_t count;
     struct txn_operation *steps = steps_of(exchange, &count);
-    if (is_error(answer) || answer->reply->kind != RESP_ARRAY)
-        return give_up(exchange, answer);
+    if (is_error(response) || response->reply->kind != RESP_ARRAY)
+        return give_up(exchange, response);
     for (uint32_t i = 0; i < count; i++) {
         steps[i].length = 1;
         steps[i].value = TXN_BALANCE;
     }
-    const char *at = answer->reply->text, *end = at + answer->reply->length;
+    const char *at = response->reply->text, *end = at + response->reply->length;
     while (at < end) { /* The elements are complete, because the array has been parsed. */
         struct resp_reply field, value;
         at += resp_parse_reply(at, (size_t)(end - at), &field);
@@ -69,18 +69,18 @@ static void request_change(struct exchange *exchange)
     const struct txn_operation *step = &steps_of(exchange, &count)[exchange->step++];
     char by[24];
     snprintf(by, sizeof(by), "%lld", (long long)step->value);
-    exchange_ask(
+    exchange_set_request(
         exchange,
         (const char *const[]){"HINCRBY", ACCOUNTS, txn_key_name(exchange->txns, step->key), by}, 4);
 }
 
-static bool take_change(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_change(struct exchange *exchange, const struct exchange_response *response)
 {
     uint32_t count;
     steps_of(exchange, &count);
-    exchange->changed |= answer->sent;
-    if (is_error(answer))
-        return give_up(exchange, answer);
+    exchange->changed |= response->sent;
+    if (is_error(response))
+        return give_up(exchange, response);
     exchange->operation->outcome = HISTORY_OK;
     if (exchange->step == count)
         return false;
@@ -88,14 +88,14 @@ static bool take_change(struct exchange *exchange, const struct exchange_respons
     return true;
 }
 
-static bool take_first(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_first(struct exchange *exchange, const struct exchange_response *response)
 {
     uint32_t count;
     int64_t balance;
-    if (is_error(answer) || !take_balance(answer->reply, &balance))
-        return give_up(exchange, answer);
+    if (is_error(response) || !take_balance(response->reply, &balance))
+        return give_up(exchange, response);
     if (balance + steps_of(exchange, &count)[0].value < 0) {
-        driver_decline(exchange->operation);
+        outcome_decline(exchange->operation);
         return false;
     }
     exchange->take = take_change;
@@ -110,6 +110,6 @@ void exchange_begin_bank(struct exchange *exchange)
     bool reads = steps[0].length != TXN_WRITES;
     const char *words[] = {reads ? "HGETALL" : "HGET", ACCOUNTS,
                            txn_key_name(exchange->txns, steps[0].key)};
-    exchange_ask(exchange, words, reads ? 2 : 3);
+    exchange_set_request(exchange, words, reads ? 2 : 3);
     exchange->take = reads ? take_accounts : take_first;
 }

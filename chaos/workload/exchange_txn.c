@@ -28,25 +28,25 @@ static bool find_failure(const struct resp_reply *reply, struct resp_reply *elem
     return false;
 }
 
-void driver_interpret_exec(struct history_operation *operation, int code, bool ended,
-                           const struct resp_reply *reply, const char *message)
+void exchange_interpret_exec(struct history_operation *operation, int code, bool ended,
+                             const struct resp_reply *reply, const char *message)
 {
     static const char unexpected[] = "unexpected reply";
     struct resp_reply element = {.kind = RESP_NIL};
     operation->reason[0] = '\0';
     if (code < 0 || reply->kind == RESP_ERROR) {
-        driver_interpret_add(operation, code, ended, reply, message);
+        outcome_interpret_add(operation, code, ended, reply, message);
         operation->outcome = ended ? operation->outcome : HISTORY_FAIL;
     } else if (reply->kind == RESP_NIL) {
         operation->outcome = HISTORY_FAIL;
-        driver_set_reason(operation, DRIVER_OVERTAKEN, strlen(DRIVER_OVERTAKEN));
+        outcome_set_reason(operation, OUTCOME_CONFLICT, strlen(OUTCOME_CONFLICT));
     } else if (reply->kind == RESP_ARRAY && !find_failure(reply, &element)) {
         operation->outcome = HISTORY_OK;
     } else {
         bool error = element.kind == RESP_ERROR;
         operation->outcome = HISTORY_UNKNOWN;
-        driver_set_reason(operation, error ? element.text : unexpected,
-                          error ? element.length : strlen(unexpected));
+        outcome_set_reason(operation, error ? element.text : unexpected,
+                           error ? element.length : strlen(unexpected));
     }
 }
 
@@ -62,13 +62,13 @@ static uint32_t key_at(const struct exchange *exchange, uint32_t step)
 
 /* Returns true unless the reply has one of the two kinds. In *checked, an unexpected kind of reply
  * becomes a protocol error. */
-static bool is_wrong(const struct exchange_response *answer, enum resp_kind kind,
+static bool is_wrong(const struct exchange_response *response, enum resp_kind kind,
                      enum resp_kind other, struct exchange_response *checked)
 {
-    *checked = *answer;
-    if (answer->code < 0 || answer->reply->kind == RESP_ERROR)
+    *checked = *response;
+    if (response->code < 0 || response->reply->kind == RESP_ERROR)
         return true;
-    if (answer->reply->kind == kind || answer->reply->kind == other)
+    if (response->reply->kind == kind || response->reply->kind == other)
         return false;
     checked->code = -EPROTO;
     checked->message = "unexpected reply";
@@ -76,39 +76,41 @@ static bool is_wrong(const struct exchange_response *answer, enum resp_kind kind
 }
 
 /* Ends a transaction that failed before EXEC, and therefore had no effect. */
-static bool give_up(struct exchange *exchange, const struct exchange_response *answer)
+static bool give_up(struct exchange *exchange, const struct exchange_response *response)
 {
-    driver_interpret_exec(exchange->operation, answer->code, false, answer->reply, answer->message);
-    exchange->code = answer->code;
-    exchange->spoiled = true;
+    exchange_interpret_exec(exchange->operation, response->code, false, response->reply,
+                            response->message);
+    exchange->code = response->code;
+    exchange->must_close = true;
     return false;
 }
 
-static bool take_end(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_end(struct exchange *exchange, const struct exchange_response *response)
 {
     struct exchange_response checked;
-    exchange->spoiled = is_wrong(answer, RESP_ARRAY, RESP_NIL, &checked);
+    exchange->must_close = is_wrong(response, RESP_ARRAY, RESP_NIL, &checked);
     exchange->code = checked.code;
-    driver_interpret_exec(exchange->operation, checked.code,
-                          exchange->change_count > 0 && answer->sent, answer->reply,
-                          checked.message);
+    exchange->has_conflict = checked.code == 0 && response->reply->kind == RESP_NIL;
+    exchange_interpret_exec(exchange->operation, checked.code,
+                            exchange->change_count > 0 && response->sent, response->reply,
+                            checked.message);
     return false;
 }
 
 /* Processes the reply to MULTI or SET. */
-static bool take_queued(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_queued(struct exchange *exchange, const struct exchange_response *response)
 {
     struct exchange_response checked;
-    if (is_wrong(answer, RESP_STATUS, RESP_STATUS, &checked))
+    if (is_wrong(response, RESP_STATUS, RESP_STATUS, &checked))
         return give_up(exchange, &checked);
     if (exchange->changing == exchange->change_count) {
-        exchange_ask(exchange, (const char *const[]){"EXEC"}, 1);
+        exchange_set_request(exchange, (const char *const[]){"EXEC"}, 1);
         exchange->take = take_end;
         return true;
     }
     const struct exchange_change *change = &exchange->changes[exchange->changing++];
     const char *words[] = {"SET", change->key, text_get(&change->value)};
-    exchange_ask(exchange, words, 3);
+    exchange_set_request(exchange, words, 3);
     return true;
 }
 
@@ -116,34 +118,34 @@ static bool take_queued(struct exchange *exchange, const struct exchange_respons
 static bool read_next(struct exchange *exchange)
 {
     while (exchange->step < txn_of(exchange)->count &&
-           !driver_is_first(exchange->txns, exchange->step))
+           !workload_is_first_use(exchange->txns, exchange->step))
         exchange->step++;
     if (exchange->step < txn_of(exchange)->count) {
         const char *words[] = {"GET",
                                txn_key_name(exchange->txns, key_at(exchange, exchange->step))};
-        exchange_ask(exchange, words, 2);
+        exchange_set_request(exchange, words, 2);
         return true;
     }
-    exchange_ask(exchange, (const char *const[]){"MULTI"}, 1);
+    exchange_set_request(exchange, (const char *const[]){"MULTI"}, 1);
     exchange->take = take_queued;
     return true;
 }
 
 /* Applies the transaction to the value that was read, and keeps the new value. */
-static bool take_value(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_value(struct exchange *exchange, const struct exchange_response *response)
 {
     struct exchange_response checked;
-    const struct resp_reply *reply = answer->reply;
-    if (is_wrong(answer, RESP_BULK, RESP_NIL, &checked))
+    const struct resp_reply *reply = response->reply;
+    if (is_wrong(response, RESP_BULK, RESP_NIL, &checked))
         return give_up(exchange, &checked);
     bool there = reply->kind == RESP_BULK;
     uint32_t key = key_at(exchange, exchange->step++);
     struct exchange_change *change = &exchange->changes[exchange->change_count];
-    int changes = driver_play(exchange->txns, key, there ? reply->text : "",
-                              there ? reply->length : 0, &change->value);
+    int changes = workload_apply_to_key(exchange->txns, key, there ? reply->text : "",
+                                        there ? reply->length : 0, &change->value);
     if (changes == -ERANGE) {
-        driver_decline(exchange->operation);
-        exchange->spoiled = true;
+        outcome_decline(exchange->operation);
+        exchange->must_close = true;
         return false;
     }
     change->key = txn_key_name(exchange->txns, key);
@@ -151,10 +153,10 @@ static bool take_value(struct exchange *exchange, const struct exchange_response
     return read_next(exchange);
 }
 
-static bool take_watch(struct exchange *exchange, const struct exchange_response *answer)
+static bool take_watch(struct exchange *exchange, const struct exchange_response *response)
 {
-    if (answer->code < 0 || answer->reply->kind != RESP_STATUS)
-        return give_up(exchange, answer);
+    if (response->code < 0 || response->reply->kind != RESP_STATUS)
+        return give_up(exchange, response);
     exchange->bound = true;
     exchange->take = take_value;
     return read_next(exchange);
@@ -167,9 +169,9 @@ void exchange_begin_transaction(struct exchange *exchange)
     size_t count = 0;
     words[count++] = "WATCH";
     for (uint32_t i = 0; i < steps; i++)
-        if (driver_is_first(exchange->txns, i))
+        if (workload_is_first_use(exchange->txns, i))
             words[count++] = txn_key_name(exchange->txns, key_at(exchange, i));
-    exchange_ask(exchange, words, count);
+    exchange_set_request(exchange, words, count);
     free(words);
     exchange->changes = memory_allocate_zeroed(steps + 1, sizeof(*exchange->changes));
     exchange->take = take_watch;
@@ -206,13 +208,11 @@ void exchange_begin_addition(struct exchange *exchange)
 
 bool exchange_adds_again(struct exchange *exchange)
 {
-    const struct history_operation *operation = exchange->operation;
-    if (exchange->txns != &exchange->own || exchange->code < 0 ||
-        operation->outcome != HISTORY_FAIL || strcmp(operation->reason, DRIVER_OVERTAKEN) != 0)
+    if (exchange->txns != &exchange->own || !exchange->has_conflict)
         return false;
     free_changes(exchange);
     exchange->step = exchange->change_count = exchange->changing = 0;
-    exchange->bound = false;
+    exchange->bound = exchange->has_conflict = false;
     exchange_begin_transaction(exchange);
     return true;
 }

@@ -1,5 +1,6 @@
-/* This file merges the histories of all clients into one. */
+/* This file stores results in each client's history, and merges those histories into one. */
 #include "chaos/experiment/type.h"
+#include "chaos/history/reads.h"
 #include "chaos/workload/workload.h"
 
 /* Copies the recorded transactions in the order of the history, and sets their outcomes. */
@@ -30,4 +31,15 @@ void workload_gather(const struct experiment_workload *workload,
     history_sort(history);
     if (workload_type_of(workload->kind)->transactions)
         gather_txns(histories, history);
+}
+
+void workload_store_list(struct history *history, struct history_operation *operation,
+                         const int64_t *elements, size_t count)
+{
+    if (operation->outcome != HISTORY_OK)
+        return;
+    if (operation_returns(operation->function, OPERATION_RETURNS_ELEMENTS))
+        reads_record(history, operation, elements, count);
+    else if (operation_returns(operation->function, OPERATION_RETURNS_MESSAGES))
+        operation->list_index = history_add_list(history, elements, count);
 }

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-void driver_set_string(struct history_operation *operation, const char *text, size_t length)
+void outcome_set_string(struct history_operation *operation, const char *text, size_t length)
 {
     char *string = memory_allocate(length + 1);
     for (size_t i = 0; i < length; i++)
@@ -18,10 +18,10 @@ void driver_set_string(struct history_operation *operation, const char *text, si
     while (valid < length && valid > 0 && string[valid - 1] != ',')
         valid--;
     if (valid < length)
-        driver_set_garbage(operation, string + valid, length - valid);
+        outcome_set_garbage(operation, string + valid, length - valid);
 }
 
-void driver_set_reason(struct history_operation *operation, const char *text, size_t length)
+void outcome_set_reason(struct history_operation *operation, const char *text, size_t length)
 {
     size_t room = sizeof(operation->reason) - 1;
     while (length > 0 && (text[length - 1] == '\n' || text[length - 1] == ' '))
@@ -57,19 +57,19 @@ static bool read_value(const struct resp_reply *reply, int64_t *value)
     return errno == 0;
 }
 
-void driver_set_garbage(struct history_operation *operation, const char *text, size_t length)
+void outcome_set_garbage(struct history_operation *operation, const char *text, size_t length)
 {
     enum { QUOTED_MAX = HISTORY_REASON_MAX - sizeof("unexpected reply ''") };
     struct text reason = {0};
     text_append(&reason, "unexpected reply '");
     text_append_bytes(&reason, text, length < QUOTED_MAX ? length : QUOTED_MAX);
     text_append(&reason, "'");
-    driver_set_reason(operation, text_get(&reason), reason.length);
+    outcome_set_reason(operation, text_get(&reason), reason.length);
     text_free(&reason);
     operation->is_garbage = true;
 }
 
-void driver_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply)
+void outcome_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply)
 {
     operation->is_garbage = true;
     if (reply->kind == RESP_INTEGER)
@@ -78,7 +78,7 @@ void driver_set_garbage_reply(struct history_operation *operation, const struct 
     else if (reply->kind == RESP_NIL)
         snprintf(operation->reason, HISTORY_REASON_MAX, "unexpected reply nil");
     else
-        driver_set_garbage(operation, reply->text, reply->length);
+        outcome_set_garbage(operation, reply->text, reply->length);
 }
 
 /* Records a reply that no client can have caused. A read succeeds with HISTORY_GARBAGE. */
@@ -88,7 +88,7 @@ static void interpret_garbage(struct history_operation *operation, const struct 
     operation->outcome = read ? HISTORY_OK : HISTORY_UNKNOWN;
     if (read)
         operation->value = HISTORY_GARBAGE;
-    driver_set_garbage_reply(operation, reply);
+    outcome_set_garbage_reply(operation, reply);
 }
 
 static void interpret_register(struct history_operation *operation, const struct resp_reply *reply)
@@ -118,8 +118,8 @@ static void interpret_register(struct history_operation *operation, const struct
     }
 }
 
-void driver_interpret_register(struct history_operation *operation, int code, bool sent,
-                               const struct resp_reply *reply, const char *message)
+void outcome_interpret_register(struct history_operation *operation, int code, bool sent,
+                                const struct resp_reply *reply, const char *message)
 {
     operation->reason[0] = '\0';
     if (code == 0 && reply->kind != RESP_ERROR) {
@@ -128,10 +128,10 @@ void driver_interpret_register(struct history_operation *operation, int code, bo
     }
     bool had_no_effect = operation->function == HISTORY_READ;
     if (code == 0) {
-        driver_set_reason(operation, reply->text, reply->length);
+        outcome_set_reason(operation, reply->text, reply->length);
         had_no_effect |= starts_with(reply, "NOQUORUM") || starts_with(reply, "NOTDONE");
     } else {
-        driver_set_reason(operation, message, strlen(message));
+        outcome_set_reason(operation, message, strlen(message));
         had_no_effect |= !sent;
     }
     operation->outcome = had_no_effect ? HISTORY_FAIL : HISTORY_UNKNOWN;
@@ -163,30 +163,30 @@ static bool is_refusal(const struct resp_reply *reply)
     return false;
 }
 
-void driver_interpret_add(struct history_operation *operation, int code, bool sent,
-                          const struct resp_reply *reply, const char *message)
+void outcome_interpret_add(struct history_operation *operation, int code, bool sent,
+                           const struct resp_reply *reply, const char *message)
 {
     operation->reason[0] = '\0';
     operation->outcome = HISTORY_UNKNOWN;
     if (code < 0) {
-        driver_set_reason(operation, message, strlen(message));
+        outcome_set_reason(operation, message, strlen(message));
         operation->outcome = sent ? HISTORY_UNKNOWN : HISTORY_FAIL;
     } else if (reply->kind == RESP_INTEGER && reply->integer == 1) {
         operation->outcome = HISTORY_OK;
     } else if (reply->kind == RESP_ERROR) {
-        driver_set_reason(operation, reply->text, reply->length);
+        outcome_set_reason(operation, reply->text, reply->length);
         operation->outcome = is_refusal(reply) ? HISTORY_FAIL : HISTORY_UNKNOWN;
     } else {
-        driver_set_garbage_reply(operation, reply);
+        outcome_set_garbage_reply(operation, reply);
         operation->is_garbage = reply->kind != RESP_INTEGER; /* Other numbers can have a meaning. */
     }
 }
 
-void driver_interpret_count(struct history_operation *operation, int code, bool sent,
-                            const struct resp_reply *reply, const char *message)
+void outcome_interpret_count(struct history_operation *operation, int code, bool sent,
+                             const struct resp_reply *reply, const char *message)
 {
     if (operation->function == HISTORY_READ) {
-        driver_interpret_register(operation, code, sent, reply, message);
+        outcome_interpret_register(operation, code, sent, reply, message);
         if (operation->outcome == HISTORY_OK && operation->value == HISTORY_GARBAGE &&
             resp_reply_is(reply, "0")) { /* Unlike a register, a counter may be 0. */
             operation->value = 0;
@@ -195,7 +195,7 @@ void driver_interpret_count(struct history_operation *operation, int code, bool 
         }
         return;
     }
-    driver_interpret_add(operation, code, sent, reply, message);
+    outcome_interpret_add(operation, code, sent, reply, message);
     if (code == 0 && reply->kind == RESP_INTEGER) { /* Any sum counts as success. */
         operation->outcome = HISTORY_OK;
         operation->reason[0] = '\0';
@@ -209,33 +209,34 @@ static void interpret_string(struct history_operation *operation, const struct r
     bool nil = reply->kind == RESP_NIL;
     operation->outcome = HISTORY_OK;
     if (operation->function == HISTORY_GET)
-        driver_set_string(operation, string ? reply->text : unexpected, /* No client writes this. */
-                          string ? reply->length
-                          : nil  ? 0
-                                 : strlen(unexpected));
+        outcome_set_string(operation,
+                           string ? reply->text : unexpected, /* No client writes this. */
+                           string ? reply->length
+                           : nil  ? 0
+                                  : strlen(unexpected));
     else if (operation->function == HISTORY_PUT ? !resp_reply_is(reply, "OK")
                                                 : reply->kind != RESP_INTEGER) {
         operation->outcome = HISTORY_UNKNOWN;
-        driver_set_garbage_reply(operation, reply);
+        outcome_set_garbage_reply(operation, reply);
     }
 }
 
-void driver_interpret_string(struct history_operation *operation, int code, bool sent,
-                             const struct resp_reply *reply, const char *message)
+void outcome_interpret_string(struct history_operation *operation, int code, bool sent,
+                              const struct resp_reply *reply, const char *message)
 {
     operation->reason[0] = '\0';
     if (code == 0 && reply->kind != RESP_ERROR) {
         interpret_string(operation, reply);
         return;
     }
-    driver_interpret_add(operation, code, sent, reply, message);
+    outcome_interpret_add(operation, code, sent, reply, message);
     if (operation->function == HISTORY_GET)
         operation->outcome = HISTORY_FAIL;
 }
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
-void driver_describe_ready(const char *waiting, struct text *out)
+void workload_describe_ready(const char *waiting, struct text *out)
 {
     text_append(out, "ready:%d\r\n", !*waiting);
     if (*waiting)
@@ -243,7 +244,7 @@ void driver_describe_ready(const char *waiting, struct text *out)
 }
 
 /* An apkv node is ready once all of its peers are reachable and have the same data. */
-void driver_describe_apkv(size_t node_count, struct text *info)
+void workload_describe_apkv(size_t node_count, struct text *info)
 {
     struct text missing = {0};
     char equal[24];
@@ -251,6 +252,18 @@ void driver_describe_apkv(size_t node_count, struct text *info)
     if (strtoul(equal, NULL, 10) + 1 < node_count)
         text_append(&missing, "its peers (%s of %zu have the same data)", *equal ? equal : "0",
                     node_count - 1);
-    driver_describe_ready(text_get(&missing), info);
+    workload_describe_ready(text_get(&missing), info);
     text_free(&missing);
+}
+
+void outcome_refuse(struct history_operation *operation, const char *reason)
+{
+    operation->outcome = HISTORY_FAIL;
+    outcome_set_reason(operation, reason, strlen(reason));
+}
+
+void outcome_decline(struct history_operation *operation)
+{
+    outcome_refuse(operation, OUTCOME_DECLINED);
+    operation->outcome = HISTORY_MISMATCH;
 }

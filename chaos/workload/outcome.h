@@ -14,68 +14,68 @@
 
 /* Marks the response as garbage, and quotes it in the reason. A read of garbage is recorded as a
  * successful read of HISTORY_GARBAGE, so that every checker rejects it. */
-void driver_set_garbage(struct history_operation *operation, const char *text, size_t length);
-void driver_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply);
-/* Moves the garbage that driver_take_read has found, if any, from `txns` to the operation. */
-void driver_take_garbage(struct history_operation *operation, struct txn_history *txns);
+void outcome_set_garbage(struct history_operation *operation, const char *text, size_t length);
+void outcome_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply);
+/* Moves the garbage that workload_take_read has found, if any, from `txns` to the operation. */
+void workload_take_garbage(struct history_operation *operation, struct txn_history *txns);
 /* Returns the number from `least` on that the text holds, or HISTORY_GARBAGE. */
-int64_t driver_parse_number(const char *text, size_t length, int64_t least);
+int64_t workload_parse_number(const char *text, size_t length, int64_t least);
 
 /* These are the reasons of failed transactions for which the server gives none. */
-#define DRIVER_OVERTAKEN "conflict: a key changed after it was read"
-#define DRIVER_DECLINED "declined: there is less in the account"
-void driver_refuse(struct history_operation *operation, const char *reason);
+#define OUTCOME_CONFLICT "conflict: a key changed after it was read"
+#define OUTCOME_DECLINED "declined: there is less in the account"
+void outcome_refuse(struct history_operation *operation, const char *reason);
 /* Records a transfer that exceeds the balance. Like a failed comparison, it counts as a
  * response. */
-void driver_decline(struct history_operation *operation);
+void outcome_decline(struct history_operation *operation);
 
 /* Stores the text as one printable line, and truncates it if necessary. */
-void driver_set_reason(struct history_operation *operation, const char *text, size_t length);
+void outcome_set_reason(struct history_operation *operation, const char *text, size_t length);
 
 /* Stores the string that a get returned. A NUL byte becomes '?'. */
-void driver_set_string(struct history_operation *operation, const char *text, size_t length);
+void outcome_set_string(struct history_operation *operation, const char *text, size_t length);
 
 /* Sets the outcome, value and reason of a register operation. `code` is the result of resp_call or
  * resp_connect. `reply` is valid if that is 0, and `message` otherwise. -NOQUORUM and -NOTDONE mean
  * that the operation did not happen. Any other error leaves a write or cas unknown if it was sent.
  * A read has no effect, so it is never unknown. */
-void driver_interpret_register(struct history_operation *operation, int code, bool sent,
-                               const struct resp_reply *reply, const char *message);
+void outcome_interpret_register(struct history_operation *operation, int code, bool sent,
+                                const struct resp_reply *reply, const char *message);
 
 /* Interprets the result of SADD, with the same parameters. READONLY, NOREPLICAS, LOADING,
  * MASTERDOWN and similar errors mean that it did not happen. */
-void driver_interpret_add(struct history_operation *operation, int code, bool sent,
-                          const struct resp_reply *reply, const char *message);
+void outcome_interpret_add(struct history_operation *operation, int code, bool sent,
+                           const struct resp_reply *reply, const char *message);
 /* Interprets the result of INCRBY or GET on a counter. */
-void driver_interpret_count(struct history_operation *operation, int code, bool sent,
-                            const struct resp_reply *reply, const char *message);
-/* Interprets the result of GET, SET or APPEND on a string. */
-void driver_interpret_string(struct history_operation *operation, int code, bool sent,
+void outcome_interpret_count(struct history_operation *operation, int code, bool sent,
                              const struct resp_reply *reply, const char *message);
+/* Interprets the result of GET, SET or APPEND on a string. */
+void outcome_interpret_string(struct history_operation *operation, int code, bool sent,
+                              const struct resp_reply *reply, const char *message);
 /* Interprets the last reply of a transaction. `ended` means that the transaction writes, and that
  * the server may have seen its EXEC. */
-void driver_interpret_exec(struct history_operation *operation, int code, bool ended,
-                           const struct resp_reply *reply, const char *message);
+void exchange_interpret_exec(struct history_operation *operation, int code, bool ended,
+                             const struct resp_reply *reply, const char *message);
 /* Applies the last transaction of `txns` to one key, and fills in its reads. `text` is the stored
  * value, which is empty for a missing key. Returns 1 with the new value in *now, 0 if the key is
  * only read, or -ERANGE for an overdraft. */
-int driver_play(struct txn_history *txns, uint32_t key, const char *text, size_t length,
-                struct text *now);
+int workload_apply_to_key(struct txn_history *txns, uint32_t key, const char *text, size_t length,
+                          struct text *now);
 /* These apply a single read or write to the stored text. The second computes the value to write or
  * append, and returns 1, or -ERANGE for an overdraft. */
-void driver_take_read(struct txn_history *txns, struct txn_operation *read, const char *text);
-int driver_new_value(const struct txn_history *txns, const struct txn_operation *write,
-                     const char *text, int64_t *value);
+void workload_take_read(struct txn_history *txns, struct txn_operation *read, const char *text);
+int workload_new_value(const struct txn_history *txns, const struct txn_operation *write,
+                       const char *text, int64_t *value);
 /* Returns whether this step, counted from 0, is the transaction's first use of its key. */
-bool driver_is_first(const struct txn_history *txns, uint32_t step);
+bool workload_is_first_use(const struct txn_history *txns, uint32_t step);
 
 /* Returns -EOPNOTSUPP with advice if every response to one kind of operation was "ERR unknown
  * command". */
-int driver_check_commands(const struct history *history, struct error *error);
+int workload_check_commands(const struct history *history, struct error *error);
 
 /* Appends the status lines about readiness. `waiting` is what the node waits for, or "". */
-void driver_describe_ready(const char *waiting, struct text *out);
+void workload_describe_ready(const char *waiting, struct text *out);
 /* Appends the lines about readiness to apkv's INFO. */
-void driver_describe_apkv(size_t node_count, struct text *info);
+void workload_describe_apkv(size_t node_count, struct text *info);
 
 #endif

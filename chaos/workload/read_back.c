@@ -46,7 +46,7 @@ static bool is_unread(const struct read_back *state, const char *name, size_t no
 void read_back_apply(const struct read_back *state, size_t node,
                      struct history_operation *operation, struct txn_history *txns)
 {
-    const struct history_write_type *write = history_write_type_of(operation->function);
+    const struct operation_type *write = operation_type_of(operation->function);
     for (uint32_t i = 0; txns && i < txns->txns[txns->count - 1].count; i++) {
         struct txn_operation *step = &txns->operations[txns->txns[txns->count - 1].operation + i];
         if (step->length != TXN_WRITES || !is_unread(state, txn_key_name(txns, step->key), node))

@@ -67,6 +67,9 @@ struct workload_request {
     size_t count;
 };
 void workload_request_free(struct workload_request *request);
+/* Stores the list that the operation returned, if any, in its client's history. */
+void workload_store_list(struct history *history, struct history_operation *operation,
+                         const int64_t *elements, size_t count);
 
 struct workload_attempt {
     uint64_t slot;

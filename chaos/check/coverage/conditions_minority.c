@@ -159,7 +159,7 @@ static bool was_asked(struct coverage *coverage, struct demand demand)
 /* Clients of long-fork write in turns, so a node may rightly get no write for a long time. */
 static bool writes_regularly(const struct experiment_workload *workload)
 {
-    return workload_has_writes(workload) && workload->kind != EXPERIMENT_LONG_FORK;
+    return workload_has_writes(workload) && !workload_type_of(workload->kind)->writes_in_turns;
 }
 
 bool coverage_minority_was_read(struct coverage *coverage)

@@ -96,9 +96,9 @@ static void add_send(struct log *log, operation_ref send)
     if (send->outcome != HISTORY_OK)
         return;
     message->acknowledged++;
-    if (send->expected != HISTORY_NIL)
+    if (send->offset != HISTORY_NIL)
         log->entries[log->entry_count++] =
-            (struct entry){.offset = send->expected, .value = send->value, .report = send};
+            (struct entry){.offset = send->offset, .value = send->value, .report = send};
     else if (!message->unplaced || send->return_ns < message->unplaced->return_ns)
         message->unplaced = send;
 }

@@ -23,7 +23,7 @@ static void collect_transaction(struct writes *writes, const struct txn_history 
 
 static void collect_operation(struct writes *writes, const struct history_operation *operation)
 {
-    const struct history_write_type *type = history_write_type_of(operation->function);
+    const struct operation_type *type = operation_type_of(operation->function);
     if (!type->effect)
         return;
     bool counts = strcmp(operation->key, HISTORY_COUNTER_KEY) == 0;

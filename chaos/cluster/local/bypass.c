@@ -17,6 +17,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/proc.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sock_diag.h"
 
@@ -63,7 +64,7 @@ static void suspect(struct bypass *bypass, const struct sock_diag_socket *connec
 static bool has_external_clients(const struct real_cluster *cluster)
 {
     return cluster->programs || cluster->experiment->probe_count ||
-           cluster->experiment->workload.kind == EXPERIMENT_COMMAND;
+           workload_type_of(cluster->experiment->workload.kind)->runs_command;
 }
 
 /* External clients do not bind to a client address, so the socket's owner decides for them. */

@@ -16,6 +16,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/wire/lab.h"
 #include "proxy/wire/lab_entry.h"
 
@@ -59,8 +60,9 @@ static size_t count_client_nodes(const struct real_cluster *cluster)
     size_t clients = cluster->experiment->workload.clients;
     size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % cluster->node_count;
     /* The command is the last client. It must not share its node with a probe. */
-    return clients < most || cluster->experiment->workload.kind == EXPERIMENT_COMMAND ? clients
-                                                                                      : most;
+    return clients < most || workload_type_of(cluster->experiment->workload.kind)->runs_command
+               ? clients
+               : most;
 }
 
 static void format_client(size_t client, char name[RULESET_NAME_MAX])

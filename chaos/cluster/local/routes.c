@@ -10,6 +10,7 @@
 #include "chaos/cluster/local/bypass.h"
 #include "chaos/cluster/local/subnet.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/wire/codec.h"
 
 static struct subnet *subnet_of(const struct real_cluster *cluster)
@@ -52,10 +53,11 @@ static void describe(const struct real_cluster *cluster, struct text *out)
 static bool command_has_routes(const struct real_cluster *cluster)
 {
     const struct experiment *experiment = cluster->experiment;
-    bool has_others = experiment->probe_count || experiment->cluster.system == EXPERIMENT_CLIENT;
+    bool has_others =
+        experiment->probe_count || system_type_of(experiment->cluster.system)->answers_by_program;
     for (size_t i = 0; i < experiment->step_count; i++)
         has_others |= step_type_of(experiment->steps[i].action)->family == STEP_COMMAND;
-    return has_others && experiment->workload.kind == EXPERIMENT_COMMAND;
+    return has_others && workload_type_of(experiment->workload.kind)->runs_command;
 }
 
 static void set_places(struct real_cluster *cluster)

@@ -75,7 +75,7 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
         return reader_refuse(sentence->reader, sentence->node,
                              "%s does not report election terms: remove this expectation",
                              system_type_of(cluster->system)->name);
-    if (type->needs_leader && type->needs_terms && cluster->system == EXPERIMENT_ETCD)
+    if (type->needs_leader && type->needs_terms && system_type_of(cluster->system)->has_late_terms)
         return reader_refuse(sentence->reader, sentence->node,
                              "a new leader of etcd reports its old term until it has applied an "
                              "entry: remove this expectation");
@@ -341,7 +341,7 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
                                        "duplicate expectation '%s' (first on line %u): remove one",
                                        here->text, experiment->expectations[j].line);
     }
-    if (!result && experiment->workload.kind == EXPERIMENT_COMMAND)
+    if (!result && workload_type_of(experiment->workload.kind)->runs_command)
         imply(experiment, EXPECT_COMMAND, "command succeeds");
     if (!result && experiment->random_faults)
         imply(experiment, EXPECT_NO_CRASH, "no node crashes");

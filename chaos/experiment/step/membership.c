@@ -1,6 +1,7 @@
 /* The steps add, remove, transfer and snapshot, and the cluster's key `membership`, which names the
  * spare nodes and gives the request for each of these steps. */
 #include "chaos/experiment/step/syntax.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/monotonic.h"
 
 #define REQUEST_WITHIN_NS (10 * NS_PER_S)
@@ -38,7 +39,8 @@ int experiment_read_membership(const struct reader *reader, const struct documen
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *node;
     int64_t spares = 0;
-    if (reader_adopts(reader) || cluster->system != EXPERIMENT_RAFTKV || !cluster->leader_line)
+    if (reader_adopts(reader) || !system_type_of(cluster->system)->changes_members ||
+        !cluster->leader_line)
         return reader_refuse(reader, map,
                              "'membership' needs nodes that Sever starts, the system raftkv, and "
                              "the key 'leader' in the cluster");

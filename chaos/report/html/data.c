@@ -104,13 +104,14 @@ static void set_found(const struct history *history, enum html_found workload,
                       struct html_operation *operation)
 {
     const struct history_operation *source = operation->source;
-    if (source->function == HISTORY_LIST) {
+    if (operation_returns(source->function, OPERATION_RETURNS_ELEMENTS)) {
         operation->found = HTML_FOUND_SET;
         operation->total = (double)reads_response_of(history, source).size;
-    } else if (source->function == HISTORY_READ && workload == HTML_FOUND_COUNTER) {
+    } else if (history_reads(source->function) && workload == HTML_FOUND_COUNTER) {
         operation->found = HTML_FOUND_COUNTER;
         operation->total = source->value == HISTORY_NIL ? 0 : (double)source->value;
-    } else if (source->function == HISTORY_TXN && workload == HTML_FOUND_ACCOUNTS) {
+    } else if (operation_takes(source->function, OPERATION_TAKES_STEPS) &&
+               workload == HTML_FOUND_ACCOUNTS) {
         sum_balances(history->txns, operation);
     }
 }

@@ -78,13 +78,13 @@ void html_append_label(const struct html_report *html, const struct html_operati
 {
     struct text label = {0};
     text_append(&label, "c%u", operation->client);
-    if (operation->source->function == HISTORY_TXN)
+    if (operation_takes(operation->source->function, OPERATION_TAKES_STEPS))
         append_steps(html->history->txns, operation->source, &label);
     else
         append_call(html->history, operation, &label);
     if (operation->found == HTML_FOUND_ACCOUNTS)
         text_append(&label, " (sum %.0f)", operation->total);
-    if (strcmp(operation->source->reason, HISTORY_TIMED_OUT) == 0) /* Nobody refused it. */
+    if (operation->source->timed_out) /* Nobody refused it. */
         text_append(&label, " (timed out)");
     else if (operation->outcome != HTML_OK)
         text_append(&label, " (%s%s%s)", html_outcome_names[operation->outcome],

@@ -23,13 +23,13 @@
 
 static char folder[] = "/tmp/sever-drivers-XXXXXX";
 
-static struct driver_place place_at(struct address *target, int port)
+static struct driver_endpoint place_at(struct address *target, int port)
 {
     char text[32];
     snprintf(text, sizeof(text), "127.0.0.1:%d", port);
     assert_int_equal(address_parse(text, target, NULL), 0);
     static const struct experiment_workload set = {.kind = EXPERIMENT_SET, .keys = 1};
-    return (struct driver_place){
+    return (struct driver_endpoint){
         .target = target, .abort_fd = -1, .node_count = 1, .workload = &set};
 }
 
@@ -54,7 +54,7 @@ static void log_in(const char *user, const char *password)
 }
 
 /* Queries the server's status with a new client until it contains `wanted`. */
-static void expect_told(const struct driver *driver, const struct driver_place *place,
+static void expect_told(const struct driver *driver, const struct driver_endpoint *place,
                         const char *wanted)
 {
     struct text told = {0};
@@ -71,7 +71,7 @@ static void expect_told(const struct driver *driver, const struct driver_place *
     text_free(&told);
 }
 
-static void expect_prepared(const struct driver *driver, const struct driver_place *place,
+static void expect_prepared(const struct driver *driver, const struct driver_endpoint *place,
                             int expected, const char *why)
 {
     struct error error = {0};
@@ -83,7 +83,7 @@ static void expect_prepared(const struct driver *driver, const struct driver_pla
 }
 
 /* Checks put and append on a string that starts empty. `found` is the expected result of a get. */
-static void expect_strings(const struct driver *driver, struct driver_place place)
+static void expect_strings(const struct driver *driver, struct driver_endpoint place)
 {
     static const struct experiment_workload strings = {.kind = EXPERIMENT_KV, .keys = 1};
     static const struct {
@@ -116,7 +116,7 @@ static void expect_strings(const struct driver *driver, struct driver_place plac
 }
 
 /* Adds and removes elements. Removing an absent element must be reported. */
-static void expect_removals(const struct driver *driver, const struct driver_place *place)
+static void expect_removals(const struct driver *driver, const struct driver_endpoint *place)
 {
     static const struct {
         enum history_function function;
@@ -156,7 +156,7 @@ static void the_redis_driver_authenticates(void **state)
                           "127.0.0.1",    "--save",        "",       "--dir",
                           folder,         "--requirepass", "secret", NULL};
     child_start(&server, argv, NULL);
-    struct driver_place place = place_at(&target, port);
+    struct driver_endpoint place = place_at(&target, port);
     expect_told(&driver_redis, &place,
                 "refused:NOAUTH Authentication required. (set SEVER_PASSWORD");
     expect_prepared(&driver_redis, &place, 0, "n1 answers 'NOAUTH");
@@ -195,7 +195,7 @@ static void sentinels_are_asked_without_a_login(void **state)
     const char *words[] = {"redis-server", path, "--sentinel", NULL};
     child_start(&server, argv, NULL);
     child_start(&sentinel, words, NULL);
-    struct driver_place place = place_at(&target, port);
+    struct driver_endpoint place = place_at(&target, port);
     place.sentinel_port = (uint16_t)sentinel_port;
     log_in("app", "secret");
     expect_told(&driver_redis, &place, "sentinel_master:127.0.0.1");
@@ -238,7 +238,7 @@ static void the_etcd_driver_authenticates(void **state)
                           initial, "--log-level",
                           "error", NULL};
     child_start(&server, argv, NULL);
-    struct driver_place place = place_at(&target, port);
+    struct driver_endpoint place = place_at(&target, port);
     expect_told(&driver_etcd, &place, "ready:1");
     log_in("", "secret"); /* there is no authentication yet */
     expect_prepared(&driver_etcd, &place, 1, "");
@@ -273,7 +273,7 @@ struct postgres {
     char data[64], port[16];
     struct child server;
     struct address target;
-    struct driver_place place;
+    struct driver_endpoint place;
     PGconn *control;
 };
 
@@ -406,7 +406,7 @@ static void sessions_that_are_given_up_end(struct postgres *postgres)
         await_value(postgres->control, "SELECT count(*) " CLIENTS_WAITING, "1");
     }
     void *other = driver_postgres.open(&postgres->place);
-    assert_int_equal(driver_postgres.end_given_up(other, within(PATIENCE_NS)), 0);
+    assert_int_equal(driver_postgres.end_abandoned(other, within(PATIENCE_NS)), 0);
     assert_string_equal(ask(postgres->control, "SELECT count(*) " CLIENTS_WAITING), "0");
     int64_t *values;
     size_t count;
@@ -423,7 +423,7 @@ static void an_absent_server_does_not_count_as_responding(void **state)
     (void)state;
     static const struct driver *const drivers[] = {&driver_redis, &driver_etcd, &driver_postgres};
     struct address target;
-    struct driver_place place = place_at(&target, free_port());
+    struct driver_endpoint place = place_at(&target, free_port());
     for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]); i++) {
         struct text told = {0};
         void *client = drivers[i]->open(&place);

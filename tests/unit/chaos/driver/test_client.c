@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "chaos/driver/driver.h"
+#include "chaos/driver/protocol.h"
 
 static struct history_operation operation_of(enum history_function function)
 {
@@ -39,7 +40,7 @@ static void requests_follow_the_maelstrom_protocol(void **state)
         if (!expected[i])
             continue;
         struct history_operation operation = operation_of((enum history_function)i);
-        json_t *body = driver_build_request(&operation);
+        json_t *body = protocol_build_request(&operation);
         char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
         assert_string_equal(text, expected[i]);
         free(text);
@@ -53,10 +54,10 @@ static void counter_requests_have_no_key(void **state)
     struct history_operation add = {
         .function = HISTORY_ADD, .key = HISTORY_COUNTER_KEY, .value = 3};
     struct history_operation read = {.function = HISTORY_READ, .key = HISTORY_COUNTER_KEY};
-    json_t *body = driver_build_request(&add),
+    json_t *body = protocol_build_request(&add),
            *answer = json_pack("{s:s, s:i}", "type", "read_ok", "value", 0);
     assert_int_equal(json_integer_value(json_object_get(body, "delta")), 3);
-    driver_interpret_response(&read, true, answer, "");
+    protocol_interpret_response(&read, true, answer, "");
     assert_int_equal(read.outcome, HISTORY_OK);
     assert_int_equal(read.value, 0);
     json_decref(body);
@@ -103,7 +104,7 @@ static void responses_determine_outcome_value_and_reason(void **state)
     for (size_t i = 0; i < sizeof(samples) / sizeof(samples[0]); i++) {
         struct history_operation operation = operation_of(samples[i].function);
         json_t *answer = json_loads(samples[i].answer, 0, NULL);
-        driver_interpret_response(&operation, true, answer, "");
+        protocol_interpret_response(&operation, true, answer, "");
         assert_int_equal(operation.outcome, samples[i].outcome);
         assert_int_equal(operation.value, samples[i].value);
         assert_string_equal(operation.reason, samples[i].reason);
@@ -115,9 +116,9 @@ static void without_an_answer_a_write_that_was_sent_is_unknown(void **state)
 {
     (void)state;
     struct history_operation operation = operation_of(HISTORY_WRITE);
-    driver_interpret_response(&operation, true, NULL, "timed out");
+    protocol_interpret_response(&operation, true, NULL, "timed out");
     assert_int_equal(operation.outcome, HISTORY_UNKNOWN);
-    driver_interpret_response(&operation, false, NULL, "its program ended");
+    protocol_interpret_response(&operation, false, NULL, "its program ended");
     assert_int_equal(operation.outcome, HISTORY_FAIL);
     assert_string_equal(operation.reason, "its program ended");
 }
@@ -131,17 +132,17 @@ static void transactions_follow_the_maelstrom_protocol(void **state)
     txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2")});
     txn_add(&txns,
             &(struct txn_operation){.key = txn_key(&txns, "k3"), .length = TXN_WRITES, .value = 7});
-    json_t *body = driver_build_txn(&txns, 0);
+    json_t *body = protocol_build_txn(&txns, 0);
     char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
     assert_string_equal(text, "{\"txn\":[[\"r\",2,null],[\"append\",3,7]],\"type\":\"txn\"}");
     json_t *answer =
         json_loads("{\"type\":\"txn_ok\",\"txn\":[[\"r\",2,[5,6]],[\"append\",3,7]]}", 0, NULL);
-    driver_interpret_txn(&operation, true, answer, "", &txns);
+    protocol_interpret_txn(&operation, true, answer, "", &txns);
     assert_int_equal(operation.outcome, HISTORY_OK);
     assert_int_equal(txns.operations[0].length, 2);
     assert_int_equal(txns.elements[txns.operations[0].first + 1], 6);
     json_t *wrong = json_loads("{\"type\":\"txn_ok\",\"txn\":[]}", 0, NULL);
-    driver_interpret_txn(&operation, true, wrong, "", &txns);
+    protocol_interpret_txn(&operation, true, wrong, "", &txns);
     assert_int_equal(operation.outcome, HISTORY_UNKNOWN);
     free(text);
     json_decref(body);
@@ -178,7 +179,7 @@ static void malformed_transaction_reads_are_recorded_as_garbage(void **state)
         txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k1")});
         txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2")});
         json_t *answer = read_quoted(cases[i].answer);
-        driver_interpret_txn(&operation, true, answer, "", &txns);
+        protocol_interpret_txn(&operation, true, answer, "", &txns);
         assert_int_equal(operation.outcome, cases[i].outcome);
         assert_int_equal(txns.operations[1].length, cases[i].length);
         assert_int_equal(txns.operations[1].value, cases[i].value);
@@ -199,9 +200,9 @@ static void a_declined_transfer_is_answered(void **state)
         txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, i ? "k2" : "k1"),
                                                .length = TXN_WRITES,
                                                .value = i ? 5 : -5});
-    driver_interpret_txn(&operation, true, declined, "", &txns);
+    protocol_interpret_txn(&operation, true, declined, "", &txns);
     assert_int_equal(operation.outcome, HISTORY_MISMATCH);
-    driver_interpret_txn(&operation, true, refused, "", &txns);
+    protocol_interpret_txn(&operation, true, refused, "", &txns);
     assert_int_equal(operation.outcome, HISTORY_FAIL);
     json_decref(declined);
     json_decref(refused);
@@ -233,7 +234,7 @@ static void a_poll_returns_only_the_requested_log(void **state)
         int64_t *elements;
         size_t count;
         json_t *answer = read_quoted(cases[i].answer);
-        driver_interpret_list(&poll, answer, "", &elements, &count);
+        protocol_interpret_list(&poll, answer, "", &elements, &count);
         assert_int_equal(poll.outcome, cases[i].outcome);
         assert_int_equal(poll.value, 17);
         assert_int_equal(poll.is_garbage, count > 0 && elements[1] == HISTORY_GARBAGE);
@@ -261,8 +262,10 @@ static void a_client_that_always_fails_is_reported(void **state)
     add.outcome = HISTORY_FAIL;
     history_add(&history, &add);
     assert_int_equal(driver_check_client(&history, &error), 0);
-    struct history_operation late = {
-        .function = HISTORY_READ, .outcome = HISTORY_FAIL, .reason = "timed out"};
+    struct history_operation late = {.function = HISTORY_READ,
+                                     .outcome = HISTORY_FAIL,
+                                     .reason = "timed out",
+                                     .timed_out = true};
     history_add(&history, &late);
     assert_compare(driver_check_client(&history, &error), <, 0);
     assert_string_equal(error.message, "every 'read' was answered with 'timed out': increase the "
@@ -278,11 +281,11 @@ static void elements_are_a_list_of_numbers(void **state)
     json_t *good = json_loads("{\"value\":[3,\"1\"]}", 0, NULL);
     json_t *bad = json_loads("{\"value\":[3,\"x\"]}", 0, NULL);
     struct error error = {0};
-    assert_int_equal(driver_read_elements(good, &values, &count, &error), 0);
+    assert_int_equal(protocol_read_elements(good, &values, &count, &error), 0);
     assert_int_equal(count, 2);
     assert_int_equal(values[1], 1);
     free(values);
-    assert_int_equal(driver_read_elements(bad, &values, &count, &error), -EBADMSG);
+    assert_int_equal(protocol_read_elements(bad, &values, &count, &error), -EBADMSG);
     assert_string_equal(error.message, "unexpected answer \"x\"");
     assert_int_equal(values[1], HISTORY_GARBAGE);
     free(values);

@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
+#include "chaos/driver/base64.h"
 #include "chaos/driver/driver.h"
+#include "chaos/driver/etcd_codec.h"
 #include "chaos/driver/threads.h"
 
 /* ---- etcd ------------------------------------------------------------------------------------ */
@@ -14,9 +16,9 @@ static void base64_of(const char *plain, const char *coded)
     struct text out = {0};
     char back[32];
     size_t length;
-    driver_append_base64(&out, plain, strlen(plain));
+    base64_append(&out, plain, strlen(plain));
     assert_string_equal(text_get(&out), coded);
-    assert_true(driver_decode_base64(coded, back, sizeof(back), &length));
+    assert_true(base64_decode(coded, back, sizeof(back), &length));
     assert_int_equal(length, strlen(plain));
     assert_memory_equal(back, plain, length);
     text_free(&out);
@@ -37,7 +39,7 @@ static void base64_matches_rfc_4648(void **state)
     base64_of("\xff\xfe?>", "//4/Pg==");
     static const char *const bad[] = {"Zg=", "Zg", "Z===", "Zm9v!", "Zm=v", "Zm9vYmE="};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_false(driver_decode_base64(bad[i], bytes, sizeof(bytes), &length));
+        assert_false(base64_decode(bad[i], bytes, sizeof(bytes), &length));
 }
 
 static struct history_operation operation_of(enum history_function function)
@@ -67,7 +69,7 @@ static void etcd_requests_are_encoded(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct history_operation operation = operation_of(cases[i].function);
         struct text body = {0};
-        assert_string_equal(driver_build_etcd("", &operation, &body), cases[i].path);
+        assert_string_equal(etcd_codec_build("", &operation, &body), cases[i].path);
         assert_string_equal(text_get(&body), cases[i].body);
         text_free(&body);
     }
@@ -77,7 +79,7 @@ static struct history_operation interpret_etcd(enum history_function function, l
                                                const char *body)
 {
     struct history_operation operation = operation_of(function);
-    driver_interpret_etcd(&operation, status, body, strlen(body));
+    etcd_codec_interpret(&operation, status, body, strlen(body));
     return operation;
 }
 
@@ -137,7 +139,7 @@ static void only_etcd_errors_before_the_proposal_are_failures(void **state)
 static void expect_etcd_status(const char *body, const char *expected)
 {
     struct text status = {0};
-    assert_int_equal(driver_describe_etcd(body, strlen(body), &status), 0);
+    assert_int_equal(etcd_codec_describe_status(body, strlen(body), &status), 0);
     assert_string_equal(text_get(&status), expected);
     text_free(&status);
 }
@@ -152,7 +154,7 @@ static void etcd_status_has_role_term_and_leader(void **state)
                        "role:follower\r\nterm:3\r\nleader:7\r\nready:1\r\n");
     expect_etcd_status("{\"header\":{\"member_id\":\"8\"},\"raftTerm\":\"4\"}",
                        "role:follower\r\nterm:4\r\nleader:\r\nready:0\r\nwaiting:a leader\r\n");
-    assert_int_equal(driver_describe_etcd("[]", 2, &status), -EPROTO);
+    assert_int_equal(etcd_codec_describe_status("[]", 2, &status), -EPROTO);
     assert_int_equal(status.length, 0);
 }
 
@@ -199,12 +201,12 @@ static void transactions_on_etcd_write_if_nothing_has_changed(void **state)
     struct txn_history txns;
     struct text reads = {0}, writes = {0};
     begin_txn(&txns, "a k1 9, r k2, r k1");
-    driver_build_etcd_reads("", &txns, &reads);
+    etcd_codec_build_reads("", &txns, &reads);
     assert_string_equal(text_get(&reads), "{\"success\":[{\"request_range\":{\"key\":\"azE=\"}},"
                                           "{\"request_range\":{\"key\":\"azI=\"}},"
                                           "{\"request_range\":{\"key\":\"azE=\"}}]}");
     assert_int_equal(
-        driver_take_etcd_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
+        etcd_codec_take_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
     assert_string_equal(
         text_get(&writes),
         "{\"compare\":["
@@ -223,7 +225,7 @@ static void transactions_on_etcd_that_only_read_are_one_request(void **state)
     struct text writes = {0};
     begin_txn(&txns, "r k1, r k2, r k1");
     assert_int_equal(
-        driver_take_etcd_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
+        etcd_codec_take_reads("", &txns, lists_of_etcd, strlen(lists_of_etcd), &writes), 0);
     assert_int_equal(writes.length, 0);
     assert_saw(&txns, "[[\"r\",\"k1\",[3,7]],[\"r\",\"k2\",[]],[\"r\",\"k1\",[3,7]]]");
 }
@@ -241,7 +243,7 @@ static void malformed_etcd_reads_are_protocol_errors(void **state)
     struct text writes = {0};
     begin_txn(&txns, "r k1");
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
-        assert_int_equal(driver_take_etcd_reads("", &txns, bad[i], strlen(bad[i]), &writes),
+        assert_int_equal(etcd_codec_take_reads("", &txns, bad[i], strlen(bad[i]), &writes),
                          -EPROTO);
     assert_int_equal(writes.length, 0);
     txn_history_free(&txns);
@@ -253,7 +255,7 @@ static void malformed_etcd_reads_are_protocol_errors(void **state)
 static int play(struct txn_history *txns, const char *there, const char *then)
 {
     struct text now = {0};
-    int changes = driver_play(txns, txn_key(txns, "k1"), there, strlen(there), &now);
+    int changes = workload_apply_to_key(txns, txn_key(txns, "k1"), there, strlen(there), &now);
     assert_string_equal(text_get(&now), then);
     text_free(&now);
     return changes;
@@ -308,7 +310,7 @@ static struct history_operation interpret_add(int code, bool sent, enum resp_kin
     struct history_operation operation = operation_of(HISTORY_ADD);
     struct resp_reply reply = {
         .kind = kind, .text = text, .length = strlen(text), .integer = integer};
-    driver_interpret_add(&operation, code, sent, &reply, "timed out");
+    outcome_interpret_add(&operation, code, sent, &reply, "timed out");
     return operation;
 }
 
@@ -343,7 +345,7 @@ static struct history_operation interpret_exec(const char *reply, bool ended)
     struct resp_reply parsed = {.kind = RESP_NIL, .text = ""};
     if (*reply)
         assert_int_equal(resp_parse_reply(reply, strlen(reply), &parsed), strlen(reply));
-    driver_interpret_exec(&operation, *reply ? 0 : -ETIMEDOUT, ended, &parsed, "timed out");
+    exchange_interpret_exec(&operation, *reply ? 0 : -ETIMEDOUT, ended, &parsed, "timed out");
     return operation;
 }
 
@@ -355,7 +357,7 @@ static void exec_replies_determine_the_outcome(void **state)
     assert_int_equal(interpret_exec("*2\r\n+OK\r\n+OK\r\n", true).outcome, HISTORY_OK);
     assert_int_equal(interpret_exec("*0\r\n", false).outcome, HISTORY_OK); /* it only reads */
     assert_int_equal(interpret_exec("*-1\r\n", true).outcome, HISTORY_FAIL);
-    assert_string_equal(interpret_exec("*-1\r\n", true).reason, DRIVER_OVERTAKEN);
+    assert_string_equal(interpret_exec("*-1\r\n", true).reason, OUTCOME_CONFLICT);
     assert_int_equal(interpret_exec("-EXECABORT Transaction discarded\r\n", true).outcome,
                      HISTORY_FAIL);
     assert_int_equal(interpret_exec(readonly, false).outcome, HISTORY_FAIL);

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/driver/etcd_codec.h"
+#include "chaos/driver/protocol.h"
 #include "chaos/driver/threads.h"
 
 static const struct experiment_workload strings = {
@@ -44,7 +46,7 @@ static void expect_outcome(enum history_function function, int code, const struc
                            enum history_outcome outcome, const char *string)
 {
     struct history_operation operation = {.function = function, .value = 7};
-    driver_interpret_string(&operation, code, true, reply, "timed out");
+    outcome_interpret_string(&operation, code, true, reply, "timed out");
     assert_int_equal(operation.outcome, outcome);
     assert_int_equal(operation.string != NULL, string != NULL);
     if (string)
@@ -87,7 +89,7 @@ static void a_missing_append_command_is_reported(void **state)
                                                       .outcome = HISTORY_FAIL,
                                                       .reason = "ERR unknown command 'APPEND'"});
     history_add(&history, &(struct history_operation){.function = HISTORY_GET});
-    assert_int_equal(driver_check_commands(&history, &error), -EOPNOTSUPP);
+    assert_int_equal(workload_check_commands(&history, &error), -EOPNOTSUPP);
     assert_non_null(strstr(error.message, "does not support APPEND"));
     assert_non_null(strstr(error.message, "remove 'append' from the workload's mix"));
     history_free(&history);
@@ -99,7 +101,7 @@ static void expect_written(const char *answer, const char *expected)
 {
     struct history_operation append = {.function = HISTORY_APPEND, .key = "k1", .value = 7};
     struct text write = {0};
-    assert_int_equal(driver_take_etcd_get("", &append, answer, strlen(answer), &write), 0);
+    assert_int_equal(etcd_codec_take_get("", &append, answer, strlen(answer), &write), 0);
     assert_string_equal(text_get(&write), expected);
     text_free(&write);
 }
@@ -113,10 +115,10 @@ static void etcd_appends_only_if_the_key_is_unchanged(void **state)
     struct history_operation get = {.function = HISTORY_GET, .key = "k1"},
                              put = {.function = HISTORY_PUT, .key = "k1", .value = 7};
     struct text text = {0};
-    driver_build_etcd_get("", &get, &text);
+    etcd_codec_build_get("", &get, &text);
     assert_string_equal(text_get(&text), "{\"success\":[{\"request_range\":{\"key\":\"azE=\"}}]}");
     text_clear(&text);
-    assert_string_equal(driver_build_etcd("", &put, &text), "/v3/kv/put");
+    assert_string_equal(etcd_codec_build("", &put, &text), "/v3/kv/put");
     assert_string_equal(text_get(&text), "{\"key\":\"azE=\",\"value\":\"Nyw=\"}"); /* "7," */
     expect_written(FOUND(TWO),
                    "{\"compare\":[{\"key\":\"azE=\",\"target\":\"MOD\",\"result\":\"EQUAL\",\"mod_"
@@ -126,10 +128,10 @@ static void etcd_appends_only_if_the_key_is_unchanged(void **state)
                               "\"EQUAL\",\"mod_revision\":\"0\"}],\"success\":[{\"request_put\":{"
                               "\"key\":\"azE=\",\"value\":\"Nyw=\"}}]}");
     text_clear(&text);
-    assert_int_equal(driver_take_etcd_get("", &get, FOUND(TWO), strlen(FOUND(TWO)), &text), 0);
+    assert_int_equal(etcd_codec_take_get("", &get, FOUND(TWO), strlen(FOUND(TWO)), &text), 0);
     assert_string_equal(get.string, "2,");
     assert_int_equal(text.length, 0);
-    assert_int_equal(driver_take_etcd_get("", &get, "{}", 2, &text), -EPROTO);
+    assert_int_equal(etcd_codec_take_get("", &get, "{}", 2, &text), -EPROTO);
     free(get.string);
     text_free(&text);
 }
@@ -150,7 +152,7 @@ static void requests_to_programs_carry_strings(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct history_operation operation = {
             .function = cases[i].function, .key = "k3", .value = 7};
-        json_t *body = driver_build_request(&operation);
+        json_t *body = protocol_build_request(&operation);
         char *text = json_dumps(body, JSON_COMPACT | JSON_SORT_KEYS);
         assert_string_equal(text, cases[i].request);
         free(text);
@@ -183,7 +185,7 @@ static void responses_of_programs_carry_strings(void **state)
         struct history_operation operation = {
             .function = cases[i].function, .key = "k3", .value = 7};
         json_t *answer = json_loads(cases[i].answer, 0, NULL);
-        driver_interpret_response(&operation, true, answer, "");
+        protocol_interpret_response(&operation, true, answer, "");
         assert_int_equal(operation.outcome, cases[i].outcome);
         assert_int_equal(operation.string != NULL, cases[i].string != NULL);
         if (cases[i].string)

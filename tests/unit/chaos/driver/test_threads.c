@@ -121,22 +121,22 @@ static const char nodes[1][RULESET_NAME_MAX] = {"n1"};
 static struct experiment_workload parameters = {
     .clients = 5, .keys = 2, .rate_per_s = 500, .weights = {50, 30, 20}};
 
-static struct workload_setup setup_of(void)
+static struct driver_setup setup_of(void)
 {
-    return (struct workload_setup){.workload = &parameters,
-                                   .seed = 1,
-                                   .nodes = nodes,
-                                   .node_count = 1,
-                                   .targets = &server.address,
-                                   .abort_fd = -1};
+    return (struct driver_setup){.workload = &parameters,
+                                 .seed = 1,
+                                 .nodes = nodes,
+                                 .node_count = 1,
+                                 .targets = &server.address,
+                                 .abort_fd = -1};
 }
 
 static struct workload_counts last_counts; /* the counters of the last run */
 
-static struct workload_counts counts_of(struct workload *workload)
+static struct workload_counts counts_of(struct threads *workload)
 {
     struct workload_counts counts;
-    workload_read_counts(workload, &counts);
+    threads_read_counts(workload, &counts);
     return counts;
 }
 
@@ -144,13 +144,13 @@ static struct workload_counts counts_of(struct workload *workload)
  * unless the server is silent. */
 static struct history run(enum mode mode, uint64_t enough)
 {
-    struct workload_setup setup = setup_of();
-    struct workload *workload;
+    struct driver_setup setup = setup_of();
+    struct threads *workload;
     struct history history = {0};
     uint64_t start_ns;
     parameters.timeout_ns = mode == SILENT ? 100 * NS_PER_MS : 20 * NS_PER_S;
     atomic_store(&server.mode, mode);
-    assert_int_equal(workload_start(&setup, &workload, &start_ns, NULL), 0);
+    assert_int_equal(threads_start(&setup, &workload, &start_ns, NULL), 0);
     for (;;) {
         struct workload_counts counts = counts_of(workload);
         if (counts.ok + counts.refused + counts.unknown >= enough ||
@@ -159,7 +159,7 @@ static struct history run(enum mode mode, uint64_t enough)
         monotonic_sleep_until(monotonic_now_ns() + NS_PER_MS);
     }
     last_counts = counts_of(workload);
-    workload_stop(workload, false, &history);
+    threads_stop(workload, false, &history);
     assert_compare(history.count, >=, enough);
     return history;
 }
@@ -327,14 +327,14 @@ static void missed_slots_are_recorded(void **state)
 static void abandoning_does_not_wait_for_answers(void **state)
 {
     (void)state;
-    struct workload_setup setup = setup_of();
-    struct workload *workload;
+    struct driver_setup setup = setup_of();
+    struct threads *workload;
     struct history history = {0};
     uint64_t start_ns;
     parameters.timeout_ns = 3600 * NS_PER_S;
     atomic_store(&server.mode, SILENT);
-    assert_int_equal(workload_start(&setup, &workload, &start_ns, NULL), 0);
-    workload_stop(workload, true, &history);
+    assert_int_equal(threads_start(&setup, &workload, &start_ns, NULL), 0);
+    threads_stop(workload, true, &history);
     assert_compare(monotonic_now_ns() - start_ns, <, 30 * NS_PER_S);
     history_free(&history);
 }
@@ -342,7 +342,7 @@ static void abandoning_does_not_wait_for_answers(void **state)
 static void preparation_requires_an_empty_cluster(void **state)
 {
     (void)state;
-    struct workload_setup setup = setup_of();
+    struct driver_setup setup = setup_of();
     struct error error = {0};
     atomic_store(&server.mode, SERVE);
     memset(server.values, 0, sizeof(server.values));

@@ -177,7 +177,7 @@ static struct history_operation interpret(enum history_function function, int co
                                           const struct resp_reply *reply, const char *message)
 {
     struct history_operation operation = {.function = function, .value = 1};
-    driver_interpret_register(&operation, code, sent, reply, message);
+    outcome_interpret_register(&operation, code, sent, reply, message);
     return operation;
 }
 
@@ -288,17 +288,17 @@ static void an_unsupported_command_is_reported(void **state)
                                     .outcome = HISTORY_UNKNOWN,
                                     .reason = "ERR unknown command 'CAS', with args"};
     struct history_operation write = {.function = HISTORY_WRITE, .outcome = HISTORY_OK};
-    assert_int_equal(driver_check_commands(&history, &error), 0);
+    assert_int_equal(workload_check_commands(&history, &error), 0);
     history_add(&history, &write);
-    assert_int_equal(driver_check_commands(&history, &error), 0);
+    assert_int_equal(workload_check_commands(&history, &error), 0);
     history_add(&history, &cas);
-    assert_int_equal(driver_check_commands(&history, &error), -EOPNOTSUPP);
+    assert_int_equal(workload_check_commands(&history, &error), -EOPNOTSUPP);
     assert_non_null(strstr(error.message, "does not support CAS"));
     assert_non_null(strstr(error.message, "mix: {read: 60, write: 40}"));
     cas.outcome = HISTORY_MISMATCH; /* One response shows that the command exists. */
     cas.reason[0] = '\0';
     history_add(&history, &cas);
-    assert_int_equal(driver_check_commands(&history, &error), 0);
+    assert_int_equal(workload_check_commands(&history, &error), 0);
     history_free(&history);
 }
 

@@ -22,9 +22,9 @@ static void a_read_that_timed_out_was_not_refused(void **state)
     (void)state;
     struct workload_counts counts = {0};
     workload_count(&counts,
-                   &(struct history_operation){.outcome = HISTORY_FAIL, .reason = "timed out"});
+                   &(struct history_operation){.outcome = HISTORY_FAIL, .timed_out = true});
     workload_count(&counts,
-                   &(struct history_operation){.outcome = HISTORY_UNKNOWN, .reason = "timed out"});
+                   &(struct history_operation){.outcome = HISTORY_UNKNOWN, .timed_out = true});
     assert_int_equal(counts.timed_out, 1);
     assert_int_equal(counts.unknown, 1);
     assert_int_equal(counts.refused, 0);

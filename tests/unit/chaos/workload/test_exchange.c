@@ -133,7 +133,7 @@ static void a_transaction_watches_reads_and_commits(void **state)
              {"GET b ", "$-1\r\n"}, {"MULTI ", "+OK\r\n"}, {"SET a 3 7 9 ", "+QUEUED\r\n"},
              {"EXEC ", "*1\r\n+OK\r\n"});
     assert_true(exchange.bound);
-    assert_false(exchange.spoiled);
+    assert_false(exchange.must_close);
     assert_int_equal(operation.outcome, HISTORY_OK);
     txn_write(&txns, 0, false, &seen);
     assert_string_equal(text_get(&seen), "[[\"append\",\"a\",9],[\"r\",\"b\",[]],"
@@ -165,7 +165,7 @@ static void a_transaction_that_stops_before_exec_fails(void **state)
     struct exchange exchange;
     begin_txn(&txns, &exchange, &operation);
     CONVERSE(&exchange, {"WATCH a b ", "+OK\r\n"}, {"GET a ", NULL});
-    assert_true(exchange.spoiled);
+    assert_true(exchange.must_close);
     assert_int_equal(exchange.code, -ETIMEDOUT);
     assert_int_equal(operation.outcome, HISTORY_FAIL);
     txn_history_free(&txns);
@@ -219,7 +219,7 @@ static void an_apkv_transfer_updates_one_account_at_a_time(void **state)
     begin_transfer(&txns, &exchange, &operation);
     CONVERSE(&exchange, {"HGET bank k1 ", "$3\r\n-71\r\n"});
     assert_int_equal(operation.outcome, HISTORY_MISMATCH);
-    assert_string_equal(operation.reason, DRIVER_DECLINED);
+    assert_string_equal(operation.reason, OUTCOME_DECLINED);
     txn_history_free(&txns);
     begin_transfer(&txns, &exchange, &operation);
     CONVERSE(&exchange, {"HGET bank k1 ", "$-1\r\n"}, {"HINCRBY bank k1 -30 ", ":-30\r\n"},

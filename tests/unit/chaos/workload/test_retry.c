@@ -76,7 +76,7 @@ static struct caller *find_next(struct caller *callers)
 }
 
 /* Returns whether the response comes in time. *free_ns is when the server's backlog ends. */
-static bool ask(struct workload_attempt *attempt, uint64_t *free_ns)
+static bool send_query(struct workload_attempt *attempt, uint64_t *free_ns)
 {
     uint64_t now_ns = attempt->begun_ns;
     attempt->ended_ns = now_ns;
@@ -113,7 +113,7 @@ static void play(const struct experiment_retry *retry, unsigned answered[SECONDS
         attempt->begun_ns = caller->due_ns;
         if (attempt->begun_ns >= END_S * NS_PER_S)
             return;
-        if (ask(attempt, &free_ns)) {
+        if (send_query(attempt, &free_ns)) {
             answered[attempt->ended_ns / NS_PER_S]++;
             go_on(caller);
         } else {

@@ -7,44 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "chaos/driver/driver.h"
-
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-void driver_append_base64(struct text *out, const void *bytes, size_t length)
-{
-    const unsigned char *in = bytes;
-    for (size_t i = 0; i < length; i += 3) {
-        size_t have = length - i < 3 ? length - i : 3;
-        unsigned group = (unsigned)in[i] << 16;
-        group |= have > 1 ? (unsigned)in[i + 1] << 8 : 0;
-        group |= have > 2 ? in[i + 2] : 0u;
-        char quad[4];
-        for (size_t k = 0; k < 4; k++)
-            quad[k] = k <= have ? alphabet[group >> (18 - 6 * k) & 63] : '=';
-        text_append_bytes(out, quad, sizeof(quad));
-    }
-}
-
-bool driver_decode_base64(const char *text, char *bytes, size_t size, size_t *length)
-{
-    size_t digits = strspn(text, alphabet), padding = strspn(text + digits, "=");
-    *length = digits * 3 / 4;
-    if (text[digits + padding] || (digits + padding) % 4 || padding > 2 || *length > size)
-        return false;
-    unsigned group = 0;
-    for (size_t i = 0, made = 0; i < digits; i++) {
-        group = group << 6 | (unsigned)(strchr(alphabet, text[i]) - alphabet);
-        if (i % 4 != 0)
-            bytes[made++] = (char)(group >> (6 - 2 * (i % 4)) & 0xff);
-    }
-    return true;
-}
+#include "chaos/driver/base64.h"
+#include "chaos/driver/etcd_codec.h"
+#include "chaos/experiment/limits.h"
+#include "chaos/workload/outcome.h"
 
 static void append_member(struct text *body, const char *name, const char *value)
 {
     text_append(body, "\"%s\":\"", name);
-    driver_append_base64(body, value, strlen(value));
+    base64_append(body, value, strlen(value));
     text_append(body, "\"");
 }
 
@@ -94,8 +65,8 @@ static void append_cas(const char *prefix, const struct history_operation *opera
     text_append(body, "}]}");
 }
 
-const char *driver_build_etcd(const char *prefix, const struct history_operation *operation,
-                              struct text *body)
+const char *etcd_codec_build(const char *prefix, const struct history_operation *operation,
+                             struct text *body)
 {
     switch (operation->function) {
     case HISTORY_READ:
@@ -117,8 +88,8 @@ static bool read_value(const char *base64, int64_t *value)
 {
     char digits[24];
     size_t length;
-    if (!base64 || !driver_decode_base64(base64, digits, sizeof(digits) - 1, &length) ||
-        length == 0 || digits[0] == '0')
+    if (!base64 || !base64_decode(base64, digits, sizeof(digits) - 1, &length) || length == 0 ||
+        digits[0] == '0')
         return false;
     digits[length] = '\0';
     if (digits[strspn(digits, "0123456789")])
@@ -128,9 +99,9 @@ static bool read_value(const char *base64, int64_t *value)
     return errno == 0;
 }
 
-static void interpret_read(struct history_operation *operation, json_t *answer)
+static void interpret_read(struct history_operation *operation, json_t *response)
 {
-    json_t *kvs = json_object_get(answer, "kvs");
+    json_t *kvs = json_object_get(response, "kvs");
     operation->outcome = HISTORY_OK;
     operation->value = HISTORY_NIL;
     if (json_array_size(kvs) == 0)
@@ -142,72 +113,73 @@ static void interpret_read(struct history_operation *operation, json_t *answer)
     const char *text = json_is_string(value) ? json_string_value(value) : "";
     char bytes[HISTORY_REASON_MAX];
     size_t length;
-    bool is_decoded = driver_decode_base64(text, bytes, sizeof(bytes), &length);
-    driver_set_garbage(operation, is_decoded ? bytes : text, is_decoded ? length : strlen(text));
+    bool is_decoded = base64_decode(text, bytes, sizeof(bytes), &length);
+    outcome_set_garbage(operation, is_decoded ? bytes : text, is_decoded ? length : strlen(text));
 }
 
 /* Up to etcd 3.5, an error has the fields "error", "message" and "code". From 3.6 on, it has
  * "code", "message" and "details". */
-static const char *error_text_of(json_t *answer)
+static const char *error_text_of(json_t *response)
 {
-    const char *message = json_string_value(json_object_get(answer, "message"));
-    return message ? message : json_string_value(json_object_get(answer, "error"));
+    const char *message = json_string_value(json_object_get(response, "message"));
+    return message ? message : json_string_value(json_object_get(response, "error"));
 }
 
-void driver_append_etcd_error(long status, const char *body, size_t length, struct text *out)
+void etcd_codec_append_error(long status, const char *body, size_t length, struct text *out)
 {
-    json_t *answer = json_loadb(body, length, 0, NULL);
-    const char *message = error_text_of(answer);
+    json_t *response = json_loadb(body, length, 0, NULL);
+    const char *message = error_text_of(response);
     if (message)
         text_append(out, "%s", message);
     else
         text_append(out, "HTTP status %ld", status);
-    json_decref(answer);
+    json_decref(response);
 }
 
 /* etcd rejects an invalid argument, permission or token before it writes anything. With other gRPC
  * codes, including that of "database space exceeded", the write may have been applied. */
-static bool is_refusal(json_t *answer)
+static bool is_refusal(json_t *response)
 {
     enum { INVALID_ARGUMENT = 3, PERMISSION_DENIED = 7, UNAUTHENTICATED = 16 };
     static const char busy[] = "etcdserver: too many requests"; /* The write was not proposed. */
-    json_int_t code = json_integer_value(json_object_get(answer, "code"));
-    const char *message = error_text_of(answer);
+    json_int_t code = json_integer_value(json_object_get(response, "code"));
+    const char *message = error_text_of(response);
     return code == INVALID_ARGUMENT || code == PERMISSION_DENIED || code == UNAUTHENTICATED ||
            (message && strcmp(message, busy) == 0);
 }
 
-static void interpret_error(struct history_operation *operation, long status, json_t *answer,
+static void interpret_error(struct history_operation *operation, long status, json_t *response,
                             const char *body, size_t length)
 {
     struct text message = {0};
-    driver_append_etcd_error(status, body, length, &message);
-    driver_set_reason(operation, text_get(&message), message.length);
+    etcd_codec_append_error(status, body, length, &message);
+    outcome_set_reason(operation, text_get(&message), message.length);
     text_free(&message);
-    operation->outcome =
-        operation->function == HISTORY_READ || is_refusal(answer) ? HISTORY_FAIL : HISTORY_UNKNOWN;
+    operation->outcome = operation->function == HISTORY_READ || is_refusal(response)
+                             ? HISTORY_FAIL
+                             : HISTORY_UNKNOWN;
 }
 
-void driver_interpret_etcd(struct history_operation *operation, long status, const char *body,
-                           size_t length)
+void etcd_codec_interpret(struct history_operation *operation, long status, const char *body,
+                          size_t length)
 {
-    json_t *answer = json_loadb(body, length, 0, NULL);
+    json_t *response = json_loadb(body, length, 0, NULL);
     operation->reason[0] = '\0';
-    if (status != 200 || !json_is_object(answer) || error_text_of(answer))
-        interpret_error(operation, status, answer, body, length);
+    if (status != 200 || !json_is_object(response) || error_text_of(response))
+        interpret_error(operation, status, response, body, length);
     else if (operation->function == HISTORY_READ)
-        interpret_read(operation, answer);
+        interpret_read(operation, response);
     else if (operation->function == HISTORY_CAS &&
-             !json_is_true(json_object_get(answer, "succeeded")))
+             !json_is_true(json_object_get(response, "succeeded")))
         operation->outcome = HISTORY_MISMATCH;
     else
         operation->outcome = HISTORY_OK;
-    json_decref(answer);
+    json_decref(response);
 }
 
 /* ---- transactions ---------------------------------------------------------------------------- */
 
-void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns, struct text *body)
+void etcd_codec_build_reads(const char *prefix, const struct txn_history *txns, struct text *body)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     text_append(body, "{\"success\":[");
@@ -221,10 +193,10 @@ void driver_build_etcd_reads(const char *prefix, const struct txn_history *txns,
 
 /* Reads the value of the key of step `i`, and the revision that wrote it. They are "" and 0 if the
  * key is missing. */
-static bool read_found(const json_t *answer, uint32_t i, struct text *text, int64_t *revision)
+static bool read_found(const json_t *response, uint32_t i, struct text *text, int64_t *revision)
 {
-    const json_t *response = json_array_get(json_object_get(answer, "responses"), i);
-    const json_t *range = json_object_get(response, "response_range");
+    const json_t *step = json_array_get(json_object_get(response, "responses"), i);
+    const json_t *range = json_object_get(step, "response_range");
     const json_t *found = json_array_get(json_object_get(range, "kvs"), 0);
     const char *value = json_string_value(json_object_get(found, "value"));
     const char *written = json_string_value(json_object_get(found, "mod_revision"));
@@ -233,10 +205,10 @@ static bool read_found(const json_t *answer, uint32_t i, struct text *text, int6
         return range && !found;
     size_t length, size = strlen(value) + 1;
     char *bytes = memory_allocate_zeroed(size, 1);
-    bool fine = driver_decode_base64(value, bytes, size, &length);
-    text_append_bytes(text, bytes, fine ? length : 0);
+    bool is_valid = base64_decode(value, bytes, size, &length);
+    text_append_bytes(text, bytes, is_valid ? length : 0);
     free(bytes);
-    return fine;
+    return is_valid;
 }
 
 static void append_request_put(const char *prefix, const char *key, const char *value,
@@ -258,21 +230,21 @@ static void append_unchanged(const char *prefix, const char *key, int64_t revisi
                 (long long)revision);
 }
 
-int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const char *body,
-                           size_t length, struct text *writes)
+int etcd_codec_take_reads(const char *prefix, struct txn_history *txns, const char *body,
+                          size_t length, struct text *writes)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     struct text compares = {0}, puts = {0}, found = {0}, now = {0};
-    json_t *answer = json_loadb(body, length, 0, NULL);
+    json_t *response = json_loadb(body, length, 0, NULL);
     int code = 0;
     for (uint32_t i = 0; i < txn->count && code >= 0; i++) {
         uint32_t key = txns->operations[txn->operation + i].key;
         int64_t revision;
         text_clear(&found);
-        code = read_found(answer, i, &found, &revision) ? 0 : -EPROTO;
-        if (code < 0 || !driver_is_first(txns, i))
+        code = read_found(response, i, &found, &revision) ? 0 : -EPROTO;
+        if (code < 0 || !workload_is_first_use(txns, i))
             continue;
-        code = driver_play(txns, key, text_get(&found), found.length, &now);
+        code = workload_apply_to_key(txns, key, text_get(&found), found.length, &now);
         append_unchanged(prefix, txn_key_name(txns, key), revision, &compares);
         if (code > 0)
             append_request_put(prefix, txn_key_name(txns, key), text_get(&now), &puts);
@@ -280,7 +252,7 @@ int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const c
     if (code >= 0 && puts.length)
         text_append(writes, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compares),
                     text_get(&puts));
-    json_decref(answer);
+    json_decref(response);
     text_free(&compares);
     text_free(&puts);
     text_free(&found);
@@ -288,25 +260,25 @@ int driver_take_etcd_reads(const char *prefix, struct txn_history *txns, const c
     return code < 0 ? code : 0;
 }
 
-void driver_build_etcd_get(const char *prefix, const struct history_operation *operation,
-                           struct text *body)
+void etcd_codec_build_get(const char *prefix, const struct history_operation *operation,
+                          struct text *body)
 {
     text_append(body, "{\"success\":[{\"request_range\":{");
     append_key(body, prefix, operation->key);
     text_append(body, "}}]}");
 }
 
-int driver_take_etcd_get(const char *prefix, struct history_operation *operation, const char *body,
-                         size_t length, struct text *write)
+int etcd_codec_take_get(const char *prefix, struct history_operation *operation, const char *body,
+                        size_t length, struct text *write)
 {
     struct text now = {0}, compare = {0}, put = {0};
     char piece[HISTORY_PIECE_MAX];
     int64_t revision;
-    json_t *answer = json_loadb(body, length, 0, NULL);
-    bool fine = read_found(answer, 0, &now, &revision);
-    if (fine && operation->function == HISTORY_GET) {
-        driver_set_string(operation, text_get(&now), now.length);
-    } else if (fine) {
+    json_t *response = json_loadb(body, length, 0, NULL);
+    bool is_valid = read_found(response, 0, &now, &revision);
+    if (is_valid && operation->function == HISTORY_GET) {
+        outcome_set_string(operation, text_get(&now), now.length);
+    } else if (is_valid) {
         history_piece(operation->value, piece);
         text_append(&now, "%s", piece);
         append_unchanged(prefix, operation->key, revision, &compare);
@@ -314,27 +286,27 @@ int driver_take_etcd_get(const char *prefix, struct history_operation *operation
         text_append(write, "{\"compare\":[%s],\"success\":[%s]}", text_get(&compare),
                     text_get(&put));
     }
-    json_decref(answer);
+    json_decref(response);
     text_free(&now);
     text_free(&compare);
     text_free(&put);
-    return fine ? 0 : -EPROTO;
+    return is_valid ? 0 : -EPROTO;
 }
 
-int driver_describe_etcd(const char *body, size_t length, struct text *out)
+int etcd_codec_describe_status(const char *body, size_t length, struct text *out)
 {
-    json_t *answer = json_loadb(body, length, 0, NULL);
+    json_t *response = json_loadb(body, length, 0, NULL);
     const char *own =
-        json_string_value(json_object_get(json_object_get(answer, "header"), "member_id"));
-    const char *leader = json_string_value(json_object_get(answer, "leader"));
-    const char *term = json_string_value(json_object_get(answer, "raftTerm"));
+        json_string_value(json_object_get(json_object_get(response, "header"), "member_id"));
+    const char *leader = json_string_value(json_object_get(response, "leader"));
+    const char *term = json_string_value(json_object_get(response, "raftTerm"));
     bool led = leader && strcmp(leader, "0") != 0;
     bool leads = led && own && strcmp(own, leader) == 0;
     if (own)
         text_append(out, "role:%s\r\nterm:%s\r\nleader:%s\r\n", leads ? "leader" : "follower",
                     term ? term : "0", led ? leader : "");
     if (own)
-        driver_describe_ready(led ? "" : "a leader", out);
-    json_decref(answer);
+        workload_describe_ready(led ? "" : "a leader", out);
+    json_decref(response);
     return own ? 0 : -EPROTO;
 }
