@@ -6,7 +6,7 @@
 
 enum { HELP_COLUMN = 23 };
 
-/* Ends the parsing as a mistake does. In both cases, command_parse then looks for --help. */
+/* Stops the parser with an error. After any error, command_parse looks for --help. */
 static int stop_parsing(const struct option_value *value)
 {
     return error_set(value->error, -EINVAL, "write this option as a word of its own");

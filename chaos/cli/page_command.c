@@ -26,7 +26,8 @@ static const struct command_line line = {
     .notes = "exit status: 0 success, 2 error\n",
 };
 
-/* PREFIX/bin/sever has PREFIX/share/sever/page.html, installed or not. */
+/* Finds PREFIX/share/sever/page.html from PREFIX/bin/sever. A build directory has the same
+ * layout. */
 static int find_page(struct text *path, struct error *error)
 {
     char self[PATH_MAX] = "";

@@ -18,7 +18,7 @@
 #include "proxy/base/units.h"
 #include "proxy/wire/lab_disk.h"
 
-enum { REQUEST_PATIENCE_MS = 1000, REQUEST_MAX = 16384 };
+enum { REQUEST_TIMEOUT_MS = 1000, REQUEST_MAX = 16384 };
 
 struct request {
     node_set nodes;
@@ -178,7 +178,7 @@ void wrap_disks_serve(struct wrap_disks *disks, struct real_cluster *cluster)
     int fd = disks->listener < 0 ? -1 : accept4(disks->listener, NULL, NULL, SOCK_CLOEXEC);
     if (fd < 0)
         return;
-    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, REQUEST_PATIENCE_MS);
+    poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, REQUEST_TIMEOUT_MS);
     ssize_t length = recv(fd, bytes, sizeof(bytes), MSG_DONTWAIT);
     json_t *request = length > 0 ? json_loadb(bytes, (size_t)length, 0, NULL) : NULL;
     json_t *response = respond(disks, cluster, request);

@@ -117,8 +117,8 @@ static void restart_requested(struct real_cluster *cluster)
     json_decref(response);
 }
 
-/* A severd that is killed takes the nodes along well before it has ended itself, because its rings
- * are slow to free. So after a node has exited, severd has to prove that it still responds. */
+/* If severd is killed, the nodes exit well before it does, because its packet rings are slow to
+ * free. This request therefore also checks that severd still responds. */
 static int get_partitions(struct real_cluster *cluster, bool *partitioned, struct error *error)
 {
     const uint64_t deadline_ns = monotonic_now_ns() + SEVERD_END_NS;

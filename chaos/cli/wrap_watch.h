@@ -8,7 +8,7 @@
 
 /* Reports every node's process to severd, for `severctl lab status`. */
 int wrap_report_processes(struct real_cluster *cluster, struct error *error);
-/* Does so for one node. `failure` says why its restart failed, or is empty. */
+/* Reports one node's process. `failure` says why its restart failed, or is empty. */
 int wrap_report_process(struct real_cluster *cluster, size_t node, bool leads, const char *failure,
                         struct error *error);
 /* Prints and reports exits, and restarts nodes on request. Returns when abort_fd is readable, when

@@ -48,7 +48,7 @@ struct shell_syntax {
     struct shell_stage *stages;
     size_t stage_count;
     /* The context in which more text would continue the script. */
-    char *nested; /* inside the script of another shell: that script so far; otherwise NULL */
+    char *nested; /* the text so far of an unfinished nested script, or NULL */
     enum shell_quoting quoting;
     bool escaped;    /* directly after a backslash */
     bool backquoted; /* inside `...` */
@@ -63,9 +63,9 @@ void shell_syntax_free(struct shell_syntax *syntax);
 
 /* Whether no character of the text has a special meaning to a shell, inside or outside quotes. */
 bool shell_is_plain(const char *text);
-/* Appends text that the shell reads as exactly `value`, wherever the script has got to. This may
- * add to `assignments`, which must run before the script. Returns -EINVAL for a value with a line
- * break in a here-document that could end there. */
+/* Appends `value`, quoted for the context at the end of the script. This may add to `assignments`,
+ * which must run before the script. Returns -EINVAL if a line break in the value could end a
+ * here-document. */
 int shell_append_value(struct text *script, struct text *assignments, const char *value,
                        struct error *error);
 /* Like experiment_expand, for a template that a shell will execute. Each value reaches the shell as

@@ -18,8 +18,9 @@ struct experiment_words { /* owned templates */
 
 void experiment_free_words(struct experiment_words *words);
 
-/* Expands {name} and the like in `template`. variables: count pairs. Unknown names and unbalanced
- * braces are refused; "{{" and "}}" stand for braces. Returns a new string in *out. */
+/* Replaces placeholders such as {name} with the values of the `count` variables, and returns a new
+ * string in *out. Misspelled names and unbalanced braces are refused. "{{" and "}}" stand for
+ * literal braces. */
 int experiment_expand(const char *template, const struct experiment_pair *variables, size_t count,
                       char **out, struct error *error);
 

@@ -19,7 +19,8 @@ struct reader;
  * duration_given in reader->experiment. Returns 0 or -EINVAL. */
 int variables_apply(const struct reader *reader, const struct experiment_overrides *overrides,
                     struct document *document);
-/* Does the same with the values that the experiment, which was read from this document, has got. */
+/* Works like variables_apply, but takes the values from an experiment that was read from this
+ * document. */
 int variables_restore(const struct experiment *experiment, struct document *document,
                       struct error *error);
 

@@ -6,7 +6,7 @@
 #include "proxy/base/array.h"
 
 #define TIMEOUT_NS (5 * NS_PER_S)
-#define CHANCE_NS NS_PER_S /* A node that ran this long had time to respond. */
+#define RESPONSE_TIME_NS NS_PER_S /* A node that ran this long had time to respond. */
 #define CLIENT_WAIT_NS (250 * NS_PER_MS)
 #define RETRY_NS (100 * NS_PER_MS)
 enum { LAST_TRIES = 3, OPERATION_BYTES_MAX = 1 << 30 };
@@ -71,7 +71,7 @@ void maelstrom_request(struct maelstrom_client *client, size_t function, const c
         .code = -1,
         .outcome = HISTORY_UNKNOWN,
         .last = test->phase == MAELSTROM_LAST,
-        .hindered = test->nodes[client->node].killer || test->nodes[client->node].pauser,
+        .interrupted = test->nodes[client->node].killer || test->nodes[client->node].pauser,
         .begun_ns = test->events.now_ns,
         .ended_ns = test->events.now_ns,
         .messages = {maelstrom_send(test, client->address, client->node, raw_of(body.data)),
@@ -152,13 +152,13 @@ static bool is_definite(int64_t code)
     return false;
 }
 
-void maelstrom_clients_hinder(struct maelstrom *test, size_t node)
+void maelstrom_clients_interrupt(struct maelstrom *test, size_t node)
 {
     for (size_t i = node; i < test->options->concurrency; i += test->node_count) {
         if (!test->clients[i].waits)
             continue;
         struct maelstrom_operation *operation = &test->operations[test->clients[i].operation];
-        operation->hindered |= operation->begun_ns + CHANCE_NS > test->events.now_ns;
+        operation->interrupted |= operation->begun_ns + RESPONSE_TIME_NS > test->events.now_ns;
     }
 }
 
@@ -167,8 +167,8 @@ static void note_faults(struct maelstrom *test, struct maelstrom_operation *oper
 {
     const struct maelstrom_node *node = &test->nodes[operation->node];
     bool killed = node->killer || (node->restarted_ns && node->restarted_ns >= operation->begun_ns);
-    bool paused = node->pauser || node->resumed_ns + CHANCE_NS > operation->ended_ns;
-    operation->hindered &= !operation->response && (killed || paused);
+    bool paused = node->pauser || node->resumed_ns + RESPONSE_TIME_NS > operation->ended_ns;
+    operation->interrupted &= !operation->response && (killed || paused);
     test->answered_after_restart |= operation->response && node->restarted_ns;
 }
 

@@ -71,13 +71,13 @@ static void signal_node(struct maelstrom *test, size_t index, enum experiment_ac
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_RESUME);
     } else if (action == EXPERIMENT_PAUSE) {
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_PAUSE);
-        maelstrom_clients_hinder(test, index);
+        maelstrom_clients_interrupt(test, index);
     } else if (node->state != MAELSTROM_DOWN) {
         node->killer = test->playing;
         node->state = MAELSTROM_DOWN;
         sim_timer_set(&node->timeout, SIM_NEVER);
         test->hooks.order(test->hooks.context, index, MAELSTROM_DO_KILL);
-        maelstrom_clients_hinder(test, index);
+        maelstrom_clients_interrupt(test, index);
     }
     if (action == EXPERIMENT_RESTART)
         maelstrom_node_start(test, index);

@@ -63,7 +63,7 @@ static bool add_row(struct diagram *self, size_t number, size_t columns)
     return true;
 }
 
-static void add_around(struct diagram *self, const struct maelstrom_operation *operation)
+static void add_related_messages(struct diagram *self, const struct maelstrom_operation *operation)
 {
     const struct maelstrom *test = self->test;
     uint64_t until_ns = operation->ended_ns + AFTER_NS;
@@ -130,7 +130,7 @@ void maelstrom_write_diagram(const struct maelstrom *test, struct text *out)
     for (size_t i = 0; i < 2 * results->blamed_count; i++)
         add_row(&self, test->operations[results->blamed[i / 2]].messages[i % 2], COLUMNS_MAX);
     for (size_t i = 0; i < results->blamed_count; i++)
-        add_around(&self, &test->operations[results->blamed[i]]);
+        add_related_messages(&self, &test->operations[results->blamed[i]]);
     if (self.row_count == 0)
         return;
     text_append(out, "%10s ", "sent at");

@@ -184,7 +184,8 @@ static void on_random_step(void *context, const struct nemesis_record *record)
     text_free(&what);
 }
 
-/* The counts of the rules that end in this turn disappear from the sum. */
+/* Counts the affected messages before it plays the steps, because a rule loses its count when it
+ * ends. */
 static void on_random_timer(void *object)
 {
     struct maelstrom_nemesis *self = object;

@@ -1,6 +1,6 @@
 /* The verdict is the worst result of four checks: the workload's own, that each kind of request
  * succeeded at least once, --availability, and that the faults had an effect. In a strict test, the
- * doubts count too. */
+ * warnings from maelstrom_doubt also affect it. */
 #include "chaos/maelstrom/world.h"
 #include "proxy/base/sorted.h"
 
@@ -128,7 +128,7 @@ static void check_silence(struct maelstrom *test)
         const struct maelstrom_operation *operation = &test->operations[i];
         if (operation->response)
             first[operation->node] = NULL;
-        else if (!first[operation->node] && !operation->hindered)
+        else if (!first[operation->node] && !operation->interrupted)
             first[operation->node] = operation;
     }
     for (size_t i = 0; i < test->node_count; i++)

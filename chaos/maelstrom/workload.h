@@ -26,8 +26,8 @@ struct maelstrom_operation {
     struct raw result;        /* the result member of a valid response */
     int64_t code;             /* the error code, or -1 */
     enum history_outcome outcome;
-    bool last;     /* It was sent after the recovery period. */
-    bool hindered; /* A kill or pause prevented the node from responding. */
+    bool last;        /* It was sent after the recovery period. */
+    bool interrupted; /* A kill or pause prevented the node from responding. */
     uint64_t begun_ns, ended_ns;
     size_t messages[2]; /* the message numbers of the request and response, or SIZE_MAX */
 };

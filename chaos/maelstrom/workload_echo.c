@@ -15,7 +15,7 @@ static void check(struct maelstrom *test)
         text_clear(&echo);
         raw_append_canonical(&echo, operation->result);
         if ((echo.length == said.length && memcmp(echo.data, said.at, said.length) == 0) ||
-            operation->hindered)
+            operation->interrupted)
             continue;
         const char *node = maelstrom_node_name(test, operation->node);
         if (operation->outcome == HISTORY_UNKNOWN && !maelstrom_is_strict(test))

@@ -48,7 +48,7 @@ static void learn(struct maelstrom *test, struct maelstrom_client *client,
 {
     group_of(test, client)->open += operation->outcome == HISTORY_UNKNOWN;
     /* The key must be read before a write can hide a lost value. */
-    if (operation->hindered && test->phase == MAELSTROM_LOAD)
+    if (operation->interrupted && test->phase == MAELSTROM_LOAD)
         maelstrom_request(client, READ, "\"key\":%" PRId64,
                           maelstrom_request_integer(operation, "key"));
 }

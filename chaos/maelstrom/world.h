@@ -197,7 +197,7 @@ void maelstrom_clients_destroy(struct maelstrom *test);
 void maelstrom_clients_begin(struct maelstrom *test);
 void maelstrom_clients_begin_last(struct maelstrom *test);
 /* Notes in the pending operations that their node was killed or paused. */
-void maelstrom_clients_hinder(struct maelstrom *test, size_t node);
+void maelstrom_clients_interrupt(struct maelstrom *test, size_t node);
 void maelstrom_client_take(struct maelstrom *test, size_t address, struct raw body, size_t message);
 
 /* response.c: Returns whether the response is valid for the function, or appends why it is not. */

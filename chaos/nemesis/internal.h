@@ -107,7 +107,7 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Returns 0 once the signals of a record have taken effect, and -EAGAIN until then. */
 int nemesis_confirm(struct nemesis *nemesis, size_t record, struct error *error);
-/* Notes a node's new clock rule. A clock step that this cuts short loses its proof. */
+/* Records a node's new clock rule. An earlier clock step that it interrupts becomes unproved. */
 void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule);
 
 /* ---- step/command.c -------------------------------------------------------------------------- */

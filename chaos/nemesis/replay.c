@@ -21,8 +21,8 @@ static bool is_signal(enum experiment_action action)
     return step_type_of(action)->family == STEP_PROCESS;
 }
 
-/* The end of a `for` comes first in its instant. That makes no difference to an end that came first
- * anyway, or that was part of one change of the network. */
+/* Returns whether an ending step can move ahead of the other steps with the same time, as it will
+ * if it becomes a `for`. It can if it is already first, or if they form one network change. */
 static bool may_come_first(const struct replay *replay, size_t end)
 {
     const struct experiment_step *steps = replay->steps;

@@ -134,8 +134,8 @@ static int commit(struct nemesis *nemesis, struct error *error)
     return code < 0 ? fail(nemesis, index - 1, code, error) : 0;
 }
 
-/* Other steps keep their order relative to the network's change, unless they stand between two
- * steps that belong to it. */
+/* Returns true if no remaining step with this time changes the network, so that the staged change
+ * can be committed. */
 static bool is_change_complete(const struct nemesis *nemesis, size_t index)
 {
     uint64_t at_ns = nemesis->records[index].step->at_ns;

@@ -163,7 +163,8 @@ static uint64_t moved_length_ns(const struct shrinker_change *change,
     return move_time(change, step->at_ns + step->for_ns) - move_time(change, step->at_ns);
 }
 
-/* Keeps only the step `from`, by role and early in the run. The run ends `size` after it. */
+/* Keeps only the step change->from, selects its nodes by role, and moves it near the start. The run
+ * ends at most change->size after the fault does. */
 static struct experiment keep_single(const struct shrinker *shrinker,
                                      const struct shrinker_change *change)
 {

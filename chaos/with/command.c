@@ -23,7 +23,7 @@
 #include "proxy/clock/clock_tracer.h"
 #include "proxy/wire/lab_entry.h"
 
-#define KILL_PATIENCE_NS (5 * NS_PER_S)
+#define KILL_TIMEOUT_NS (5 * NS_PER_S)
 enum { CANNOT_RUN = 2, NOT_EXECUTABLE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 };
 
 static const int forwarded[] = {SIGINT,  SIGQUIT, SIGTERM, SIGHUP,
@@ -96,7 +96,7 @@ static _Noreturn void guard(const struct with_command *command, char **arguments
     kernel_close(&left[1]);
     if (child > 0)
         status = supervise(child, parent, &all);
-    proc_kill_children(KILL_PATIENCE_NS);
+    proc_kill_children(KILL_TIMEOUT_NS);
     _exit(write(report, &status, sizeof(status)) < 0);
 }
 

@@ -209,8 +209,9 @@ static int relay_name_servers(struct builder *builder)
     return code;
 }
 
-/* The host's other loopback ports get relays of their own. One that fails is a duplicate, or has an
- * IP version that the node lacks. A single relay takes all connections to other machines. */
+/* Opens a relay for each of the host's other loopback ports, and one for all connections to other
+ * machines. Errors for loopback ports are ignored, because they mean a duplicate or an IP version
+ * that the node lacks. */
 static int prepare_app(struct builder *builder)
 {
     const struct wire_lab_node *node = wire_lab_find_node(&builder->lab, WITH_APP);

@@ -16,7 +16,7 @@
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 
-#define EXIT_PATIENCE_NS (5 * NS_PER_S)
+#define EXIT_TIMEOUT_NS (5 * NS_PER_S)
 enum { KEY_MAX = RULESET_NAME_MAX + 16 };
 
 struct session {
@@ -110,7 +110,7 @@ static int supervise(struct session *session, uint64_t next_ns, struct error *er
     if (code == 0)
         return with_faults_finish(session->faults, error);
     with_command_signal(&session->command, SIGTERM);
-    while (!with_command_wait(&session->command, monotonic_now_ns() + EXIT_PATIENCE_NS))
+    while (!with_command_wait(&session->command, monotonic_now_ns() + EXIT_TIMEOUT_NS))
         with_command_signal(&session->command, SIGKILL);
     return code;
 }

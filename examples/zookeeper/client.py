@@ -62,8 +62,8 @@ def do(zk: KazooClient, type: str, key: int = 0, value: int = 0, **more: int) ->
                 return {"type": "cas_ok", "swapped": False}
             write(zk, path, more["to"], version)
         case "role":
-            told = dict(line.split(": ") for line in zk.command(b"srvr").splitlines())
-            return {"type": "role_ok", "role": told["Mode"], "term": int(told["Zxid"], 16) >> 32}
+            info = dict(line.split(": ") for line in zk.command(b"srvr").splitlines())
+            return {"type": "role_ok", "role": info["Mode"], "term": int(info["Zxid"], 16) >> 32}
     return {"type": f"{type}_ok"}
 
 

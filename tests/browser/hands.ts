@@ -32,7 +32,7 @@ export async function centre(page: Page, selector: string): Promise<Point> {
   return {x: box.x + box.width / 2, y: box.y + box.height / 2};
 }
 
-/** A stroke across the two cables of one of three servers. */
+/** Returns a drag path that crosses both links of a server in a three-node cluster. */
 export async function across(page: Page, name: string): Promise<Point[]> {
   const [own, ...others] = await Promise.all(
     [...new Set([name, 'n1', 'n2', 'n3'])].map((each) => centre(page, server(each))));
@@ -72,7 +72,7 @@ export async function choose(page: Page, selector: string, label: string): Promi
   await press(page, label);
 }
 
-/** The path of the file that a button saves. */
+/** Clicks a download button and returns the path of the saved file. */
 export async function download(page: Page, label: string): Promise<string> {
   const [file] = await Promise.all([page.waitForEvent('download'), press(page, label)]);
   return file.path();

@@ -19,7 +19,7 @@ export interface View {
 
 /** The root of the sources. */
 export const source = resolve(process.env.SEVER_SOURCE_DIR ?? '.');
-/** For the tests' files: removed at the end, unless SEVER_KEEP is set. */
+/** A temporary directory, which is removed at the end unless SEVER_KEEP is set. */
 export const directory = mkdtempSync(join(tmpdir(), 'sever-browser-'));
 
 const tests = new Map<string, () => Promise<void> | void>();

@@ -1,4 +1,4 @@
-// The page at `/` of a real severd.
+// Tests the web UI of a real severd.
 import assert from 'node:assert/strict';
 import {type ChildProcessWithoutNullStreams, execFileSync, spawn} from 'node:child_process';
 import {createSocket} from 'node:dgram';
@@ -19,8 +19,8 @@ interface Severd {
   stop: () => void;
 }
 
-/** Runs a program for as long as `body` takes, which gets the first address that it prints. */
-async function beside(
+/** Calls `body` with the first URL that the child prints, and then stops the child. */
+async function withChild(
   child: ChildProcessWithoutNullStreams,
   body: (url: string) => Promise<void>,
 ): Promise<void> {
@@ -65,7 +65,7 @@ function testSeverd(name: string, token: string | undefined, body: (s: Severd) =
   test(name, () => {
     const child = spawn(program('severd'), ['--listen', '127.0.0.1:0', '--die-with-parent'],
       {env: {...process.env, SEVER_TOKEN: token}});
-    return beside(child, (url) => body({url, ask: asker(url, token), stop: () => child.kill()}));
+    return withChild(child, (url) => body({url, ask: asker(url, token), stop: () => child.kill()}));
   });
 }
 
@@ -153,7 +153,7 @@ test('in a wrapped cluster, a capture has the packet that a dragged-out node los
   const out = join(directory, 'wrap');
   const wrap = spawn(program('sever'),
     ['wrap', '--page', String(await freePort()), '--out', out, '--', 'sleep', '600']);
-  await beside(wrap, async (url) => {
+  await withChild(wrap, async (url) => {
     assert.equal((await fetch(new URL('v1/nodes', url))).status, 401);
     const page = await open(url, {reducedMotion: true});
     await sees(page, '#status', 'ruleset');
@@ -182,7 +182,7 @@ test('the page marks the leader, and both leaders of a split brain', async () =>
   const wrap = spawn(program('sever'), ['wrap', join(source, 'examples/split-brain/three.yaml'),
     '--page', String(await freePort()), '--out', join(directory, 'leader'), '--',
     '--bug', 'no-check-quorum', '--election-timeout', '1s']); // The first leader must stay.
-  await beside(wrap, async (url) => {
+  await withChild(wrap, async (url) => {
     const page = await open(url, {reducedMotion: true});
     const leaders = page.locator('.server.leader');
     const first = await leaders.first().getAttribute('data-name') ?? '';

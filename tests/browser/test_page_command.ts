@@ -1,4 +1,4 @@
-// `sever page`, where it was built and where it was installed.
+// Tests `sever page` in the build directory and after installation.
 import assert from 'node:assert/strict';
 import {execFileSync, spawnSync} from 'node:child_process';
 import {existsSync, readFileSync, realpathSync, rmSync, statSync} from 'node:fs';

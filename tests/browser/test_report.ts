@@ -15,7 +15,7 @@ const run = spawnSync(program('sever'), ['sim', join(source, 'examples/split-bra
 assert.equal(run.status, 1, run.stdout + run.stderr);
 const report = join(directory, 'split/report.html');
 
-/** The point at a share of the first chart's time axis. */
+/** Returns the point at a fraction of the first chart's time axis. */
 async function point(page: Page, share: number): Promise<[number, number]> {
   const {x, y, width} = await page.locator('.plot').first().evaluate((plot) => {
     plot.scrollIntoView({block: 'center'});
@@ -31,7 +31,7 @@ async function expectAxes(page: Page, seconds: number[]): Promise<void> {
     [axis, axis, axis, axis].flat());
 }
 
-/** The colour at the top of the last chart, at a share of its time axis. */
+/** Returns the colour at the top of the last chart, at a fraction of its time axis. */
 function paint(page: Page, share: number): Promise<string> {
   return page.locator('.plot').last().locator('canvas').first().evaluate(
     (canvas: HTMLCanvasElement, percent) =>
@@ -42,16 +42,16 @@ const NOTHING = '0,0,0,0', BAND = '243,223,184,255', DARK_BAND = '77,61,27,255';
 
 test('topology, logs and charts follow the slider and the pointer', async () => {
   const page = await open(report);
-  const told = page.locator('output'), links = page.locator('.moment .link');
+  const output = page.locator('output'), links = page.locator('.moment .link');
   const values = page.locator('.values');
-  assert.match(await told.innerText(), /partitioned/); // it opens at the failure
+  assert.match(await output.innerText(), /partitioned/); // it opens at the failure
   await page.getByRole('slider').press('Home');
   assert.equal(await links.count(), 3);
   assert.doesNotMatch(await page.locator('.said').innerText(), /\d\.\d\d s /);
   assert.equal(await paint(page, 0.5), BAND);
 
   await page.mouse.click(...await point(page, 0.5));
-  assert.match(await told.innerText(), /^(5\.99|6\.0\d) s: partitioned/);
+  assert.match(await output.innerText(), /^(5\.99|6\.0\d) s: partitioned/);
   assert.equal(await links.count(), 1);
   assert.match(await page.locator('.said').innerText(), /3\.\d\d s /);
   assert.notEqual(await paint(page, 0.5), BAND); // the cursor
@@ -60,7 +60,7 @@ test('topology, logs and charts follow the slider and the pointer', async () => 
   await page.mouse.move(...await point(page, 0.13));
   assert.match((await values.allInnerTexts()).join('|'),
     /^(1\.5\d) s: [12]\d\d\|\1 s: median [\d.]+, p99 [\d.]+\|\1 s: 0$/);
-  assert.match(await told.innerText(), /partitioned/);
+  assert.match(await output.innerText(), /partitioned/);
 });
 
 test('all pictures zoom together, with their bands', async () => {

@@ -110,10 +110,10 @@ test('without faults, all current responses agree', async () => {
   let earlier = 0;
   for (let at = 2; at < 6; at += 0.25) {
     await goTo(page, at);
-    const told = (await page.locator('.reply').allInnerTexts()).join();
-    const numbers = [...told.matchAll(/Client (?:read|wrote) (\d+)/g)].map(([, number]) => number);
-    assert.equal(new Set(numbers).size, 1, told);
-    earlier += Number(told.includes('Earlier'));
+    const text = (await page.locator('.reply').allInnerTexts()).join();
+    const numbers = [...text.matchAll(/Client (?:read|wrote) (\d+)/g)].map(([, number]) => number);
+    assert.equal(new Set(numbers).size, 1, text);
+    earlier += Number(text.includes('Earlier'));
   }
   assert.ok(earlier > 0);
 });
@@ -139,10 +139,10 @@ test('each entry of the menus takes effect, as in a terminal', async () => {
     [cable('n1', 'n2'), 'n2 → n1', 'n2 can’t reach'], [server('n2'), 'Pause', 'n2 is paused'],
     [server('n1'), 'Kill', 'n1 is down'],
   ];
-  for (const [i, [thing, label, told]] of entries.entries()) {
+  for (const [i, [thing, label, message]] of entries.entries()) {
     await goTo(page, i + 1);
     await choose(page, thing, label);
-    await sees(page, '#event-log li:first-child', told);
+    await sees(page, '#event-log li:first-child', message);
   }
   await goTo(page, 11);
   await press(page, 'Repair all');

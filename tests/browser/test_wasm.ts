@@ -22,30 +22,30 @@ interface Native {
   expectations: {verdict: string; summary: string}[];
 }
 
-function playNatively(experiment: Experiment, args: string[]): {told: Native; cwd: string} {
+function playNatively(experiment: Experiment, args: string[]): {native: Native; cwd: string} {
   const {file, sim} = terminal(experiment, args);
   const cwd = mkdtempSync(join(directory, 'run-'));
   const script = `${file}\n${sim.replace('sever sim', 'exec "$0" sim --json --out out')}`;
   const done = spawnSync('sh', ['-c', script, program('sever')],
     {cwd, encoding: 'utf8', timeout: 120_000});
-  return {told: JSON.parse(done.stdout) as Native, cwd};
+  return {native: JSON.parse(done.stdout) as Native, cwd};
 }
 
 function expectSame(engine: Engine, experiment: Experiment, args: string[] = []): void {
   const run = engine.play(experiment, args);
-  const {told, cwd} = playNatively(experiment, args);
+  const {native, cwd} = playNatively(experiment, args);
   const what = `${experiment.name} ${args.join(' ')}`;
   const history = run.history();
-  assert.equal(told.obstacle, null);
+  assert.equal(native.obstacle, null);
   assert.ok(history.length > 10_000, what);
   assert.ok(history === readFileSync(join(cwd, 'out/history.jsonl'), 'utf8'), what);
   const words = (found: {verdict: string; summary: string}) => `${found.verdict} ${found.summary}`;
-  assert.deepEqual(run.verdict(run.summary.end).map(words), told.expectations.map(words));
+  assert.deepEqual(run.verdict(run.summary.end).map(words), native.expectations.map(words));
   run.free();
 }
 
 /** Lowers the rate of a set workload, whose reads would otherwise total millions of elements. */
-function calm(experiment: Experiment): Experiment {
+function withLowerRate(experiment: Experiment): Experiment {
   const {workload} = experiment;
   return workload.kind === 'set' ? {...experiment, workload: {...workload, rate: 50}} : experiment;
 }
@@ -64,9 +64,11 @@ const STEPS: Step[] = [
 
 check('each example has the same history and verdict as a native run', (engine) => {
   assert.ok('split-brain/five' in engine.examples && 'apkv/cart' in engine.examples);
-  for (const experiment of Object.values(engine.examples)) expectSame(engine, calm(experiment));
+  for (const experiment of Object.values(engine.examples)) {
+    expectSame(engine, withLowerRate(experiment));
+  }
   expectSame(engine, engine.examples['split-brain/three'], ['--bug', 'half-quorum']);
-  expectSame(engine, calm(engine.examples['ledger/clocks']), ['--clock', 'wall']);
+  expectSame(engine, withLowerRate(engine.examples['ledger/clocks']), ['--clock', 'wall']);
 });
 
 check('each kind of step preserves earlier history and matches a native run', (engine) => {
@@ -126,8 +128,8 @@ check('an invalid experiment is refused, and the engine stays usable', (engine) 
 check('terminal commands quote their values', (engine) => {
   const name = '$(touch a) `touch b` \' " \\ # {x}: ü 😀';
   const short = {...engine.examples['cap/available'], duration: '1s', timeline: []};
-  const {told, cwd} = playNatively({...short, name}, ['--data', name]);
-  assert.equal(told.name, name);
+  const {native, cwd} = playNatively({...short, name}, ['--data', name]);
+  assert.equal(native.name, name);
   assert.deepEqual(readdirSync(cwd), ['out', 'scene.yaml']);
   assert.deepEqual(readdirSync(playNatively({...short, name: '\nEND\ntouch c'}, []).cwd),
     ['scene.yaml']);

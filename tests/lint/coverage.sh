@@ -6,8 +6,8 @@ find "$1/obj/proxy" "$1/obj/ctl" "$1/obj/chaos" "$1/obj/examples" -name '*.gcda'
     awk -F"'" '
         /^File/ { file = $2 }
         /^Lines executed/ && file != "" {
-            split($0, a, /[:%]/); split($0, b, "of "); folder = file; sub(/\/[^\/]*$/, "", folder)
-            if (file ~ /\.c$/) { lines[folder] += b[2]; hit[folder] += a[2] * b[2] / 100 }
+            split($0, a, /[:%]/); split($0, b, "of "); directory = file; sub(/\/[^\/]*$/, "", directory)
+            if (file ~ /\.c$/) { lines[directory] += b[2]; hit[directory] += a[2] * b[2] / 100 }
             file = ""
         }
         END { for (f in lines) printf "  %-28s %6.1f %% of %6d lines\n", f, 100 * hit[f] / lines[f], lines[f] }' |

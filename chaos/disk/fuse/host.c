@@ -27,7 +27,7 @@ static struct {
 } open_files[OPEN_MAX];
 static char **imported; /* These paths are in the order of their import. */
 static size_t imported_count;
-static int failure;               /* An error of the host must not pass for an injected one. */
+static int failure;               /* A real I/O error must not be mistaken for an injected one. */
 static struct hash_table numbers; /* It maps the host's inode numbers to the disk's. */
 static struct hash_table names;   /* It counts the imported names of each file of the disk. */
 

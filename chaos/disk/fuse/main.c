@@ -60,9 +60,9 @@ static bool examine(const struct fuse_in_header *header)
            disk_affects(disk, kind, disk->files[header->nodeid]);
 }
 
-/* Polls briefly for the next request. If that comes at once, this takes less CPU time than ppoll
- * and a wakeup. Whether it does is learned separately for the time after a write, which a sync
- * often follows. Returns the size of the request, which is not positive if none has come. */
+/* Busy-polls briefly for the next request, which costs less than ppoll and a wakeup if the request
+ * comes at once. Polling after a write has its own backoff, because a sync often follows. Returns
+ * the request's size, which is not positive if none has come. */
 static ssize_t poll_for_request(void *buffer, size_t room, bool after_write)
 {
     static struct busy_poll_state polling[2];
@@ -122,7 +122,7 @@ static void mark_files(const struct disk_request *request, struct disk_response 
     }
 }
 
-static void obey(const struct disk_request *request)
+static void handle_request(const struct disk_request *request)
 {
     struct disk_response response = {.effect.counters = disk->counters};
     if (request->command == DISK_INJECT || request->command == DISK_HURRY)
@@ -163,7 +163,7 @@ static bool serve(int signals, struct disk_response *response)
             response->code = disk_inject(disk, &request.fault, &response->effect);
             return true;
         }
-        obey(&request);
+        handle_request(&request);
     }
 }
 

@@ -108,7 +108,7 @@ int sentence_take_phase(struct sentence *sentence, struct experiment_expectation
     return sentence_take(sentence, "faults") ? 0 : sentence_refuse(sentence, "'faults'");
 }
 
-/* Takes "of reads", "of writes" or "of probes", if one of them is there. */
+/* Consumes an optional "of reads", "of writes" or "of probes". */
 void sentence_take_part(struct sentence *sentence, struct experiment_expectation *expectation)
 {
     size_t begin = sentence->next;

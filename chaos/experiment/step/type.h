@@ -52,8 +52,8 @@ enum step_candidates { STEP_AMONG_MEMBERS = 1, STEP_AMONG_NON_MEMBERS, STEP_AMON
 /* Whether later steps can refer to a step's selection, with `rest` or as in `restart: leader`. */
 enum step_memory { STEP_REMEMBERED = 1, STEP_FORGOTTEN };
 
-/* What a step without its intended effect means in a run with random faults. In any other run, it
- * always prevents a pass. */
+/* Decides how a step that had no effect changes the verdict of a run with random faults. In any
+ * other run, such a step always prevents a pass. */
 enum step_failure {
     STEP_TOLERATED = 1,
     STEP_BLOCKS_PASS,         /* Reports say that the step failed, and not that it had no effect. */

@@ -23,7 +23,7 @@
 #define POLL_NS (50 * NS_PER_MS) /* the interval for polling processes and logs */
 #define TURN_NS (200 * NS_PER_MS)
 #define LOGS_NS (10 * NS_PER_MS) /* the time budget for printing logs in each poll */
-#define PAUSE_PATIENCE_NS (10 * NS_PER_S)
+#define PAUSE_TIMEOUT_NS (10 * NS_PER_S)
 enum { READ_BYTES = 1 << 16, LOG_BYTES = 4096, LAST_BYTES = 4096, LAST_LINES = 20 };
 enum { BEHIND_BYTES = 1 << 20 }; /* A node with this much unread input is falling behind. */
 
@@ -258,9 +258,9 @@ static void control_node(void *context, size_t index, enum maelstrom_order order
     else if (order == MAELSTROM_DO_KILL)
         stop(self, node);
     else if (order == MAELSTROM_DO_PAUSE)
-        code = process_pause(&node->process, PAUSE_PATIENCE_NS, &paused, &error);
+        code = process_pause(&node->process, PAUSE_TIMEOUT_NS, &paused, &error);
     else
-        code = process_resume(&node->process, PAUSE_PATIENCE_NS, &error);
+        code = process_resume(&node->process, PAUSE_TIMEOUT_NS, &error);
     if (code < 0)
         maelstrom_crash(
             self->test, index, "%s: %s%s", node->name, error.message,
@@ -293,8 +293,8 @@ static void wait_and_read(struct live *self, uint64_t until_ns)
     }
     fds[self->count] = (struct pollfd){.fd = self->setup->stop_fd, .events = POLLIN};
     uint64_t at_ns = now_ns(self);
-    struct timespec patience = {.tv_nsec = until_ns > at_ns ? (long)(until_ns - at_ns) : 0};
-    if (ppoll(fds, count, &patience, NULL) <= 0)
+    struct timespec timeout = {.tv_nsec = until_ns > at_ns ? (long)(until_ns - at_ns) : 0};
+    if (ppoll(fds, count, &timeout, NULL) <= 0)
         return;
     if (fds[self->count].revents)
         maelstrom_crash(self->test, MAELSTROM_NO_NODE, "the test was interrupted");

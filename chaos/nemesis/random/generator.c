@@ -33,7 +33,8 @@ bool generator_chance(struct generator *generator, unsigned percent)
     return generator_below(generator, 100) < percent;
 }
 
-/* It accepts a value with a probability that is inversely proportional to its size. */
+/* Uses rejection sampling, in which a value is accepted with a probability inversely proportional
+ * to its size. */
 uint64_t generator_spread(struct generator *generator, uint64_t low, uint64_t high)
 {
     unsigned doublings = 1;

@@ -84,7 +84,7 @@ bool fault_free_play(struct generator *generator);
 
 uint64_t generator_below(struct generator *generator, uint64_t bound);
 bool generator_chance(struct generator *generator, unsigned percent);
-/* Returns a number from low to high, with about the same probability for each doubling. */
+/* Returns a number from low to high, with a roughly log-uniform distribution. */
 uint64_t generator_spread(struct generator *generator, uint64_t low, uint64_t high);
 /* Works like generator_spread for a duration. The result is a positive number of milliseconds. */
 uint64_t generator_duration(struct generator *generator, uint64_t low_ns, uint64_t high_ns);

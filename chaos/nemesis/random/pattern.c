@@ -39,7 +39,7 @@ static const struct experiment_step *add_link(struct generator *generator,
                          inwards ? victims : others);
 }
 
-/* A split takes the nodes' clients along. A cut leaves them their links to every node. */
+/* A split also cuts off the nodes' clients. With a cut, clients still reach every node. */
 static struct experiment_step draw_partition(struct generator *generator)
 {
     bool splits = !generator->needs_proof && generator_chance(generator, 50);

@@ -38,7 +38,8 @@ static bool request(struct generator *generator, enum experiment_action action, 
     if (generator->needs_proof &&
         (!find_leader(generator) || generator->nemesis->membership->is_changing))
         return false; /* The attempts of a required kind are limited. */
-    /* A change moves the majority, which the faults that are active were chosen to spare. */
+    /* The active faults were chosen to spare the current majority, which a membership change would
+     * alter. */
     if (generator->options->spares_majority && changes_members &&
         (generator_find_faulty(generator) || node_set_count(subjects) > 1))
         return false;

@@ -44,7 +44,7 @@ function invitation(isSplit = false): Child {
 }
 
 /** Returns the explanation that free play shows during a partition. */
-function aboutSplit(system: string): Child {
+function explainPartition(system: string): Child {
   return html('p', {}, system === 'apkv'
     ? 'apkv responds on every side of a partition. Watch the numbers in the circles diverge.'
     : `raftkv keeps serving only on a side with more than half of all servers (a quorum). The other
@@ -98,7 +98,7 @@ export function showGuide(player: Player, stages: Stage[]): void {
     over && moves];
   update(one('#guide'), state, () => [
     html('h2', {}, lesson.title),
-    ...split.map(aboutSplit),
+    ...split.map(explainPartition),
     ...over || split.length > 0 ? [] : [html('p', {}, free && asks
       ? 'These servers now have a bug. Imagine a partition that isolates their leader.'
       : lesson.scenario)],

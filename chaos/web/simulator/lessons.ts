@@ -22,7 +22,7 @@ export interface Lesson {
   reasons: Record<number, string | undefined>;
 }
 
-/** Its question is asked once a bug is turned on. */
+/** The mode without a lesson. It asks a question only when a planted bug is turned on. */
 export const FREE_PLAY: Lesson = {
   name: 'free', title: 'What if the network breaks?', examples: [], seconds: 20,
   scenario: 'These servers keep copies of one number. Each has a client that reads and writes it.',

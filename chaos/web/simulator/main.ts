@@ -12,7 +12,7 @@ import {connectSettings, showSettings} from './settings';
 import {copyOnClick, showTerminal, writeAddress} from './share';
 import {Stage} from './stage';
 
-/** Dots move with every frame; words and verdicts change this often. */
+/** The interval between updates of the text and verdicts. Messages move in every frame. */
 const WORDS_MS = 100;
 /** A longer gap between frames means that the page was hidden. */
 const FRAME_MAX_MS = 250;

@@ -44,7 +44,7 @@ function calmWorkload({cluster, workload}: Experiment): Experiment['workload'] {
   return workload.kind === 'register' ? {...calm, keys: 1, mix: {read: 50, write: 50}} : calm;
 }
 
-/** With the first move the user takes over: the lesson's later steps are left out. */
+/** Builds the scene's experiment. The lesson's steps after the user's first move are left out. */
 function experimentOf(example: Experiment, scene: Scene): Experiment {
   const base = scene.lesson !== FREE_PLAY ? example : {...example, name: 'free play', timeline: [],
     cluster: {...example.cluster, nodes: scene.nodes}, expect: ['linearizable']};

@@ -37,7 +37,7 @@ export function cutsOf(run: Run, state: State): Link[] {
   return faultsOf(run, state).flatMap(({type, links}) => type === 'cut' ? links : []);
 }
 
-/** A server that is down has exited by itself, unless the last signal to it stopped it. */
+/** Returns whether a server is down although no step has stopped it. */
 export function hasExited({summary: {nodes, steps}}: Run, state: State, node: number, at: number):
     boolean {
   const signals =

@@ -30,7 +30,7 @@ void batch_make_header(uint8_t *header, uint32_t salt, uint64_t sequence, const 
                        size_t length);
 
 struct batch_header {
-    size_t body; /* So many bytes follow the header. */
+    size_t body; /* the length of the body in bytes */
     uint64_t sequence;
     uint32_t begun;    /* This is the checksum of the header, which continues over the body. */
     uint32_t checksum; /* This is the expected result. */

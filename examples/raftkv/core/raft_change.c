@@ -95,7 +95,8 @@ static void begin_farewell(struct raft *raft, uint8_t node, uint64_t now_ns)
     raft->progress[node].farewell_ns = now_ns + 2 * raft->config.election_timeout_ns;
 }
 
-/* A removed node that missed its farewell keeps asking for pre-votes, and gets another. */
+/* A node that missed its own removal keeps requesting pre-votes, so the leader sends it entries
+ * again. */
 void raft_inform_outsider(struct raft *raft, uint8_t node, uint64_t now_ns)
 {
     if (raft->role == RAFT_LEADER && !raft_is_follower(raft, node, now_ns)) {

@@ -81,7 +81,8 @@ static uint64_t acked_ns_of(const struct raft_progress *peer)
     return peer->acked_ns;
 }
 
-/* Returns when the leader loses its quorum (thesis 6.2), or UINT64_MAX if it is one by itself. */
+/* Returns when the leader loses its quorum (thesis 6.2), or UINT64_MAX if it needs no other
+ * voter. */
 uint64_t raft_quorum_due_ns(const struct raft *raft)
 {
     uint64_t oldest = raft_quorum_value(raft, UINT64_MAX, acked_ns_of);

@@ -31,10 +31,9 @@ static void set_snapshot(struct raft *raft, const struct raft_snapshot *snapshot
     raft->snapshot = *snapshot;
 }
 
-/* Returns the index up to which the log may be discarded for all that one follower cares. Without
- * this, a follower could find a newer snapshot necessary whenever it has installed one. Entries are
- * kept only while sending them is cheaper than sending the new snapshot, and while they leave room
- * in the log. */
+/* Returns the highest index that one follower no longer needs. If later entries were discarded, the
+ * follower might need a new snapshot each time it had installed one. Entries are kept only while
+ * sending them is cheaper than sending the new snapshot, and while they leave room in the log. */
 static uint64_t dispensable_index(const struct raft *raft, uint8_t node, uint64_t now_ns)
 {
     const struct raft_progress *progress = &raft->progress[node];

@@ -71,7 +71,7 @@ static bool is_address_taken(const struct node *node, const struct raft_change *
     return false;
 }
 
-/* Copies an argument into ADDRESS_TEXT_MAX bytes. Returns false if it is no such string. */
+/* Copies an argument into ADDRESS_TEXT_MAX bytes. Returns false unless it is a string that fits. */
 static bool copy_text(const struct resp_argument *argument, char *text)
 {
     if (argument->length == 0 || argument->length >= ADDRESS_TEXT_MAX)
@@ -150,7 +150,8 @@ void admin_submit(struct node *node)
         }
         if (admin->snapshot || node->now_ns < admin->repeat_ns)
             continue;
-        /* If any new leader will do, a repetition would make that leader hand over as well. */
+        /* A transfer without a named target must not be repeated to the new leader, which would
+         * hand over too. */
         bool any = admin->change.kind == RAFT_TRANSFER && !admin->change.name[0];
         if (any && admin->begun && node->status.leader != admin->leader)
             continue;

@@ -48,8 +48,8 @@ struct kv {
     struct item **buckets;
     size_t bucket_count; /* This is a power of two. */
     struct item **old;   /* The old table has half as many buckets. It is NULL once it is empty. */
-    size_t moved;        /* So many old buckets have been moved. */
-    size_t freed;        /* kv_destroy_some has emptied so many buckets. */
+    size_t moved;        /* the number of old buckets that have been moved */
+    size_t freed;        /* the number of buckets that kv_destroy_some has emptied */
     size_t count;
     uint64_t index; /* This entry is being applied. */
     struct {
@@ -100,7 +100,7 @@ static void move_buckets(struct kv *kv, size_t count)
     }
 }
 
-/* Frees the items of so many buckets. Returns true when all buckets are empty. */
+/* Frees the items of a limited number of buckets. Returns true when all buckets are empty. */
 static bool free_buckets(struct kv *kv, size_t count)
 {
     move_buckets(kv, count);

@@ -72,7 +72,7 @@ typedef void (*kv_save_fn)(void *context, const struct kv_item *item);
 /* Begins to pass each key to `save` exactly once, as it is now. `index` is that of the last applied
  * entry. Later commands may be applied meanwhile, and they can call `save` too. */
 void kv_begin_saving(struct kv *kv, uint64_t index, kv_save_fn save, void *context);
-/* Saves about so many bytes of keys and values. Returns true when all have been saved. */
+/* Saves roughly `bytes` of keys and values. Returns true when all have been saved. */
 bool kv_save_more(struct kv *kv, size_t bytes);
 /* Stops saving, whether or not it has begun or finished. */
 void kv_end_saving(struct kv *kv);
@@ -80,8 +80,8 @@ void kv_end_saving(struct kv *kv);
 bool kv_restore(struct kv *kv, const struct kv_item *item);
 /* Returns the KV_DELETION_SLOTS versions of missing keys, to be saved or restored. */
 uint64_t *kv_deletions(struct kv *kv);
-/* Frees so many buckets. Returns true when all of `kv` is freed. Until then, `kv` may only be
- * passed to this function and to kv_destroy. */
+/* Frees a limited number of buckets. Returns true when all of `kv` is freed. Until then, `kv` may
+ * only be passed to this function and to kv_destroy. */
 bool kv_destroy_some(struct kv *kv, size_t buckets);
 /* Returns a hash of the whole state, which does not depend on the layout of the table. */
 uint64_t kv_digest(const struct kv *kv);

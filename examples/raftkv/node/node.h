@@ -51,7 +51,8 @@ struct admin_command;
 
 struct node_shutdown {
     uint64_t deadline_ns; /* It is 0 until node_begin_stop. */
-    uint64_t linger_ns;   /* Until then, other nodes may still take this one for their leader. */
+    uint64_t
+        earliest_exit_ns; /* Until then, other nodes may still take this one for their leader. */
     bool handing_over, no_successor;
 };
 

@@ -61,8 +61,8 @@ void shutdown_settle(struct node *node)
     struct node_shutdown *shutdown = &node->shutdown;
     bool leads = node->status.role == RAFT_LEADER;
     if (leads || (shutdown->handing_over && node->status.leader == RAFT_NONE))
-        shutdown->linger_ns = node->now_ns + node->options->heartbeat_ns;
-    bool needed = node->now_ns < shutdown->linger_ns && can_hand_over(node);
+        shutdown->earliest_exit_ns = node->now_ns + node->options->heartbeat_ns;
+    bool needed = node->now_ns < shutdown->earliest_exit_ns && can_hand_over(node);
     bool busy = node->first_request || node->admin_commands;
     if (node->now_ns >= shutdown->deadline_ns || (!needed && !busy))
         node->ended = true;

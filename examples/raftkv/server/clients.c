@@ -23,7 +23,8 @@ static void take(struct session *session)
     client_take((struct client *)session);
 }
 
-/* If a full output held the client back and has now been sent, no event will resume the client. */
+/* Requests another turn if sending the output has ended backpressure, because no socket event would
+ * resume the client. */
 static bool flush(struct connection *connection)
 {
     struct client *client = (struct client *)connection->session;

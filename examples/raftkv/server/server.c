@@ -13,7 +13,7 @@
 
 #include "proxy/base/monotonic.h"
 
-/* ------------------------------------------------------------------ ----- the node's outlet --- */
+/* ----------------------------------------------------------------------- the node's outlet --- */
 
 static int persist(void *context, const struct raft *raft, const struct raft_actions *actions,
                    struct error *error)

@@ -49,7 +49,7 @@ struct server {
     struct peers peers;
     struct outgoing outgoing[PEERS_MAX];
     struct node_option dialled[PEERS_MAX]; /* The name is empty if the node is not dialled. */
-    uint64_t used_ns[PEERS_MAX];           /* This is when the node last had a message to get. */
+    uint64_t used_ns[PEERS_MAX];           /* the time of the last message for each node */
     struct loop_timer links_timer;
 };
 

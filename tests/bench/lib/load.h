@@ -15,46 +15,20 @@
 #include <sys/types.h>
 
 struct load_options {
-    /* ---------------------------------------------------------- l: the proxies' upstream port
-     * --- */
-    uint16_t listen_port;
-    /* ---------------------------------------------------- c: the proxy's port, or listen_port
-     * --- */
-    uint16_t connect_port;
-    /* ------------------------------------------------------- s: the length of the measurement
-     * --- */
-    uint64_t seconds_ns;
-    /* ----------------------------------------------------------- w: the length of the warm-up
-     * --- */
-    uint64_t warmup_ns;
-    /* ------------------------------------------------ d: the proxy's configured one-way delay
-     * --- */
-    uint64_t delay_ns;
-    /* --------------------------------------- n: the number of streams, connections or packets
-     * --- */
-    unsigned count;
-    /* -------------------------------------------------------------- b: the size of a datagram
-     * --- */
-    unsigned bytes;
-    /* --------------------------------------------- g: the number of datagrams in a GSO packet
-     * --- */
-    unsigned segments;
-    /* ---------------------------------------------- r: read the data instead of discarding it
-     * --- */
-    bool read;
-    /* -------------------------------------------------------------- u: use UDP instead of TCP
-     * --- */
-    bool datagrams;
-    /* -------------------------------- p: the proxy whose CPU time or memory is measured, or 0
-     * --- */
-    pid_t pid;
-    /* -------------------------------- N, -F: a process in each end's namespace, or 0 for ours
-     * --- */
-    pid_t near_node, far_node;
-    const char *address; /* -a: the IPv4 address that the near end connects to */
-    /* ------------------------------------------ k: the near end's congestion control, or NULL
-     * --- */
-    const char *congestion;
+    uint16_t listen_port;      /* -l: the proxies' upstream port */
+    uint16_t connect_port;     /* -c: the proxy's port, or listen_port */
+    uint64_t seconds_ns;       /* -s: the length of the measurement */
+    uint64_t warmup_ns;        /* -w: the length of the warm-up */
+    uint64_t delay_ns;         /* -d: the proxy's configured one-way delay */
+    unsigned count;            /* -n: the number of streams, connections or packets */
+    unsigned bytes;            /* -b: the size of a datagram */
+    unsigned segments;         /* -g: the number of datagrams in a GSO packet */
+    bool read;                 /* -r: read the data instead of discarding it */
+    bool datagrams;            /* -u: use UDP instead of TCP */
+    pid_t pid;                 /* -p: the proxy whose CPU time or memory is measured, or 0 */
+    pid_t near_node, far_node; /* -N, -F: a process in each end's namespace, or 0 for ours */
+    const char *address;       /* -a: the IPv4 address that the near end connects to */
+    const char *congestion;    /* -k: the near end's congestion control, or NULL */
 };
 
 /* Parses argv into *options, which holds the defaults, and exits on an unknown option. Times need a

@@ -1,4 +1,4 @@
-// Read from its copy in build/node, beside the packages, by an eslint that runs in the root.
+// ESLint runs in the source root, and reads a copy of this file in build/node, beside the packages.
 import javascript from '@eslint/js';
 import typescript from 'typescript-eslint';
 

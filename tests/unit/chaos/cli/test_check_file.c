@@ -26,7 +26,7 @@
 struct example {
     const char *text;
     enum report_outcome outcome;
-    const char *said; /* A part of the output, or NULL. */
+    const char *output_part; /* A part of the output, or NULL. */
     struct check_options options;
 };
 
@@ -40,7 +40,7 @@ static void check_examples(const struct example *examples, size_t count)
         text_append(&output, "%s\n%s%s", finding.summary, text_get(&finding.explanation),
                     outcome.error.message);
         if (check_exit_code(&outcome) != example->outcome ||
-            (example->said && !strstr(text_get(&output), example->said))) {
+            (example->output_part && !strstr(text_get(&output), example->output_part))) {
             print_message("%sexpected %s, got %s: %s\n", example->text,
                           report_outcome_name(example->outcome),
                           report_outcome_name(check_exit_code(&outcome)), text_get(&output));

@@ -28,7 +28,7 @@ static void every_lesson_file_is_valid(void **state)
 
 #define TERMINAL "experiment: a/b.yaml\nterminal: {summary: s, question: q, answer: a, "
 
-static void a_malformed_lesson_has_a_place_and_a_reason(void **state)
+static void lesson_errors_give_a_location_and_a_reason(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
@@ -93,7 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_lesson_file_is_valid), /* The tests of headers use its list. */
-        cmocka_unit_test(a_malformed_lesson_has_a_place_and_a_reason),
+        cmocka_unit_test(lesson_errors_give_a_location_and_a_reason),
         cmocka_unit_test(each_header_has_a_scenario_before_its_lesson),
         cmocka_unit_test(headers_refer_to_lessons_and_not_to_other_files),
     };

@@ -9,7 +9,7 @@
 static struct wrap_options options;
 static struct error error;
 
-/* Words are kept until the next call. */
+/* The parsed arguments stay valid until the next call. */
 static int parse(const char *const *words)
 {
     static char storage[24][128];

@@ -138,7 +138,7 @@ static void a_moved_directory_survives_in_one_place(void **state)
     assert_null(disk_lookup(inner, "outer"));
 }
 
-static void a_held_file_outlives_its_name(void **state)
+static void an_open_file_survives_being_unlinked(void **state)
 {
     (void)state;
     begin(false);
@@ -184,7 +184,7 @@ static void a_full_disk_refuses_only_what_needs_space(void **state)
     assert_int_equal(fill(file, 'b', 1, 20), 0);
 }
 
-static void a_pattern_limits_a_fault(void **state)
+static void a_fault_affects_only_files_that_match_its_pattern(void **state)
 {
     (void)state;
     begin(false);
@@ -328,10 +328,10 @@ int main(void)
         TEST(replacing_a_file_without_fsync_is_safe_only_on_ext4),
         TEST(any_sync_keeps_a_new_size_only_on_ext4),
         TEST(a_moved_directory_survives_in_one_place),
-        TEST(a_held_file_outlives_its_name),
+        TEST(an_open_file_survives_being_unlinked),
         TEST(a_removed_directory_frees_the_files_that_were_durable_in_it),
         TEST(a_full_disk_refuses_only_what_needs_space),
-        TEST(a_pattern_limits_a_fault),
+        TEST(a_fault_affects_only_files_that_match_its_pattern),
         TEST(a_second_fsync_does_not_save_what_the_first_one_lost),
         TEST(the_seed_chooses_the_torn_sectors),
         TEST(damage_is_durable_and_hits_the_data_of_a_preallocated_file),

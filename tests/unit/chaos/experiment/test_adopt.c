@@ -19,7 +19,7 @@ static int parse_with(const struct experiment_adoption *adoption, struct experim
     return experiment_parse_adopted(good, strlen(good), "f.yaml", adoption, experiment, error);
 }
 
-static void a_project_a_system_and_a_port_are_enough(void **state)
+static void adoption_needs_only_a_project_a_system_and_a_port(void **state)
 {
     (void)state;
     static const struct experiment_adoption three = {{"a", "b", "db"}, 3, "p_"};
@@ -133,7 +133,7 @@ static void pods_are_adopted_nodes_with_further_settings(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_project_a_system_and_a_port_are_enough),
+        cmocka_unit_test(adoption_needs_only_a_project_a_system_and_a_port),
         cmocka_unit_test(the_file_is_validated_against_the_adopted_nodes),
         cmocka_unit_test(invalid_settings_are_refused_before_adoption),
         cmocka_unit_test(pods_are_adopted_nodes_with_further_settings),

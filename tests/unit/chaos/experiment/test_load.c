@@ -24,7 +24,7 @@ static void a_command_needs_no_duration_system_or_expectation(void **state)
     experiment_free(&experiment);
 }
 
-static void impossible_loads_are_refused(void **state)
+static void invalid_probes_and_workloads_are_refused(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -57,7 +57,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_needs_no_duration_system_or_expectation),
-        cmocka_unit_test(impossible_loads_are_refused),
+        cmocka_unit_test(invalid_probes_and_workloads_are_refused),
     };
     return cmocka_run_group_tests_name("load", tests, NULL, NULL);
 }

@@ -49,7 +49,7 @@ static void a_command_string_is_split_as_a_shell_would(void **state)
     }
 }
 
-static void other_commands_and_retry_take_ordinary_forms(void **state)
+static void other_commands_and_retry_policies_accept_shorthand(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -68,7 +68,7 @@ static void other_commands_and_retry_take_ordinary_forms(void **state)
     experiment_free(&experiment);
 }
 
-static void own_keys_and_earlier_maps_win_a_merge(void **state)
+static void yaml_merge_prefers_explicit_keys_and_earlier_maps(void **state)
 {
     (void)state;
     struct experiment experiment;
@@ -165,8 +165,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_command_string_is_split_as_a_shell_would),
-        cmocka_unit_test(other_commands_and_retry_take_ordinary_forms),
-        cmocka_unit_test(own_keys_and_earlier_maps_win_a_merge),
+        cmocka_unit_test(other_commands_and_retry_policies_accept_shorthand),
+        cmocka_unit_test(yaml_merge_prefers_explicit_keys_and_earlier_maps),
         cmocka_unit_test(groups_need_no_quotes),
         cmocka_unit_test(expectations_take_any_case_and_order),
         cmocka_unit_test(refusals_name_the_cause_and_the_fix),

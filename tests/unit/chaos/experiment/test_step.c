@@ -96,7 +96,7 @@ static void every_step_is_written_and_read_back(void **state)
     }
 }
 
-static void only_real_variables_name_the_leader(void **state)
+static void escaped_leader_placeholders_are_not_replaced(void **state)
 {
     (void)state;
     char *named = step_name_leader("{address.leader}:1 {{leader}} ${leader} {leader}", "n2");
@@ -109,7 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(impossible_steps_are_refused),
         cmocka_unit_test(every_step_is_written_and_read_back),
-        cmocka_unit_test(only_real_variables_name_the_leader),
+        cmocka_unit_test(escaped_leader_placeholders_are_not_replaced),
     };
     return cmocka_run_group_tests_name("step", tests, NULL, NULL);
 }

@@ -186,7 +186,7 @@ static void assert_probe(const char *name, const char *keys, const char *assignm
     experiment_free(&experiment);
 }
 
-static void names_do_not_change_the_quoting(void **state)
+static void user_chosen_names_do_not_affect_variable_quoting(void **state)
 {
     (void)state;
     static const char *const names[] = {"headers", "environment", "also", "client", "command"};
@@ -254,7 +254,7 @@ int main(void)
         cmocka_unit_test(other_braces_and_dollars_keep_their_meaning),
         cmocka_unit_test(a_matrix_has_every_combination),
         cmocka_unit_test(variable_errors_give_their_position),
-        cmocka_unit_test(names_do_not_change_the_quoting),
+        cmocka_unit_test(user_chosen_names_do_not_affect_variable_quoting),
         cmocka_unit_test(an_empty_value_stays_an_argument),
         cmocka_unit_test(a_value_cannot_break_an_http_request),
     };

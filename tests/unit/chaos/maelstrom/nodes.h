@@ -78,7 +78,7 @@ void rig_begin(const char *line);
 enum maelstrom_verdict rig_finish(void);
 void assert_shown(const char *part);
 
-/* Plays the command line; the test stays in `rig` until the next. */
+/* Runs a test with this command line. Its state stays in `rig` until the next call. */
 __attribute__((format(printf, 3, 4))) void expect(enum maelstrom_verdict verdict, const char *shown,
                                                   const char *format, ...);
 

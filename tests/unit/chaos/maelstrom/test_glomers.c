@@ -69,7 +69,7 @@ static void a_counter_needs_compare_and_set(void **state)
                     "but the acknowledged additions sum to");
 }
 
-static void logs_must_agree(void **state)
+static void kafka_logs_must_agree_between_nodes(void **state)
 {
     (void)state;
     expect(MAELSTROM_VALID, "",
@@ -104,7 +104,7 @@ int main(void)
         cmocka_unit_test(broadcast_without_retries_fails_a_partition_with_every_seed),
         cmocka_unit_test(broadcast_efficiency_is_reported_accurately),
         cmocka_unit_test(a_counter_needs_compare_and_set),
-        cmocka_unit_test(logs_must_agree),
+        cmocka_unit_test(kafka_logs_must_agree_between_nodes),
         cmocka_unit_test(transactions_need_isolation_and_availability),
     };
     return cmocka_run_group_tests(tests, NULL, rig_end);

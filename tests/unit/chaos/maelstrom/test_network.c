@@ -110,7 +110,7 @@ static void a_killed_node_restarts_without_its_state(void **state)
     expect(MAELSTROM_VALID, "", "-w echo --bin right --nemesis kill");
 }
 
-static void latency_has_its_distribution_and_spares_clients(void **state)
+static void latency_follows_its_distribution_and_excludes_clients(void **state)
 {
     (void)state;
     const struct {
@@ -134,7 +134,7 @@ static void latency_has_its_distribution_and_spares_clients(void **state)
     }
 }
 
-static void a_seed_repeats_every_message(void **state)
+static void the_same_seed_gives_the_same_messages(void **state)
 {
     (void)state;
     struct text runs[3] = {0};
@@ -151,7 +151,7 @@ static void a_seed_repeats_every_message(void **state)
         text_free(&runs[i]);
 }
 
-static void topologies_have_their_neighbours(void **state)
+static void each_topology_gives_the_expected_neighbours(void **state)
 {
     (void)state;
     const char *rows[][2] = {{"grid", "[\"b\",\"f\"]"},
@@ -374,9 +374,9 @@ int main(void)
         cmocka_unit_test(a_duplicate_arrives_twice),
         cmocka_unit_test(a_one_way_cut_drops_only_one_direction),
         cmocka_unit_test(a_killed_node_restarts_without_its_state),
-        cmocka_unit_test(latency_has_its_distribution_and_spares_clients),
-        cmocka_unit_test(a_seed_repeats_every_message),
-        cmocka_unit_test(topologies_have_their_neighbours),
+        cmocka_unit_test(latency_follows_its_distribution_and_excludes_clients),
+        cmocka_unit_test(the_same_seed_gives_the_same_messages),
+        cmocka_unit_test(each_topology_gives_the_expected_neighbours),
         cmocka_unit_test(a_malformed_line_is_reported_and_the_node_continues),
         cmocka_unit_test(requests_do_not_depend_on_node_latency),
         cmocka_unit_test(ids_made_of_the_wall_clock_repeat_when_it_goes_back),

@@ -103,7 +103,7 @@ static void only_final_set_reads_must_be_complete(void **state)
 static void a_counter_may_include_any_indeterminate_additions(void **state)
 {
     (void)state;
-    for (int64_t told = -12; told <= 12; told++) {
+    for (int64_t offset = -12; offset <= 12; offset++) {
         char members[32];
         int64_t open[3] = {0}, sum = 0;
         bool possible = false;
@@ -113,8 +113,8 @@ static void a_counter_may_include_any_indeterminate_additions(void **state)
             *(rig.test->operations[i].outcome == HISTORY_OK ? &sum : &open[count++]) +=
                 maelstrom_request_integer(&rig.test->operations[i], "delta");
         for (int i = 0; i < 8; i++)
-            possible |= told == (i & 1) * open[0] + (i >> 1 & 1) * open[1] + (i >> 2) * open[2];
-        snprintf(members, sizeof(members), "%" PRId64, sum + told);
+            possible |= offset == (i & 1) * open[0] + (i >> 1 & 1) * open[1] + (i >> 2) * open[2];
+        snprintf(members, sizeof(members), "%" PRId64, sum + offset);
         rig.test->operations[rig.test->operation_count - 1].result = raw_of(members);
         maelstrom_pn_counter.check(rig.test);
         assert_int_equal(rig.test->results.verdict, possible ? CHECK_PASS : CHECK_FAIL);
@@ -192,7 +192,7 @@ static void a_fault_excuses_only_the_timeouts_that_it_caused(void **state)
     expect(MAELSTROM_VALID, "warning: n0 responded to no request after", "-w unique-ids" ALONE);
 }
 
-static void a_store_must_outlive_a_kill(void **state)
+static void a_store_must_keep_its_data_after_a_kill(void **state)
 {
     (void)state;
     for (int seed = 0; seed < 20; seed++) {
@@ -259,7 +259,7 @@ int main(void)
         cmocka_unit_test(transactions_are_checked_against_every_requested_model),
         cmocka_unit_test(a_fault_that_missed_all_messages_tested_nothing),
         cmocka_unit_test(a_fault_excuses_only_the_timeouts_that_it_caused),
-        cmocka_unit_test(a_store_must_outlive_a_kill),
+        cmocka_unit_test(a_store_must_keep_its_data_after_a_kill),
         cmocka_unit_test(warnings_affect_the_verdict_under_faults_that_maelstrom_lacks),
         cmocka_unit_test(partial_models_are_checked_as_in_maelstrom),
     };

@@ -235,7 +235,7 @@ static void spares_get_join_arguments_and_are_omitted_from_peers(void **state)
     forget(&fake);
 }
 
-static void incomplete_descriptions_are_refused(void **state)
+static void incomplete_membership_settings_are_refused(void **state)
 {
     static const char *const cases[][4] = {
         {"{spares: 1}", "", "", "spares need the key 'join'"},
@@ -306,7 +306,7 @@ static void an_uncertain_membership_needs_a_majority_of_both_configurations(void
 }
 
 /* Compares every group and every state of five nodes with an enumeration of the memberships. */
-static void a_side_holds_for_every_possible_membership(void **state)
+static void partition_sides_are_valid_for_every_possible_membership(void **state)
 {
     (void)state;
     for (unsigned code = 0; code < 6 * 6 * 6 * 6 * 6; code++) {
@@ -370,11 +370,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(spares_get_join_arguments_and_are_omitted_from_peers),
-        cmocka_unit_test(incomplete_descriptions_are_refused),
+        cmocka_unit_test(incomplete_membership_settings_are_refused),
         cmocka_unit_test(each_step_proves_its_effect),
         cmocka_unit_test(a_positive_reply_alone_proves_nothing),
         cmocka_unit_test(an_uncertain_membership_needs_a_majority_of_both_configurations),
-        cmocka_unit_test(a_side_holds_for_every_possible_membership),
+        cmocka_unit_test(partition_sides_are_valid_for_every_possible_membership),
         cmocka_unit_test(node_selectors_follow_the_current_membership),
         cmocka_unit_test(a_member_is_never_wiped),
     };

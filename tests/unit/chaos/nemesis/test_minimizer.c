@@ -152,7 +152,7 @@ static bool run_torn(void *context)
     return true;
 }
 
-static void a_better_seed_replaces_that_of_a_torn_write(void **state)
+static void a_torn_write_is_reseeded_to_fail_more_often(void **state)
 {
     (void)state;
     static const char text[] =
@@ -205,7 +205,7 @@ int main(void)
         cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
         cmocka_unit_test(a_reliable_failure_needs_few_runs),
         cmocka_unit_test(a_fault_that_suffices_alone_is_found_first),
-        cmocka_unit_test(a_better_seed_replaces_that_of_a_torn_write),
+        cmocka_unit_test(a_torn_write_is_reseeded_to_fail_more_often),
         cmocka_unit_test(a_cancelled_attempt_does_not_inherit_the_failure_of_the_next),
     };
     return cmocka_run_group_tests_name("minimizer", tests, NULL, NULL);

@@ -166,7 +166,7 @@ static void assert_links(const char *link, const char *expected)
     end(&trial);
 }
 
-static void a_fault_has_each_link_once(void **state)
+static void a_fault_selects_no_link_twice(void **state)
 {
     (void)state;
     assert_links("rest->leader", "n1-n3 n2-n3");
@@ -257,7 +257,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(selectors_choose_the_documented_nodes),
         cmocka_unit_test(seeded_choices_have_their_size_and_vary),
-        cmocka_unit_test(a_fault_has_each_link_once),
+        cmocka_unit_test(a_fault_selects_no_link_twice),
         cmocka_unit_test(a_step_with_names_cuts_the_same_links_with_any_seed),
         cmocka_unit_test(a_command_is_written_with_the_name_of_the_leader),
         cmocka_unit_test(only_some_steps_wait_for_a_leader),

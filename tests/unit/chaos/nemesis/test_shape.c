@@ -119,7 +119,7 @@ static void the_seed_determines_the_node_order(void **state)
     assert_int_equal(size_of(isolated), 5);
 }
 
-static void shapes_become_text_and_links(void **state)
+static void shapes_are_converted_to_descriptions_and_cut_links(void **state)
 {
     static const struct {
         enum shape_kind kind;
@@ -161,7 +161,7 @@ int main(void)
         cmocka_unit_test(one_way_cuts_one_direction_of_each_link),
         cmocka_unit_test(each_shape_has_the_expected_connectivity),
         cmocka_unit_test(the_seed_determines_the_node_order),
-        cmocka_unit_test(shapes_become_text_and_links),
+        cmocka_unit_test(shapes_are_converted_to_descriptions_and_cut_links),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

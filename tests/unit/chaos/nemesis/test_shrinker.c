@@ -176,7 +176,7 @@ static void a_failure_may_need_no_fault(void **state)
     expect_timeline(&fixture, "");
 }
 
-static void roles_replace_names(void **state)
+static void shrinking_replaces_node_names_with_roles(void **state)
 {
     (void)state;
     /* n1 still claims to lead after n3 has taken over. */
@@ -248,7 +248,7 @@ int main(void)
         cmocka_unit_test(ending_steps_are_merged_into_fault_durations),
         cmocka_unit_test(a_hundred_faults_shrink_to_the_two_that_matter),
         cmocka_unit_test(a_failure_may_need_no_fault),
-        cmocka_unit_test(roles_replace_names),
+        cmocka_unit_test(shrinking_replaces_node_names_with_roles),
         cmocka_unit_test(a_single_node_keeps_its_name),
         cmocka_unit_test(a_fault_keeps_its_minimum_length),
     };

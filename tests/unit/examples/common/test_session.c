@@ -34,7 +34,7 @@ static struct session expect(const char *input, const char *wanted)
     return session;
 }
 
-static void both_dialects_keep_their_responses(void **state)
+static void raftkv_and_apkv_respond_in_their_own_dialects(void **state)
 {
     (void)state;
     static const char *const cases[][3] = {
@@ -62,7 +62,7 @@ static void input_stops_at_a_waiting_command_or_an_error(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_dialects_keep_their_responses),
+        cmocka_unit_test(raftkv_and_apkv_respond_in_their_own_dialects),
         cmocka_unit_test(input_stops_at_a_waiting_command_or_an_error),
     };
     return cmocka_run_group_tests_name("examples/common/session", tests, NULL, NULL);

@@ -178,7 +178,7 @@ static void the_first_membership_entry_migrates_the_directory(void **state)
     EXPECT_REFUSED(-EPERM, "has format 3, which needs a newer version");
 }
 
-static void only_a_new_directory_takes_an_incarnation(void **state)
+static void only_a_new_directory_records_the_given_incarnation(void **state)
 {
     (void)state;
     fixture.incarnation = UINT64_MAX;
@@ -192,7 +192,7 @@ static void only_a_new_directory_takes_an_incarnation(void **state)
     assert_true(fixture.report.incarnation == UINT64_MAX);
 }
 
-static void the_log_files_take_turns(void **state)
+static void compaction_alternates_between_the_two_log_files(void **state)
 {
     (void)state;
     uint64_t needed;
@@ -336,8 +336,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         STORE_TEST(the_first_membership_entry_migrates_the_directory),
-        STORE_TEST(only_a_new_directory_takes_an_incarnation),
-        STORE_TEST(the_log_files_take_turns),
+        STORE_TEST(only_a_new_directory_records_the_given_incarnation),
+        STORE_TEST(compaction_alternates_between_the_two_log_files),
         STORE_TEST(a_truncation_can_reach_into_the_older_file),
         STORE_TEST(a_snapshot_without_its_checkpoint_keeps_only_a_matching_log),
         STORE_TEST(a_lost_or_outdated_snapshot_is_refused),

@@ -89,7 +89,7 @@ struct cluster *start_cluster_with(struct raft_config config);
 
 struct cluster *start_cluster(uint8_t founders, const char *bug);
 
-/* Frees the cluster, and checks whether it has stayed safe, or with a planted bug has not. */
+/* Asserts that safety held, or that a planted bug violated it, and frees the cluster. */
 void end_cluster(struct cluster *cluster, bool safe);
 
 void submit(struct cluster *cluster, int node);

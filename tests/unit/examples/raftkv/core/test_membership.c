@@ -288,7 +288,7 @@ static void adding_a_silent_voter_waits_for_its_response(void **state)
     end_cluster(cluster, true);
 }
 
-static void a_removed_node_learns_of_it_and_deposes_nobody(void **state)
+static void a_removed_node_is_informed_and_does_not_depose_the_leader(void **state)
 {
     (void)state;
     struct cluster *cluster = start_cluster(3, NULL);
@@ -344,7 +344,7 @@ static void impossible_changes_are_refused(void **state)
     end_cluster(cluster, true);
 }
 
-static void numbers_are_reused_but_never_those_of_members(void **state)
+static void only_node_numbers_of_non_members_are_reused(void **state)
 {
     (void)state;
     struct cluster *cluster = start_cluster(3, NULL);
@@ -411,10 +411,10 @@ int main(void)
         cmocka_unit_test(a_reply_from_before_a_removal_promotes_nobody),
         cmocka_unit_test(a_node_that_lost_its_disk_counts_only_when_it_is_added_again),
         cmocka_unit_test(adding_a_silent_voter_waits_for_its_response),
-        cmocka_unit_test(a_removed_node_learns_of_it_and_deposes_nobody),
+        cmocka_unit_test(a_removed_node_is_informed_and_does_not_depose_the_leader),
         cmocka_unit_test(a_delayed_request_cannot_undo_a_later_change),
         cmocka_unit_test(impossible_changes_are_refused),
-        cmocka_unit_test(numbers_are_reused_but_never_those_of_members),
+        cmocka_unit_test(only_node_numbers_of_non_members_are_reused),
         cmocka_unit_test(damaged_memberships_are_rejected),
     };
     return cmocka_run_group_tests_name("examples/raftkv/core/membership", tests, NULL, NULL);

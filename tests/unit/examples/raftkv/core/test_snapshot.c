@@ -145,7 +145,7 @@ static void a_slow_follower_finishes_although_newer_snapshots_are_taken(void **s
     end_cluster(cluster, true);
 }
 
-static void a_silent_follower_holds_neither_entries_nor_a_snapshot(void **state)
+static void no_entries_or_snapshots_are_kept_for_a_silent_follower(void **state)
 {
     (void)state;
     struct cluster *cluster = leave_c_behind();
@@ -310,7 +310,7 @@ int main(void)
         cmocka_unit_test(chunks_may_be_lost_duplicated_and_reordered),
         cmocka_unit_test(a_transfer_begins_again_after_a_restart_a_failure_or_an_election),
         cmocka_unit_test(a_slow_follower_finishes_although_newer_snapshots_are_taken),
-        cmocka_unit_test(a_silent_follower_holds_neither_entries_nor_a_snapshot),
+        cmocka_unit_test(no_entries_or_snapshots_are_kept_for_a_silent_follower),
         cmocka_unit_test(a_follower_that_receives_a_snapshot_confirms_reads),
         cmocka_unit_test(a_snapshot_replaces_a_conflicting_log_and_its_membership),
         cmocka_unit_test(entries_after_a_matching_snapshot_stay),

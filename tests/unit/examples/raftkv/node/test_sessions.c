@@ -120,7 +120,7 @@ static void the_least_recently_used_session_expires_also_after_a_snapshot(void *
     assert_string_equal(increment(machine, newest, 1), ":3\r\n");
 }
 
-static void large_replies_expire_only_each_other(void **state)
+static void large_replies_evict_only_sessions_with_large_replies(void **state)
 {
     enum { FITTING = SESSIONS_LARGE_BYTES / KV_VALUE_MAX - 1 };
     struct machine *machine = *state;
@@ -184,7 +184,7 @@ int main(void)
         SESSIONS_TEST(a_retry_gets_the_stored_reply),
         SESSIONS_TEST(a_delayed_write_is_refused_even_if_it_was_never_applied),
         SESSIONS_TEST(the_least_recently_used_session_expires_also_after_a_snapshot),
-        SESSIONS_TEST(large_replies_expire_only_each_other),
+        SESSIONS_TEST(large_replies_evict_only_sessions_with_large_replies),
         SESSIONS_TEST(an_invalid_snapshot_is_refused),
         SESSIONS_TEST(the_planted_bugs_repeat_a_write_and_lose_a_session),
     };
