@@ -120,6 +120,6 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
            coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no read could have shown a loss of data in the restart at %.2f s, "
                             "because no key was read before it was overwritten; use more 'keys', "
-                            "and write 'audit: {read_back: true}'",
+                            "and keep the audit's 'read_back' on",
                             checker_time(checker, uncovered_ns));
 }
