@@ -269,13 +269,37 @@ static bool is_running(const struct nemesis *nemesis, size_t node)
     return nemesis->cluster->state(nemesis->context, node) == CLUSTER_RUNNING;
 }
 
+static bool responds(const struct nemesis *nemesis, size_t node)
+{
+    return is_running(nemesis, node) &&
+           (!nemesis->cluster->responds || nemesis->cluster->responds(nemesis->context, node));
+}
+
+int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, struct error *error)
+{
+    assert(nemesis->finished);
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        while (node_set_has(nemesis->state.restarting, i) && !responds(nemesis, i)) {
+            uint64_t now_ns = nemesis_now(nemesis);
+            if (now_ns >= until_ns || !is_running(nemesis, i))
+                return 0;
+            int code = nemesis->cluster->wait(nemesis->context, now_ns + NEMESIS_TICK_NS, error);
+            if (code < 0)
+                return code;
+        }
+    }
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        if (node_set_has(nemesis->state.restarting, i))
+            nemesis_set_proof(nemesis, nemesis->nodes[i].process_record, NEMESIS_PROVED,
+                              "the node responded after the load had ended");
+    return 0;
+}
+
 /* A restart is proved when the last of its nodes responds. */
 static void note_restarted(struct nemesis *nemesis, size_t node)
 {
-    const struct cluster_operations *cluster = nemesis->cluster;
     size_t record = nemesis->nodes[node].process_record;
-    if (!node_set_has(nemesis->state.restarting, node) || !is_running(nemesis, node) ||
-        (cluster->responds && !cluster->responds(nemesis->context, node)))
+    if (!node_set_has(nemesis->state.restarting, node) || !responds(nemesis, node))
         return;
     nemesis->state.restarting &= ~node_set_of(node);
     nemesis->state.alive |= node_set_of(node);

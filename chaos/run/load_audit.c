@@ -92,5 +92,9 @@ int load_audit(struct load *load, const struct driver_setup *setup, struct nemes
                                 .history = &load->history,
                                 .probes = &load->probe_history};
     direct_end_abandoned(setup, periods->items[periods->count - 1].alive);
-    return audit_run(&audit, &load->audit, error);
+    int code = audit_run(&audit, &load->audit, error);
+    if (code < 0 || !load->experiment->random_faults)
+        return code;
+    return nemesis_await_late_restarts(nemesis, access.began_ns + load->experiment->audit.within_ns,
+                                       error);
 }

@@ -725,9 +725,26 @@ static void a_node_is_restarted_after_a_disk_error_but_not_after_damage(void **s
     }
 }
 
+static void a_node_may_finish_starting_after_the_run(void **state)
+{
+    (void)state;
+    struct fake fake = {.is_single = true};
+    size_t count;
+    assert_int_equal(play(&fake, "{at: 9s, kill: n1, for: 100ms}"), 0);
+    const struct nemesis_record *restart = &nemesis_records(fake.nemesis, &count)[1];
+    assert_int_equal(nemesis_await_late_restarts(fake.nemesis, now(&fake) + NS_PER_S, &fake.error),
+                     0);
+    assert_int_equal(restart->proof, NEMESIS_UNPROVED);
+    assert_int_equal(
+        nemesis_await_late_restarts(fake.nemesis, now(&fake) + 5 * NS_PER_S, &fake.error), 0);
+    assert_int_equal(restart->proof, NEMESIS_PROVED);
+    forget(&fake);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_node_may_finish_starting_after_the_run),
         cmocka_unit_test(a_short_search_slows_the_disk_of_a_single_node),
         cmocka_unit_test(the_power_often_fails_in_the_middle_of_a_slow_fsync),
         cmocka_unit_test(a_crash_that_comes_just_before_a_kill_is_recorded),
