@@ -129,7 +129,7 @@ static bool status_has_line(struct real_cluster *cluster, size_t node, const cha
 static bool lacks_system(const struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
-    return system_type_of(section->system)->answers_by_program && !section->speaks;
+    return system_type_of(section->system)->answers_by_program && !section->has_system;
 }
 
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
@@ -227,7 +227,7 @@ static bool starts_by_port(const struct real_cluster *cluster)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;
     return section->port_count > 0 && !lacks_system(cluster) &&
-           (!section->speaks || system_type_of(section->system)->answers_by_program);
+           (!section->has_system || system_type_of(section->system)->answers_by_program);
 }
 
 static bool has_started(struct real_cluster *cluster, size_t node)

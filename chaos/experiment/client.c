@@ -337,7 +337,7 @@ int experiment_read_client(const struct reader *reader, const struct document_no
 {
     const struct document_node *node = document_get(cluster, "client");
     struct experiment_cluster *here = &reader->experiment->cluster;
-    if (!node && (!system_type_of(here->system)->answers_by_program || !here->speaks))
+    if (!node && (!system_type_of(here->system)->answers_by_program || !here->has_system))
         return 0;
     if (!node)
         return reader_refuse(reader, document_get(cluster, "system"),

@@ -164,7 +164,7 @@ static int read_system(const struct reader *reader, const struct document_node *
     for (system = 0; !result && system < EXPERIMENT_SYSTEMS; system++)
         if (strcmp(text, names[system]) == 0) {
             reader->experiment->cluster.system = (enum experiment_system)system;
-            reader->experiment->cluster.speaks = true;
+            reader->experiment->cluster.has_system = true;
             return 0;
         }
     struct text choice = {0};
@@ -300,7 +300,7 @@ static int check_start(const struct reader *reader, const struct document_node *
     const struct experiment_cluster *here = &reader->experiment->cluster;
     const struct document_node *start = document_get(cluster, "start");
     bool detectable = here->port_count > 0 ||
-                      (here->speaks && !system_type_of(here->system)->answers_by_program) ||
+                      (here->has_system && !system_type_of(here->system)->answers_by_program) ||
                       here->client.answers[EXPERIMENT_REQUEST_READY];
     return !here->one_by_one || detectable
                ? 0

@@ -47,7 +47,7 @@ struct experiment_kubernetes {
 
 struct experiment_cluster {
     enum experiment_system system;
-    bool speaks; /* If false, there is no `system`, and only open ports show that a node is up. */
+    bool has_system; /* Without a system, only open ports show that a node is up. */
     enum experiment_network network;
     char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;                  /* 0 while the nodes await adoption */

@@ -65,10 +65,10 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
 {
     const struct document_node *cluster = document_get(root, "cluster");
     const struct document_node *workload = document_get(root, "workload");
-    experiment->cluster.speaks = !experiment_lacks_clients(root) ||
-                                 document_get(cluster, "system") ||
-                                 document_get(cluster, "leader") || document_get(cluster, "client");
-    if (!experiment->cluster.speaks)
+    experiment->cluster.has_system =
+        !experiment_lacks_clients(root) || document_get(cluster, "system") ||
+        document_get(cluster, "leader") || document_get(cluster, "client");
+    if (!experiment->cluster.has_system)
         experiment->cluster.system = EXPERIMENT_CLIENT;
     if (workload && document_get(workload, "command"))
         experiment->duration_ns = COMMAND_LIMIT_NS;

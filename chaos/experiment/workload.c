@@ -345,13 +345,13 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
         .weights = {1},
         .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};
     int result = reader_check_map(reader, map, "a workload without a 'kind'", keys, 3, 0);
-    if (!result && !cluster->speaks && cluster->port_count == 0)
+    if (!result && !cluster->has_system && cluster->port_count == 0)
         return reader_refuse(reader, document_get(root, "cluster"),
                              "sever can't detect when a node has started: add 'ports', as in "
                              "ports: {http: 8080}");
-    const char *port = needs_port(reader) ? "client"
-                       : cluster->speaks  ? NULL
-                                          : cluster->ports->name;
+    const char *port = needs_port(reader)    ? "client"
+                       : cluster->has_system ? NULL
+                                             : cluster->ports->name;
     if (!result)
         result = read_port(reader, map, "port", port, workload->port);
     if (!result && command && reader_adopts(reader))

@@ -1,11 +1,11 @@
 #include "tests/lib/txn_store.h"
 
-enum { STORE_SITES = 3, STORE_LAG_TICKS = 400, STORE_LATE_TICKS = 4000, STORE_LATE_MAX = 64 };
+enum { STORE_REPLICAS = 3, STORE_LAG_TICKS = 400, STORE_LATE_TICKS = 4000, STORE_LATE_MAX = 64 };
 
 struct store_version {
     int64_t value;
     uint64_t tick;
-    uint32_t site;
+    uint32_t replica;
 };
 
 struct store_key {
@@ -73,7 +73,7 @@ static void store_read(struct store *store, const struct store_client *client,
     const struct store_key *key = &store->keys[read->key];
     uint32_t visible = key->count;
     while (visible > 0 &&
-           key->versions[visible - 1].tick > horizons[key->versions[visible - 1].site])
+           key->versions[visible - 1].tick > horizons[key->versions[visible - 1].replica])
         visible--;
     if (history->lists) {
         read->first = history->element_count;
@@ -99,10 +99,10 @@ static void store_start(struct store *store, struct store_client *client)
 {
     const struct txn *txn = &store->history.txns[client->txn];
     enum store_isolation isolation = store->options->isolation;
-    uint64_t horizons[STORE_SITES];
+    uint64_t horizons[STORE_REPLICAS];
     client->snapshot = store->tick - (isolation == STORE_STALE ? store_draw(store, 40) : 0);
-    for (uint32_t i = 0; i < STORE_SITES; i++) {
-        bool lags = isolation == STORE_ATOMIC && !store->history.lists && i != client->site;
+    for (uint32_t i = 0; i < STORE_REPLICAS; i++) {
+        bool lags = isolation == STORE_ATOMIC && !store->history.lists && i != client->replica;
         horizons[i] = client->snapshot - (lags ? store_draw(store, STORE_LAG_TICKS) : 0);
     }
     for (uint32_t i = txn->operation; i < txn->operation + txn->count && !client->times_out; i++)
@@ -144,7 +144,7 @@ static void store_commit(struct store *store, struct store_client *client)
             key->versions =
                 memory_resize(key->versions, 2 * (size_t)key->count + 1, sizeof(key->versions[0]));
         key->versions[key->count++] =
-            (struct store_version){operations[i].value, store->tick, client->site};
+            (struct store_version){operations[i].value, store->tick, client->replica};
     }
 }
 
@@ -217,7 +217,7 @@ struct txn_history store_run(const struct store_options *options)
     for (uint32_t i = 0; i < options->keys; i++)
         store.active[i] = store_new_key(&store);
     for (uint32_t i = 0; i < options->clients; i++)
-        clients[i] = (struct store_client){.process = i, .site = i % STORE_SITES};
+        clients[i] = (struct store_client){.process = i, .replica = i % STORE_REPLICAS};
     while (store.history.count - store.failed < options->count) {
         struct store_client *late = &store.late[++store.tick % STORE_LATE_MAX];
         if (late->due && late->due <= store.tick) {

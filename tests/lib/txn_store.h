@@ -13,7 +13,7 @@ enum store_isolation {
     STORE_SERIAL,   /* A transaction reads and writes at one moment: strict serializability. */
     STORE_SNAPSHOT, /* The first committer wins: strong snapshot isolation. */
     STORE_STALE,    /* The same with snapshots from the past: only snapshot isolation. */
-    /* Concurrent writers both commit. Registers have three sites that see each other's commits
+    /* Concurrent writers both commit. Registers have three replicas that see each other's commits
      * late, which is only read atomic. Lists have one, which is prefix consistent. */
     STORE_ATOMIC,
 };
@@ -40,7 +40,7 @@ struct store_options {
 
 struct store_client {
     enum { STORE_IDLE, STORE_INVOKED, STORE_STARTED, STORE_DONE } state;
-    uint32_t process, txn, site;
+    uint32_t process, txn, replica;
     uint64_t snapshot; /* the tick at which it started to read */
     uint64_t due;      /* the tick at which a transaction that timed out runs */
     bool times_out, conflicts;

@@ -16,7 +16,7 @@ static void a_command_needs_no_duration_system_or_expectation(void **state)
                            &experiment, &error),
                      0);
     assert_int_equal(experiment.duration_ns, 600 * NS_PER_S);
-    assert_false(experiment.cluster.speaks);
+    assert_false(experiment.cluster.has_system);
     assert_int_equal(experiment.workload.side, EXPERIMENT_WITH_MAJORITY);
     assert_int_equal(experiment.probes[0].workload.skipped_nodes & 7, 5);
     assert_true(experiment.expectations[0].of_probes);
