@@ -49,7 +49,7 @@ void kill_severd(void)
     waitpid(severd.pid, NULL, 0);
     wire_client_destroy(severd.client);
     close(severd.log_fd);
-    files_remove_folder(severd.directory);
+    files_remove_directory(severd.directory);
     severd.pid = 0;
 }
 
@@ -66,7 +66,7 @@ int end_all(void **state)
 json_t *get(const char *path, const char *key)
 {
     static json_t *answer;
-    json_t *next = severd_ask(&severd, "GET", path, NULL);
+    json_t *next = severd_request(&severd, "GET", path, NULL);
     json_decref(answer);
     answer = next;
     return json_object_get(answer, key);
@@ -106,13 +106,13 @@ const char *link_of(enum place from, enum place to)
 
 void cut(enum place from, enum place to)
 {
-    severd_tell(&severd, "POST", "/v1/partitions",
+    severd_send(&severd, "POST", "/v1/partitions",
                 json_pack("{s:[s]}", "links", link_of(from, to)));
 }
 
 void heal(void)
 {
-    severd_tell(&severd, "DELETE", "/v1/partitions", NULL);
+    severd_send(&severd, "DELETE", "/v1/partitions", NULL);
 }
 
 json_int_t count_cut(enum place from, enum place to)
@@ -127,7 +127,7 @@ json_int_t count_lapses(void)
     return json_integer_value(get("/v1/adopted", "lapses"));
 }
 
-void excuse(const char *what)
+void require_fail_open(const char *what)
 {
     if (monotonic_now_ns() < lapses.over_ns) { /* A fail-open interval is counted before it ends. */
         poll(NULL, 0, 20);
@@ -198,9 +198,9 @@ int count_copies(struct pair pair)
     char byte = 0;
     send_byte(pair.sender, '1');
     /* A datagram that waits for ARP can be overtaken. */
-    is_ready(pair.receiver, POLLIN, PATIENCE_MS);
+    is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS);
     send_byte(pair.sender, '2');
-    while (byte != '2' && is_ready(pair.receiver, POLLIN, PATIENCE_MS) &&
+    while (byte != '2' && is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS) &&
            read(pair.receiver, &byte, 1) == 1)
         copies++;
     close_pair(pair);
@@ -213,7 +213,8 @@ void expect_copies_at(enum place from, enum place to, const char *address, int c
     snprintf(host, sizeof(host), "%s", address);
     int got;
     while ((got = count_copies(open_pair(from, to, host, SOCK_DGRAM))) != copies)
-        excuse(words("%s, at %s: %d copies, not %d", link_of(from, to), host, got, copies));
+        require_fail_open(
+            words("%s, at %s: %d copies, not %d", link_of(from, to), host, got, copies));
 }
 
 bool is_dropped(enum place from, enum place to, struct pair pair)
@@ -233,7 +234,8 @@ void expect_cut_at(enum place from, enum place to, const char *address)
     char host[ADDRESS_HOST_MAX];
     snprintf(host, sizeof(host), "%s", address);
     while (!is_dropped(from, to, open_pair(from, to, host, SOCK_DGRAM)))
-        excuse(words("%s, at %s: a datagram has crossed the cut", link_of(from, to), host));
+        require_fail_open(
+            words("%s, at %s: a datagram has crossed the cut", link_of(from, to), host));
 }
 
 void expect_cut(enum place from, enum place to, int net)

@@ -9,7 +9,7 @@
 #include "tests/integration/adopt_network.h"
 #include "tests/integration/severd.h"
 
-enum { NOBODY = 65534, PATIENCE_MS = 20000, EXCUSES_MAX = 5 };
+enum { NOBODY = 65534, WAIT_LIMIT_MS = 20000, EXCUSES_MAX = 5 };
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 static const bool sanitized = true;
@@ -26,7 +26,7 @@ struct lapses_state {
 extern struct lapses_state lapses;
 
 #define await(condition)                                                                           \
-    for (uint64_t end_ns_ = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS; !(condition);            \
+    for (uint64_t end_ns_ = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS; !(condition);          \
          poll(NULL, 0, 2))                                                                         \
         if (monotonic_now_ns() > end_ns_)                                                          \
     fail_msg("in vain: %s", #condition)
@@ -58,7 +58,7 @@ json_int_t count_lapses(void);
 
 /* On a loaded machine, severd may stall until packets bypass it. Returns if severd reports a new
  * fail-open interval, so that the caller can retry. Otherwise it fails the test. */
-void excuse(const char *what);
+void require_fail_open(const char *what);
 
 /* --- sockets --- */
 

@@ -26,20 +26,20 @@ void begin_script(struct child *child, const char *script)
     child_start(child, (const char *[]){"sh", "-ec", script, NULL}, NULL);
 }
 
-struct text said;
+struct text printed;
 
 int try_script(const char *script)
 {
-    text_clear(&said);
-    return child_run((const char *[]){"sh", "-ec", script, NULL}, NULL, NULL, &said);
+    text_clear(&printed);
+    return child_run((const char *[]){"sh", "-ec", script, NULL}, NULL, NULL, &printed);
 }
 
 void expect_script(const char *script, int code, const char *part)
 {
     int got = try_script(script);
-    if (got != code || !strstr(text_get(&said), part))
+    if (got != code || !strstr(text_get(&printed), part))
         fail_msg("%s: not %d with '%s', but %d with '%s'", script, code, part, got,
-                 text_get(&said));
+                 text_get(&printed));
 }
 
 void must(const char *script)

@@ -36,7 +36,7 @@ __attribute__((format(printf, 1, 2))) const char *words(const char *format, ...)
 void write_file(const char *path, const char *text);
 void begin_script(struct child *child, const char *script);
 
-extern struct text said; /* the output of the last script */
+extern struct text printed; /* the output of the last script */
 
 int try_script(const char *script);
 void expect_script(const char *script, int code, const char *part);

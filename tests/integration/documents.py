@@ -17,7 +17,7 @@ import time
 
 SOURCE = pathlib.Path(os.environ['SEVER_SOURCE_DIR'])
 FENCE = re.compile(r'^```(\w*)(?: title=(\S+))?\n(.*?)^```$|^#+ ', re.M | re.S)
-PATIENCE_S = 60
+TIMEOUT_S = 60
 
 
 def is_default_address_free():
@@ -50,7 +50,7 @@ def run_command(command):
     print('$', command, flush=True)
     status = re.search(r'#.*exits with (\d+)', command)
     text = re.search(r'# prints (.*)', command)
-    deadline = time.monotonic() + PATIENCE_S
+    deadline = time.monotonic() + TIMEOUT_S
     while True:
         # Other output is passed on as it comes, because the test takes a long silence for a hang.
         done = subprocess.run(['bash', '-c', command], stdout=subprocess.PIPE if text else None,

@@ -122,7 +122,7 @@ void start(struct fixture *fixture, struct child *child, const char *node, const
     child_start(child, line.words, fixture->environment);
 }
 
-uint64_t hear(struct child *child, const char *wanted)
+uint64_t read_result(struct child *child, const char *wanted)
 {
     char line[256];
     if (!child_read_line(child, line, sizeof(line)) || strncmp(line, wanted, strlen(wanted)) != 0)
@@ -133,16 +133,16 @@ uint64_t hear(struct child *child, const char *wanted)
 void start_server(struct fixture *fixture, struct child *child, const char *node)
 {
     start(fixture, child, node, "serve 2379");
-    hear(child, "ready");
+    read_result(child, "ready");
 }
 
 static unsigned long ping_for(struct fixture *fixture, const char *node, const char *host,
-                              int patience_ms)
+                              int timeout_ms)
 {
     char role[64], line[64];
     struct child child;
     unsigned long answered = 0;
-    snprintf(role, sizeof(role), "ping %s 5 %d", host, patience_ms);
+    snprintf(role, sizeof(role), "ping %s 5 %d", host, timeout_ms);
     start(fixture, &child, node, role);
     assert_true(child_read_line(&child, line, sizeof(line)));
     assert_int_equal(sscanf(line, "answered %lu of 5", &answered), 1);
@@ -152,10 +152,10 @@ static unsigned long ping_for(struct fixture *fixture, const char *node, const c
 
 unsigned long ping(struct fixture *fixture, const char *node, const char *host)
 {
-    return ping_for(fixture, node, host, PATIENCE_MS);
+    return ping_for(fixture, node, host, WAIT_LIMIT_MS);
 }
 
-unsigned long ping_in_vain(struct fixture *fixture, const char *node, const char *host)
+unsigned long ping_briefly(struct fixture *fixture, const char *node, const char *host)
 {
     return ping_for(fixture, node, host, SILENCE_MS);
 }

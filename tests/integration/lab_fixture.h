@@ -11,7 +11,7 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-enum { NOBODY = 65534, PORT = 2379, ARGUMENTS_MAX = 32, PATIENCE_MS = 25000, SILENCE_MS = 1000 };
+enum { NOBODY = 65534, PORT = 2379, ARGUMENTS_MAX = 32, WAIT_LIMIT_MS = 25000, SILENCE_MS = 1000 };
 
 struct fixture {
     struct severd severd;
@@ -52,7 +52,7 @@ void must(struct fixture *fixture, const char *command);
 void start(struct fixture *fixture, struct child *child, const char *node, const char *role);
 
 /* Reads a line that must begin with `wanted`, and returns the number that follows. */
-uint64_t hear(struct child *child, const char *wanted);
+uint64_t read_result(struct child *child, const char *wanted);
 
 void start_server(struct fixture *fixture, struct child *child, const char *node);
 
@@ -60,7 +60,7 @@ void start_server(struct fixture *fixture, struct child *child, const char *node
 unsigned long ping(struct fixture *fixture, const char *node, const char *host);
 
 /* Works like ping, with a shorter timeout because no reply is expected. */
-unsigned long ping_in_vain(struct fixture *fixture, const char *node, const char *host);
+unsigned long ping_briefly(struct fixture *fixture, const char *node, const char *host);
 
 /* Runs a test as the current user and, if that is root, also as an ordinary user. The thread
  * sanitizer adds a thread to each child, which then cannot enter a user namespace. */

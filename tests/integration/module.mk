@@ -1,8 +1,8 @@
 $(eval $(call tests,integration,,proxy/base proxy/io proxy/wire proxy/clock,))
 $(eval $(call tests,integration,workload,chaos/driver chaos/cluster/process,))
 
-# Fails calls of a program that it is loaded into (test_torture). No sanitizer in it; and where the
-# program has one, allocations are the sanitizer's.
+# This preload library makes calls fail for test_torture. It is built without a sanitizer, and it
+# leaves allocations to the sanitizer if the program has one.
 FAILING_LIBRARY := $(BUILD)/lib/libsever-failing.so
 FAILING_OBJECT := $(BUILD)/obj/tests/integration/preload/failing.o
 OBJECTS += $(FAILING_OBJECT)
@@ -13,7 +13,7 @@ $(FAILING_LIBRARY): $(FAILING_OBJECT)
 	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) -shared -Wl,-z,defs $^ -ldl -o $@
 $(BUILD)/tests/integration/test_torture: | $(FAILING_LIBRARY)
 
-# One program, linked in each way that matters to a clock (test_clock_vdso), whatever CONFIG says.
+# test_clock_vdso needs its probe linked in each of these ways, regardless of CONFIG.
 probe_dynamic := gcc
 probe_static := gcc -static
 probe_pie := gcc -static-pie

@@ -38,7 +38,7 @@ bool net_is_ready(int fd, short events, int timeout_ms)
 
 void net_wait(int fd, short events)
 {
-    if (!net_is_ready(fd, events, (int)(NET_PATIENCE_NS / NS_PER_MS)))
+    if (!net_is_ready(fd, events, (int)(NET_TIMEOUT_NS / NS_PER_MS)))
         fail_msg("nothing happens on a connection");
 }
 

@@ -16,11 +16,11 @@
 
 #include "proxy/base/monotonic.h"
 
-#define NET_PATIENCE_NS (30 * NS_PER_S)
+#define NET_TIMEOUT_NS (30 * NS_PER_S)
 
 #define net_await(condition)                                                                       \
     do {                                                                                           \
-        uint64_t await_deadline_ns = monotonic_now_ns() + NET_PATIENCE_NS;                         \
+        uint64_t await_deadline_ns = monotonic_now_ns() + NET_TIMEOUT_NS;                          \
         while (!(condition)) {                                                                     \
             if (monotonic_now_ns() > await_deadline_ns)                                            \
                 fail_msg("waited in vain for: %s", #condition);                                    \

@@ -14,13 +14,13 @@
 /* This election timeout keeps the leader stable on a busy machine. Nodes stall for longer under the
  * thread sanitizer. */
 #ifdef __SANITIZE_THREAD__
-#define RAFTKV_PATIENT "3s"
+#define RAFTKV_LONG_ELECTION "3s"
 #else
-#define RAFTKV_PATIENT "1s"
+#define RAFTKV_LONG_ELECTION "1s"
 #endif
 
 /* Connects to port 6379 of a numeric address and sets the receive timeout. Returns -1 on
  * failure. */
-int raftkv_dial(const char *host, int patience_s);
+int raftkv_dial(const char *host, int timeout_s);
 
 #endif

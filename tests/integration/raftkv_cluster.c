@@ -51,7 +51,7 @@ void kill_node(unsigned i, int number)
 
 bool exits_in_time(unsigned i, int *code)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     int status;
     while (waitpid(cluster.pid[i], &status, WNOHANG) == 0) {
         if (monotonic_now_ns() > end)
@@ -150,7 +150,7 @@ void hang_up(struct connection *connection)
     connection->fd = -1;
 }
 
-bool ask_node(unsigned i, const char *command, char *reply)
+bool query_node(unsigned i, const char *command, char *reply)
 {
     struct connection connection = dial(i);
     bool good = ask(&connection, command, reply);
@@ -162,7 +162,7 @@ bool info_has(unsigned i, const char *line)
 {
     char reply[REPLY_MAX], wanted[64];
     snprintf(wanted, sizeof(wanted), "\n%s\r", line);
-    return ask_node(i, "INFO", reply) && strstr(reply, wanted);
+    return query_node(i, "INFO", reply) && strstr(reply, wanted);
 }
 
 void show_logs(void)
@@ -193,7 +193,7 @@ bool log_has(unsigned i, const char *text)
 
 unsigned await_leader(unsigned allowed)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (monotonic_now_ns() < end) {
         unsigned leader = SLOTS;
         bool ready = true;
@@ -216,9 +216,9 @@ unsigned await_leader(unsigned allowed)
 void await_reply(unsigned i, const char *command, const char *wanted)
 {
     char reply[REPLY_MAX] = "";
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (monotonic_now_ns() < end) {
-        if (ask_node(i, command, reply) && strcmp(reply, wanted) == 0)
+        if (query_node(i, command, reply) && strcmp(reply, wanted) == 0)
             return;
         monotonic_sleep_until(monotonic_now_ns() + 10 * NS_PER_MS);
     }
@@ -226,10 +226,10 @@ void await_reply(unsigned i, const char *command, const char *wanted)
     fail_msg("n%u answers '%s' to %s, not '%s'", i + 1, reply, command, wanted);
 }
 
-void be_patient(void)
+void use_long_election_timeout(void)
 {
     cluster.extra[0] = "--election-timeout";
-    cluster.extra[1] = RAFTKV_PATIENT;
+    cluster.extra[1] = RAFTKV_LONG_ELECTION;
 }
 
 unsigned start_all(void)

@@ -24,7 +24,7 @@
 #include "tests/integration/raftkv.h"
 #include "tests/lib/files.h"
 
-enum { NODES = 3, SLOTS = NODES + 1, REPLY_MAX = 8192, PATIENCE_MS = 20000 };
+enum { NODES = 3, SLOTS = NODES + 1, REPLY_MAX = 8192, WAIT_LIMIT_MS = 20000 };
 
 struct cluster {
     char directory[64];
@@ -70,7 +70,7 @@ bool ask(struct connection *connection, const char *command, char *reply);
 void hang_up(struct connection *connection);
 
 /* Sends one command on a new connection. */
-bool ask_node(unsigned i, const char *command, char *reply);
+bool query_node(unsigned i, const char *command, char *reply);
 
 bool info_has(unsigned i, const char *line);
 void show_logs(void);
@@ -83,7 +83,7 @@ unsigned await_leader(unsigned allowed);
 void await_reply(unsigned i, const char *command, const char *wanted);
 
 /* Raises the election timeout, so that a stall of a busy machine does not look like a failure. */
-void be_patient(void);
+void use_long_election_timeout(void);
 
 unsigned start_all(void);
 

@@ -1,5 +1,6 @@
 """The cases of test_scripting.c. The first argument names one, and the second is a directory."""
 import contextlib
+import ctypes
 import json
 import os
 import pty
@@ -7,6 +8,10 @@ import socket
 import subprocess
 import sys
 import termios
+
+SOURCE = os.path.abspath(os.path.dirname(__file__) + '/../..')
+CLONE_NEWNET = 0x40000000
+SKIPPED = 77
 
 
 def run(*words, status=0):
@@ -35,7 +40,10 @@ def wrap(name):
                    'sleep', '600')
 
 
-def find_wrap():
+def test_severctl_finds_the_only_wrap():
+    """This needs a network namespace, because it uses severd's default address."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        sys.exit(SKIPPED)
     run('ip', 'link', 'set', 'lo', 'up')
     with wrap('one') as (process, one):
         assert (one['pid'], one['directory']) == (process.pid, os.path.realpath('one'))
@@ -57,7 +65,7 @@ def find_wrap():
     assert not [name for name in os.listdir() if name.startswith('sever-wrap.')]
 
 
-def cut_route():
+def test_a_route_without_nodes_is_cut_and_keeps_its_connections():
     assert 'not open for writing' in run('severd', '--ready-fd', '9', status=2).stderr
     server = socket.create_server(('127.0.0.1', 0))
     with open('ruleset.json', 'w') as file:
@@ -78,7 +86,7 @@ def cut_route():
             assert accepted.recv(4) == b'held'
 
 
-def quit_watch():
+def test_q_ends_watch_and_restores_the_terminal():
     with severd('--listen', '127.0.0.1:0') as (_, ready):
         pid, terminal = pty.fork()
         if pid == 0:
@@ -88,6 +96,24 @@ def quit_watch():
         os.write(terminal, b'xq')
         assert os.waitpid(pid, 0)[1] == 0
         assert termios.tcgetattr(terminal)[3] & termios.ECHO
+
+
+def run_in_source(*words):
+    subprocess.run(words, cwd=SOURCE, check=True)
+
+
+def test_every_response_matches_the_openapi_description():
+    if subprocess.run(['unshare', '-Urn' if os.geteuid() else '-n', 'true']).returncode != 0:
+        sys.exit(SKIPPED)  # Some operations need a lab.
+    run_in_source(sys.executable, 'tests/integration/openapi.py')
+
+
+def test_the_pytest_example_passes():
+    run_in_source(sys.executable, *'-B -m pytest -p no:cacheprovider examples/fixtures'.split())
+
+
+def test_the_node_example_passes():
+    run_in_source('node', 'examples/fixtures/example.test.mjs')
 
 
 os.chdir(sys.argv[2])

@@ -2,13 +2,13 @@
 
 bool as_nobody;
 char sever[512];
-char folder[] = "/tmp/sever-run-XXXXXX";
+char test_directory[] = "/tmp/sever-run-XXXXXX";
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
 const char *path_of(char *buffer, size_t size, const char *run, const char *name)
 {
-    snprintf(buffer, size, "%s/%s%s%s", folder, run, *name ? "/" : "", name);
+    snprintf(buffer, size, "%s/%s%s%s", test_directory, run, *name ? "/" : "", name);
     return buffer;
 }
 
@@ -84,7 +84,7 @@ size_t count_processes(const char *text)
 size_t await_processes(const char *run, bool (*enough)(size_t count))
 {
     char path[256];
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t deadline_ns = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     size_t count;
     path_of(path, sizeof(path), run, "");
     while (!enough(count = count_processes(path)) && monotonic_now_ns() < deadline_ns)
@@ -116,7 +116,7 @@ void start_program(struct child *child, const char *const words[])
     char search[1024], temporary[256];
     snprintf(search, sizeof(search), "PATH=%.*s:%s", (int)(strrchr(sever, '/') - sever), sever,
              getenv("PATH"));
-    snprintf(temporary, sizeof(temporary), "TMPDIR=%s", folder);
+    snprintf(temporary, sizeof(temporary), "TMPDIR=%s", test_directory);
     const char *environment[] = {search, temporary, NULL};
     child_start(child, argv, environment);
 }
@@ -174,7 +174,7 @@ pid_t find_process(const char *run_name, const char *text)
 {
     char command[512], line[64] = "";
     struct text output = {0};
-    snprintf(command, sizeof(command), "%s.*%s/%s/", text, folder, run_name);
+    snprintf(command, sizeof(command), "%s.*%s/%s/", text, test_directory, run_name);
     child_needs("pgrep");
     const char *argv[] = {"pgrep", "-f", "-o", command, NULL};
     assert_int_equal(child_run(argv, NULL, NULL, &output), 0);
@@ -189,7 +189,7 @@ int sever_set_up(void **state)
     files_find_built("bin/sever", sever, sizeof(sever));
     /* On a disk that other programs keep busy, a sync of etcd can outlast its election timeout. */
     setenv("ETCD_UNSAFE_NO_FSYNC", "true", 1);
-    if (!files_begin(folder) || chmod(folder, 01777) != 0)
+    if (!files_begin(test_directory) || chmod(test_directory, 01777) != 0)
         return -1;
     return access(sever, X_OK);
 }
@@ -208,7 +208,7 @@ int sever_set_up_in_memory(void **state)
 {
     int code = sever_set_up(state);
     if (code == 0)
-        keep_in_memory(folder);
+        keep_in_memory(test_directory);
     return code;
 }
 
@@ -217,7 +217,7 @@ int sever_tear_down(void **state)
     (void)state;
     if (memory_directory[0] && umount2(memory_directory, MNT_DETACH) != 0)
         return -1;
-    return files_end(folder);
+    return files_end(test_directory);
 }
 
 /* ---- users ---- */

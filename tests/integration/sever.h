@@ -22,13 +22,13 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-enum { PASS = 0, FAIL = 1, CANNOT_RUN = 2, UNKNOWN = 3, PATIENCE_S = 30 };
+enum { PASS = 0, FAIL = 1, CANNOT_RUN = 2, UNKNOWN = 3, WAIT_LIMIT_S = 30 };
 
 /* Whether programs are started as an ordinary user, where this test is root. */
 extern bool as_nobody;
 
 extern char sever[512];
-extern char folder[];
+extern char test_directory[];
 
 /* The schedule of a partition in a real run. A pass needs answers before the partition, and a read
  * and a write between the minority's deadline and the heal, so each of these windows must outlast a

@@ -102,7 +102,7 @@ void severd_stop(struct severd *severd)
     severd_stop_with(severd, SIGTERM);
 }
 
-json_t *severd_ask(struct severd *severd, const char *method, const char *path, json_t *body)
+json_t *severd_request(struct severd *severd, const char *method, const char *path, json_t *body)
 {
     struct error error = {0};
     json_t *answer = NULL;
@@ -112,14 +112,14 @@ json_t *severd_ask(struct severd *severd, const char *method, const char *path, 
     return answer;
 }
 
-void severd_tell(struct severd *severd, const char *method, const char *path, json_t *body)
+void severd_send(struct severd *severd, const char *method, const char *path, json_t *body)
 {
-    json_decref(severd_ask(severd, method, path, body));
+    json_decref(severd_request(severd, method, path, body));
 }
 
 void severd_add_node(struct severd *severd, const char *name)
 {
-    severd_tell(severd, "POST", "/v1/nodes", json_pack("{s:s}", "name", name));
+    severd_send(severd, "POST", "/v1/nodes", json_pack("{s:s}", "name", name));
 }
 
 int severd_add_route(struct severd *severd, const char *name, const char *protocol,
@@ -127,10 +127,11 @@ int severd_add_route(struct severd *severd, const char *name, const char *protoc
 {
     char upstream[64];
     snprintf(upstream, sizeof(upstream), "127.0.0.1:%d", upstream_port);
-    json_t *answer = severd_ask(severd, "POST", "/v1/routes",
-                                json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "name", name,
-                                          "protocol", protocol, "listen", "127.0.0.1:0", "upstream",
-                                          upstream, "from", from, "to", to, "enabled", 1));
+    json_t *answer =
+        severd_request(severd, "POST", "/v1/routes",
+                       json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:b}", "name", name, "protocol",
+                                 protocol, "listen", "127.0.0.1:0", "upstream", upstream, "from",
+                                 from, "to", to, "enabled", 1));
     const char *listening = json_string_value(json_object_get(answer, "listening"));
     assert_non_null(listening);
     int port = (int)strtol(strrchr(listening, ':') + 1, NULL, 10);

@@ -47,9 +47,9 @@ void severd_stop(struct severd *severd);
 
 /* Sends a request that must succeed, and frees `body`. The caller owns the response, which is NULL
  * for status 204. */
-json_t *severd_ask(struct severd *severd, const char *method, const char *path, json_t *body);
+json_t *severd_request(struct severd *severd, const char *method, const char *path, json_t *body);
 
-void severd_tell(struct severd *severd, const char *method, const char *path, json_t *body);
+void severd_send(struct severd *severd, const char *method, const char *path, json_t *body);
 void severd_add_node(struct severd *severd, const char *name);
 
 /* Adds a route on a free port; returns the port it listens on. */

@@ -1,8 +1,7 @@
-"""A store of everything that workloads ask for, in one place, so that all is right; or, when it is
-told to be wrong, that each check has something to find.
+"""A single-process store for all workloads. The mode `wrong` gives each checker an error to find.
 
 store.py serve KIND right|wrong|busy ADDRESS PORT    busy: refuses each fifth dequeue
-store.py ask ADDRESS PORT              a client's program: passes on what it is asked"""
+store.py ask ADDRESS PORT              runs a client program that forwards requests"""
 import itertools
 import json
 import socket
@@ -28,7 +27,7 @@ class Store:
             return {'value': list(self.accounts.values())}
         if self.kind == 'kv':
             return {'value': self.registers.get(body['key'])}
-        return {'value': self.elements[self.wrong:]}  # not the first
+        return {'value': self.elements[self.wrong:]}  # The wrong store omits the first one.
 
     def write(self, body):
         self.registers[body['key']] = body['value']
@@ -83,7 +82,7 @@ class Store:
         return {'txn': steps}
 
     def answer(self, message):
-        body = message['body']  # of a fork, each second client is on the other side
+        body = message['body']  # In a long fork, every second client sees the other branch.
         self.side = self.kind == 'long-fork' and self.wrong and message['src'][-1] in '13579'
         said = {'type': body['type'] + '_ok', 'in_reply_to': body['msg_id']}
         said.update(getattr(self, body['type'], lambda body: {})(body))

@@ -67,8 +67,8 @@ static int set_up(void **state)
         start_severd((const char *[]){"--adopt-by", way, NULL});
     kill(severd.pid, SIGCONT); /* after a failure */
     heal();
-    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
-    severd_tell(&severd, "POST", "/v1/adopted",
+    severd_send(&severd, "DELETE", "/v1/faults", NULL);
+    severd_send(&severd, "POST", "/v1/adopted",
                 json_pack("{s:[ssss]}", "targets", "a", "b", "c", "d"));
     assert_string_equal(json_string_value(get("/v1/adopted", "way")), way);
     lapses.seen = count_lapses();
@@ -148,11 +148,11 @@ static bool is_delayed_once(const struct path *path, uint64_t delay_ns)
         open_pair(path->from, path->to, address_of(path->to, path->net, 4), SOCK_DGRAM);
     uint64_t sent_ns = monotonic_now_ns();
     send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     uint64_t delays = (monotonic_now_ns() - sent_ns) / delay_ns;
     close_pair(pair);
     if (delays == 0)
-        excuse(words("%s: a datagram was early", link_of(path->from, path->to)));
+        require_fail_open(words("%s: a datagram was early", link_of(path->from, path->to)));
     return delays == 1;
 }
 
@@ -171,7 +171,7 @@ static bool is_refused_at(enum place from, enum place to, const char *address, i
     struct pollfd ends[] = {{.fd = pair.sender}, {.fd = pair.receiver, .events = POLLIN}};
     if (type == SOCK_DGRAM)
         send_byte(pair.sender, 'x');
-    poll(ends, 2, PATIENCE_MS);
+    poll(ends, 2, WAIT_LIMIT_MS);
     getsockopt(pair.sender, SOL_SOCKET, SO_ERROR, &code, &(socklen_t){sizeof(code)});
     close_pair(pair);
     return code == ECONNREFUSED && !ends[1].revents;
@@ -190,7 +190,8 @@ static void a_reject_answers_the_sender(void **state)
         for (int version = 4; version <= 6; version += 2)
             while (!is_refused(path, version, SOCK_STREAM) ||
                    !is_refused(path, version, SOCK_DGRAM))
-                excuse(words("%s: not refused by IPv%d", link_of(path->from, path->to), version));
+                require_fail_open(
+                    words("%s: not refused by IPv%d", link_of(path->from, path->to), version));
 }
 
 static void faults_apply_to_a_multicast_at_each_receiver(void **state)
@@ -223,7 +224,7 @@ static void the_kernels_own_traffic_is_not_counted(void **state)
     json_int_t before = count_cut(A, B);
     assert_int_equal(setsockopt(joiner, SOL_IP, IP_ADD_MEMBERSHIP, &group, sizeof(group)), 0);
     for (struct sockaddr_in from = {0}; from.sin_addr.s_addr != group.imr_interface.s_addr;) {
-        assert_true(is_ready(hearer, POLLIN, PATIENCE_MS));
+        assert_true(is_ready(hearer, POLLIN, WAIT_LIMIT_MS));
         recvfrom(hearer, NULL, 0, 0, (struct sockaddr *)&from, &(socklen_t){sizeof(from)});
     }
     assert_int_equal(count_cut(A, B), before);
@@ -238,7 +239,7 @@ static void flooded_frames_for_other_nodes_are_ignored(void **state)
     must("severctl reject 'a->b'");
     struct pair pair = open_pair(A, PEERS, address_of(PEERS, 1, 4), SOCK_DGRAM);
     send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     expect_whole(A, PEERS, 1);
     expect_whole(PEERS, B, 1); /* This ensures that severd has read b's packets. */
     expect_whole(B, A, 1);
@@ -252,7 +253,7 @@ static void flooded_frames_for_other_nodes_are_ignored(void **state)
 static struct pair open_stream(enum place from, enum place to, const char *host)
 {
     struct pair pair = open_pair(from, to, host, SOCK_STREAM);
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     int fd = accept4(pair.receiver, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
     close(pair.receiver);
     return (struct pair){pair.sender, fd};
@@ -262,7 +263,8 @@ static bool is_reset_at_both_ends(const struct path *path, int version)
 {
     struct pair pair = open_stream(path->from, path->to, address_of(path->to, path->net, version));
     send_byte(pair.sender, 'x');
-    bool reset = is_ready(pair.sender, 0, PATIENCE_MS) && is_ready(pair.receiver, 0, PATIENCE_MS);
+    bool reset =
+        is_ready(pair.sender, 0, WAIT_LIMIT_MS) && is_ready(pair.receiver, 0, WAIT_LIMIT_MS);
     close_pair(pair);
     return reset;
 }
@@ -274,7 +276,8 @@ static void a_reset_ends_both_sides(void **state)
     for (EACH_PATH(path))
         for (int version = 4; version <= 6; version += 2)
             while (!is_reset_at_both_ends(path, version))
-                excuse(words("%s: not reset by IPv%d", link_of(path->from, path->to), version));
+                require_fail_open(
+                    words("%s: not reset by IPv%d", link_of(path->from, path->to), version));
 }
 
 static void captures_and_connections_show_a_cut(void **state)
@@ -290,10 +293,11 @@ static void captures_and_connections_show_a_cut(void **state)
     assert_true(has_text(find(list, "to", "world"), "cut", "none"));
     begin_script(&capture, "exec severctl capture a b --count 1 udp");
     await((expect_cut_at(A, B, "10.1.0.3"), is_ready(capture.output, POLLIN, 10)));
-    text_clear(&said);
-    assert_int_equal(child_finish(&capture, &said), 0);
-    if (!strstr(text_get(&said), ": cut by partition") || !strstr(text_get(&said), "10.1.0.3"))
-        fail_msg("%s", text_get(&said));
+    text_clear(&printed);
+    assert_int_equal(child_finish(&capture, &printed), 0);
+    if (!strstr(text_get(&printed), ": cut by partition") ||
+        !strstr(text_get(&printed), "10.1.0.3"))
+        fail_msg("%s", text_get(&printed));
     heal();
     close_pair(near);
     close_pair(far);
@@ -308,7 +312,7 @@ static void pour_block(struct pair stream)
     for (size_t sent = 0, got = 0; got < sizeof(block);) {
         struct pollfd ends[] = {{.fd = stream.sender, .events = sent < sizeof(block) ? POLLOUT : 0},
                                 {.fd = stream.receiver, .events = POLLIN}};
-        assert_compare(poll(ends, 2, PATIENCE_MS), >, 0);
+        assert_compare(poll(ends, 2, WAIT_LIMIT_MS), >, 0);
         ssize_t count = ends[0].revents
                             ? write(stream.sender, (char *)block + sent, sizeof(block) - sent)
                             : read(stream.receiver, (char *)copy + got, sizeof(copy) - got);
@@ -406,11 +410,11 @@ static struct pair open_flow(const struct service *service, uint16_t port)
     struct address client = {.length = sizeof(client.storage)};
     struct pair pair = open_pair_on(A, service->place, service->address, SOCK_DGRAM, port);
     send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
     assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
     send_byte(pair.receiver, 'x');
-    assert_true(is_ready(pair.sender, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.sender, POLLIN, WAIT_LIMIT_MS));
     assert_int_equal(read(pair.sender, &byte, 1), 1);
     return pair;
 }
@@ -434,14 +438,14 @@ static bool is_translated_flow_judged_once(const struct service *service)
     once &= count_copies(way_back(flow)) == 2;
     /* The host has no entry yet for the first packet of the next flow to that service. */
     once &= count_copies(open_pair_on(A, service->place, service->address, SOCK_DGRAM, port)) == 2;
-    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
+    severd_send(&severd, "DELETE", "/v1/faults", NULL);
     flow = open_flow(service, ++port);
-    severd_tell(&severd, "POST", "/v1/partitions",
+    severd_send(&severd, "POST", "/v1/partitions",
                 json_pack("{s:[ss]}", "links", "a->world", "world->a"));
     must(words("severctl duplicate '%s' 100%%", link_of(service->place, A)));
     once &= count_copies(copy_of(flow)) == 1;
     once &= count_copies(way_back(flow)) == 2;
-    severd_tell(&severd, "DELETE", "/v1/faults", NULL);
+    severd_send(&severd, "DELETE", "/v1/faults", NULL);
     heal();
     return once;
 }
@@ -452,7 +456,8 @@ static void a_translated_packet_is_judged_once_on_its_real_link(void **state)
     add_services();
     for (size_t i = 0; i < SERVICES; i++)
         while (!is_translated_flow_judged_once(&services[i]))
-            excuse(words("%s: a datagram did not meet its fault once", services[i].address));
+            require_fail_open(
+                words("%s: a datagram did not meet its fault once", services[i].address));
 }
 
 static void cuts_and_rejects_apply_to_translated_flows(void **state)
@@ -460,7 +465,7 @@ static void cuts_and_rejects_apply_to_translated_flows(void **state)
     (void)state;
     add_services();
     must("severctl isolate a");
-    assert_null(strstr(text_get(&said), "may bypass"));
+    assert_null(strstr(text_get(&printed), "may bypass"));
     for (size_t i = 0; i < SERVICES; i++)
         expect_cut_at(A, services[i].place, services[i].address);
     heal();
@@ -468,7 +473,7 @@ static void cuts_and_rejects_apply_to_translated_flows(void **state)
     for (size_t i = 0; i < SERVICES; i++)
         while (!is_refused_at(A, services[i].place, services[i].address, SOCK_STREAM) ||
                !is_refused_at(A, services[i].place, services[i].address, SOCK_DGRAM))
-            excuse(words("%s: not refused", services[i].address));
+            require_fail_open(words("%s: not refused", services[i].address));
 }
 
 /* --- changing devices and namespaces --- */
@@ -492,7 +497,7 @@ static void an_existing_cut_covers_a_new_device(void **state)
 static bool has_wrong_neighbour(void)
 {
     ip(PEERS, "neighbour show");
-    return strstr(text_get(&said), "02:00:00:00:ff:ff");
+    return strstr(text_get(&printed), "02:00:00:00:ff:ff");
 }
 
 /* A restarted container announces its new Ethernet address while its packets are intercepted but
@@ -543,7 +548,7 @@ static void expect_whole_within_a_second(void)
             last = monotonic_now_ns() >= end_ns;
             send_byte(pair.sender, 'x');
         }
-        assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+        assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
         close_pair(pair);
     }
 }

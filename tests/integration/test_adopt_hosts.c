@@ -99,28 +99,28 @@ static void add_host(enum place host, enum place other)
 
 /* --- both severds --- */
 
-static void tell_all(const char *method, const char *path, json_t *body)
+static void send_to_all(const char *method, const char *path, json_t *body)
 {
     for (int i = 0; i < HOSTS; i++)
-        severd_tell(&hosts[i], method, path, json_incref(body));
+        severd_send(&hosts[i], method, path, json_incref(body));
     json_decref(body);
 }
 
 static void cut_all(const char *link)
 {
-    tell_all("POST", "/v1/partitions", json_pack("{s:[s]}", "links", link));
+    send_to_all("POST", "/v1/partitions", json_pack("{s:[s]}", "links", link));
 }
 
 static void add_fault(const char *type, const char *link)
 {
-    tell_all("POST", "/v1/faults",
-             json_pack("{s:s, s:s, s:i}", "type", type, "link", link, "probability", 1));
+    send_to_all("POST", "/v1/faults",
+                json_pack("{s:s, s:s, s:i}", "type", type, "link", link, "probability", 1));
 }
 
 static void clear_all(void)
 {
-    tell_all("DELETE", "/v1/partitions", NULL);
-    tell_all("DELETE", "/v1/faults", NULL);
+    send_to_all("DELETE", "/v1/partitions", NULL);
+    send_to_all("DELETE", "/v1/faults", NULL);
 }
 
 static json_t *pod_node(const char *name, enum place place)
@@ -142,18 +142,18 @@ static void put_ruleset(enum place d, const char *link)
     if (link)
         json_array_append_new(json_object_get(ruleset, "partitions"),
                               json_pack("{s:s, s:[s]}", "name", "cut", "links", link));
-    tell_all("PUT", "/v1/ruleset", ruleset);
+    send_to_all("PUT", "/v1/ruleset", ruleset);
 }
 
 static void adopt(enum place place)
 {
-    severd_tell(&hosts[net_of(place) - 1], "POST", "/v1/adopted",
+    severd_send(&hosts[net_of(place) - 1], "POST", "/v1/adopted",
                 json_pack("{s:[s]}", "targets", names[place]));
 }
 
 static void release(enum place place)
 {
-    severd_tell(&hosts[net_of(place) - 1], "DELETE", words("/v1/adopted/%s", names[place]), NULL);
+    severd_send(&hosts[net_of(place) - 1], "DELETE", words("/v1/adopted/%s", names[place]), NULL);
 }
 
 /* Adds up a counter of a link over both hosts. */
@@ -248,11 +248,11 @@ static struct pair greet(struct pair pair)
     char byte;
     struct address client = {.length = sizeof(client.storage)};
     send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
     assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
     send_byte(pair.receiver, 'x');
-    assert_true(is_ready(pair.sender, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.sender, POLLIN, WAIT_LIMIT_MS));
     assert_int_equal(read(pair.sender, &byte, 1), 1);
     return pair;
 }
@@ -379,7 +379,7 @@ static bool is_refused(const struct path *path, int type)
     struct pollfd ends[] = {{.fd = pair.sender}, {.fd = pair.receiver, .events = POLLIN}};
     if (type == SOCK_DGRAM)
         send_byte(pair.sender, 'x');
-    poll(ends, 2, PATIENCE_MS);
+    poll(ends, 2, WAIT_LIMIT_MS);
     getsockopt(pair.sender, SOL_SOCKET, SO_ERROR, &code, &(socklen_t){sizeof(code)});
     close_pair(pair);
     return code == ECONNREFUSED && !ends[1].revents;
@@ -426,7 +426,7 @@ static void a_cut_of_world_spares_the_services_of_nodes(void **state)
     (void)state;
     cut_all("a<->world");
     struct pair pair = open_pair(A, C, service(C, 96), SOCK_STREAM);
-    assert_true(is_ready(pair.receiver, POLLIN, PATIENCE_MS));
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
     close_pair(pair);
     close_pair(open_pair_on(A, C, "10.9.0.6", SOCK_STREAM, NODE_PORT));
     expect(is_stopped_by_world());

@@ -230,7 +230,7 @@ static int count_sockets_and_namespaces(void)
 {
     must(words("ls -l /proc/%d/fd 2>&1 | grep -cE 'socket:|net:|/netns/|bpf|pidfd|> /$'",
                severd.pid));
-    return (int)strtol(text_get(&said), NULL, 10);
+    return (int)strtol(text_get(&printed), NULL, 10);
 }
 
 static void a_node_lasts_as_long_as_its_name(void **state)
@@ -269,7 +269,7 @@ static void a_node_lasts_as_long_as_its_name(void **state)
     await(poll(NULL, 0, 20) == 0 && json_array_size(get("/v1/nodes", "nodes")) == 0);
     assert_int_equal(json_array_size(get("/v1/partitions", "partitions")), 0);
     await(count_sockets_and_namespaces() <= held);
-    await((ip(HOST, "link show type veth"), said.length == 0));
+    await((ip(HOST, "link show type veth"), printed.length == 0));
 }
 
 static void a_recreated_container_is_cut_before_it_runs(void **state)
@@ -326,7 +326,7 @@ static void a_partition_covers_a_relayed_port(void **state)
     start_severd(NULL);
     must("severctl adopt a=shop b; severctl isolate a");
     while (!is_dropped(B, A, open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5300)))
-        excuse("a datagram has reached the published port");
+        require_fail_open("a datagram has reached the published port");
     assert_int_equal(count_copies(open_pair_on(B, HOST, "10.1.0.1", SOCK_DGRAM, 5301)), 1);
     assert_int_equal(count_copies(open_pair_on(A, HOST, "10.1.0.1", SOCK_DGRAM, 5300)), 1);
     child_kill(&idlers[A]);
@@ -359,7 +359,7 @@ enum { MEMBER = 65531, STRANGER = 65532, ENGINE_GROUP = 65530 };
 
 static const char *const on_loopback[] = {"--listen", "127.0.0.1:8474", NULL};
 
-static void ask_as(int user, const char *command, int code, const char *part)
+static void request_as(int user, const char *command, int code, const char *part)
 {
     visit(HOST);
     expect_script(
@@ -386,14 +386,15 @@ static void access_to_roots_container_runtime_permits_adoption(void **state)
     start_severd(on_loopback);
     assert_int_equal(chmod(MOCK_ENGINE, 0660), 0);
     assert_int_equal(chown(MOCK_ENGINE, MEMBER, ENGINE_GROUP), 0);
-    ask_as(MEMBER, "adopt a", 1, "SEVER_TOKEN"); /* The user's own runtime grants no permission. */
+    request_as(MEMBER, "adopt a", 1,
+               "SEVER_TOKEN"); /* The user's own runtime grants no permission. */
     assert_int_equal(chown(MOCK_ENGINE, 0, ENGINE_GROUP), 0);
-    ask_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
+    request_as(MEMBER, "lab up n1", 1, "SEVER_TOKEN");
     for (size_t i = 0; i < sizeof(guarded) / sizeof(guarded[0]); i++) {
         json_int_t version = json_integer_value(get("/v1/status", "ruleset_version"));
-        ask_as(STRANGER, guarded[i], 1, "root's container runtime, or use a token");
+        request_as(STRANGER, guarded[i], 1, "root's container runtime, or use a token");
         assert_int_equal(json_integer_value(get("/v1/status", "ruleset_version")), version);
-        ask_as(MEMBER, guarded[i], 0, "");
+        request_as(MEMBER, guarded[i], 0, "");
     }
 }
 
@@ -408,9 +409,9 @@ static void access_to_roots_podman_socket_permits_adoption(void **state)
     unsetenv("CONTAINER_HOST");
     start_severd(on_loopback);
     setenv("CONTAINER_HOST", "none", 1);
-    ask_as(NOBODY, "adopt /run/netns/a", 1, "SEVER_TOKEN");
+    request_as(NOBODY, "adopt /run/netns/a", 1, "SEVER_TOKEN");
     assert_int_equal(chmod("/run/podman/podman.sock", 0666), 0);
-    ask_as(NOBODY, "adopt /run/netns/a", 0, "10.1.0.2");
+    request_as(NOBODY, "adopt /run/netns/a", 0, "10.1.0.2");
     must("rm -r /run/podman /run/bin");
 }
 
@@ -421,10 +422,10 @@ static void the_token_permits_adoption(void **state)
         skip_because("only root can be two users");
     setenv("SEVER_TOKEN", "s3cret", 1);
     start_severd(on_loopback);
-    ask_as(STRANGER, "adopt a", 0, "10.1.0.2");
-    ask_as(STRANGER, "cut a peers", 0, "");
+    request_as(STRANGER, "adopt a", 0, "10.1.0.2");
+    request_as(STRANGER, "cut a peers", 0, "");
     unsetenv("SEVER_TOKEN");
-    ask_as(STRANGER, "release", 1, "token");
+    request_as(STRANGER, "release", 1, "token");
     stop_severd();
     expect_whole(A, B, 1);
 }
@@ -458,7 +459,7 @@ static int podman(const char *command)
     int code = try_script(words("podman %s", command));
     visit(HOME);
     if (code)
-        print_message("podman %s: %s", command, text_get(&said));
+        print_message("podman %s: %s", command, text_get(&printed));
     return code;
 }
 
@@ -505,7 +506,7 @@ static void podman_containers_are_adopted_cut_and_healed(void **state)
     must("severctl cut a b");
     expect_cut_at(A, B, b);
     assert_int_equal(podman(look_up), 0);
-    assert_non_null(strstr(text_get(&said), b));
+    assert_non_null(strstr(text_get(&printed), b));
     assert_int_equal(count_copies(open_pair_on(HOST, B, "10.1.0.1", SOCK_DGRAM, PUBLISHED)), 1);
 
     delete_place(B);

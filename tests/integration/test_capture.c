@@ -8,7 +8,7 @@
 #include "tests/integration/severd.h"
 #include "tests/lib/child.h"
 
-enum { NOBODY = 65534, PINGS = 40, PATIENCE_MS = 25000 };
+enum { NOBODY = 65534, PINGS = 40, WAIT_LIMIT_MS = 25000 };
 
 struct fixture {
     struct severd severd;
@@ -103,7 +103,7 @@ static void ping(struct fixture *fixture, const char *from, const char *to, int 
 {
     char command[128];
     snprintf(command, sizeof(command), "severctl lab exec %s -- $SELF ping %s %d %d", from, to,
-             count, answered ? PATIENCE_MS : 0);
+             count, answered ? WAIT_LIMIT_MS : 0);
     must(fixture, command);
 }
 
@@ -209,7 +209,7 @@ static void await_touched(struct fixture *fixture, const char *fault)
     uint64_t end_ns = monotonic_now_ns() + 20 * NS_PER_S;
     snprintf(path, sizeof(path), "/v1/faults/%s", fault);
     while (touched == 0) {
-        json_t *answer = severd_ask(&fixture->severd, "GET", path, NULL);
+        json_t *answer = severd_request(&fixture->severd, "GET", path, NULL);
         touched = json_integer_value(json_object_get(answer, "touched"));
         json_decref(answer);
         assert_compare(monotonic_now_ns(), <, end_ns);
@@ -527,7 +527,7 @@ int main(int argc, char **argv)
     const struct CMUnitTest tests[] = {
         TEST(every_packet_is_annotated_with_its_outcome),
 #ifndef __SANITIZE_THREAD__ /* Its extra thread keeps a child out of a user namespace. */
-        {"every_packet_has_its_fate as an ordinary user",
+        {"every_packet_is_annotated_with_its_outcome as an ordinary user",
          every_packet_is_annotated_with_its_outcome, set_up_as_nobody, tear_down, NULL},
 #endif
         TEST(a_dropped_packet_names_its_partition),

@@ -14,7 +14,7 @@ static void write_history(const char *name, const char *content)
 }
 
 /* Runs `sever check [option] NAME`, and checks the exit code and a part of the output. */
-static void expect(const char *option, const char *name, int code, const char *told)
+static void expect(const char *option, const char *name, int code, const char *reported)
 {
     char path[256];
     struct text output = {0};
@@ -24,8 +24,8 @@ static void expect(const char *option, const char *name, int code, const char *t
         argv[count++] = option;
     argv[count] = path_of(path, sizeof(path), name, "");
     expect_code(child_run(argv, NULL, NULL, &output), code, &output);
-    if (!strstr(text_get(&output), told))
-        fail_msg("not told: %s\n%s", told, text_get(&output));
+    if (!strstr(text_get(&output), reported))
+        fail_msg("not told: %s\n%s", reported, text_get(&output));
     text_free(&output);
 }
 
@@ -62,7 +62,7 @@ static void the_content_decides_the_format(void **state)
 static void transactions_are_checked_against_a_model(void **state)
 {
     (void)state;
-    static const char *const told[] = {
+    static const char *const reported[] = {
         "skew.edn: fail: 2 transactions, strict-serializable\n",
         "T1 precedes T2 because T1 read y without the 1 that T2 appended; but T2 precedes T1"};
     write_history("skew.edn",
@@ -71,7 +71,7 @@ static void transactions_are_checked_against_a_model(void **state)
                   "{:process 0 :type :ok :f :txn :value [[:append :x 1] [:r :y []]]}\n"
                   "{:process 1 :type :ok :f :txn :value [[:append :y 1] [:r :x []]]}\n");
     for (size_t i = 0; i < 2; i++)
-        expect(NULL, "skew.edn", FAIL, told[i]);
+        expect(NULL, "skew.edn", FAIL, reported[i]);
     expect("--model=snapshot-isolation", "skew.edn", UNKNOWN,
            ": unknown: 2 transactions, snapshot");
     expect("--model=snapshot", "skew.edn", CANNOT_RUN, "use one of read-uncommitted, ");
@@ -147,7 +147,7 @@ static void a_cobra_directory_is_one_history(void **state)
     static const struct {
         const char *records;
         int code;
-        const char *told;
+        const char *reported;
     } seconds[] = {
         {"S 3 R 1 11 7 99 C 3 S 4 R 2 12 7 99 C 4", PASS, "cobra: pass: 4 transactions"},
         {"S 3 R 2 12 7 99 C 3 S 4 R 1 11 7 99 C 4", FAIL, "cobra: fail: 4 transactions"},
@@ -170,7 +170,7 @@ static void a_cobra_directory_is_one_history(void **state)
     expect(NULL, "cobra/T1.log", CANNOT_RUN, "name the directory");
     for (size_t i = 0; i < sizeof(seconds) / sizeof(seconds[0]); i++) {
         write_cobra("cobra/T2.log", seconds[i].records);
-        expect(NULL, "cobra", seconds[i].code, seconds[i].told);
+        expect(NULL, "cobra", seconds[i].code, seconds[i].reported);
     }
 }
 

@@ -374,9 +374,9 @@ static void a_slow_final_read_is_reported(void **state)
     struct text event_log = {0};
     write_experiment("stuck.yaml", idle, rest);
     expect_code(run("stuck.yaml", "stuck", NULL, &event_log), PASS, &event_log);
-    const char *told = strstr(text_get(&event_log), "it is stuck");
-    assert_non_null(told);
-    assert_non_null(strstr(told, "verdict: "));
+    const char *output = strstr(text_get(&event_log), "it is stuck");
+    assert_non_null(output);
+    assert_non_null(strstr(output, "verdict: "));
     text_free(&event_log);
 }
 

@@ -92,9 +92,9 @@ static void test_without_a_usable_page_time_is_true(void **state)
         struct text output = {0};
         const char *argv[] = {"date", "+", NULL};
         assert_int_equal(child_run(argv, environment, NULL, &output), 0);
-        const char *said = text_get(&output);
-        assert_non_null(strstr(said, "libsever-clock: true time: "));
-        assert_non_null(strstr(said, reasons[i]));
+        const char *printed = text_get(&output);
+        assert_non_null(strstr(printed, "libsever-clock: true time: "));
+        assert_non_null(strstr(printed, reasons[i]));
         text_free(&output);
     }
 }

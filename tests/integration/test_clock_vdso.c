@@ -141,7 +141,7 @@ static void a_traced_node_can_be_paused(void **state)
 }
 
 /* The node prints its state and exits, which ends the run. */
-static void a_dynamic_command_is_spared(void **state)
+static void a_dynamic_command_gets_only_the_library(void **state)
 {
     expect_output(
         *state,
@@ -375,7 +375,7 @@ int main(void)
         LAB_TEST(tracing_does_not_change_the_effect_of_signals),
         LAB_TEST(threads_may_exec_at_once),
         cmocka_unit_test_setup_teardown(a_traced_node_can_be_paused, set_up, tear_down),
-        LAB_TEST(a_dynamic_command_is_spared),
+        LAB_TEST(a_dynamic_command_gets_only_the_library),
         cmocka_unit_test_setup_teardown(a_run_that_misses_a_static_program_names_the_remedy, set_up,
                                         tear_down),
         LAB_TEST(a_failed_exec_interrupts_nothing),

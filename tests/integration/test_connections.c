@@ -161,7 +161,7 @@ static void accept_strangers(enum kind kind)
 
 /* Reads the header to identify the connection. A corrupted number is unreliable, so such a
  * connection is served without checking its bytes. */
-static void meet_stranger(struct pair *stranger)
+static void identify_connection(struct pair *stranger)
 {
     struct end *far = &stranger->far;
     ssize_t got = recv(far->fd, far->header + far->read, HEADER - far->read, 0);
@@ -273,7 +273,7 @@ static void take_event(const struct epoll_event *event)
     if (tag == TAG_LISTENER)
         accept_strangers((enum kind)index);
     else if (tag == TAG_STRANGER && soak.strangers[index].used)
-        meet_stranger(&soak.strangers[index]);
+        identify_connection(&soak.strangers[index]);
     else if (tag == TAG_NEAR && soak.pairs[index].used && soak.pairs[index].near.fd >= 0)
         end_read(&soak.pairs[index], true);
     else if (tag == TAG_FAR && soak.pairs[index].used && soak.pairs[index].far.fd >= 0)
@@ -328,9 +328,9 @@ static bool is_cut;
 static void change_partition(void)
 {
     if (is_cut)
-        severd_tell(&soak.severd, "DELETE", "/v1/partitions", NULL);
+        severd_send(&soak.severd, "DELETE", "/v1/partitions", NULL);
     else
-        severd_tell(&soak.severd, "POST", "/v1/partitions",
+        severd_send(&soak.severd, "POST", "/v1/partitions",
                     json_loads(cuts[below(sizeof(cuts) / sizeof(cuts[0]))], 0, NULL));
     is_cut = !is_cut;
 }
@@ -343,20 +343,20 @@ static void change_fault(size_t index)
     char path[64];
     snprintf(path, sizeof(path), "/v1/faults/rule%zu", index);
     if (rule_stands[index] && chance(2)) {
-        severd_tell(&soak.severd, "DELETE", path, NULL);
+        severd_send(&soak.severd, "DELETE", path, NULL);
         rule_stands[index] = false;
         return;
     }
     json_t *body = draw_parameters(rule->type);
     json_object_set_new(body, "toxicity", json_real(chance(2) ? 1 : (double)below(100) / 100));
     if (rule_stands[index]) {
-        severd_tell(&soak.severd, "PATCH", path, body);
+        severd_send(&soak.severd, "PATCH", path, body);
         return;
     }
     json_object_set_new(body, "name", json_string(path + strlen("/v1/faults/")));
     json_object_set_new(body, "type", json_string(rule->type));
     json_object_set_new(body, "route", json_string(kind_names[rule->kind]));
-    severd_tell(&soak.severd, "POST", "/v1/faults", body);
+    severd_send(&soak.severd, "POST", "/v1/faults", body);
     rule_stands[index] = true;
 }
 
@@ -376,7 +376,7 @@ static void remove_rules(void)
         char path[64];
         snprintf(path, sizeof(path), "/v1/faults/rule%zu", i);
         if (rule_stands[i])
-            severd_tell(&soak.severd, "DELETE", path, NULL);
+            severd_send(&soak.severd, "DELETE", path, NULL);
         rule_stands[i] = false;
     }
 }
@@ -490,7 +490,7 @@ static void trouble(void)
     }
 }
 
-static void say_alive(void)
+static void print_alive(void)
 {
     for (uint32_t i = 0; i < soak.at_once; i++) {
         const struct pair *pair = &soak.pairs[i];
@@ -521,7 +521,7 @@ static void end_all(void)
         }
         take_events(20);
         if (monotonic_now_ns() > deadline_ns) {
-            say_alive();
+            print_alive();
             fail_msg("%u connections do not end", soak.alive);
         }
     }
@@ -550,7 +550,7 @@ static void every_byte_is_accounted_for(void **state)
     soak.ending = true;
 }
 
-static int say_seed(void **state)
+static int print_seed(void **state)
 {
     (void)state;
     if (!soak.ending)
@@ -562,7 +562,7 @@ static int say_seed(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(every_byte_is_accounted_for, say_seed)};
+        cmocka_unit_test_teardown(every_byte_is_accounted_for, print_seed)};
     const char *wanted = getenv("SEVER_SOAK_CONNECTIONS"); /* "10000 4000" */
     struct rlimit limit;
     soak.total = 1000;

@@ -54,7 +54,7 @@ static int connect_to(int port)
 static int accept_from(int listener)
 {
     struct timeval timeout = {.tv_usec = 50000};
-    uint64_t deadline_ns = monotonic_now_ns() + NET_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + NET_TIMEOUT_NS;
     int on = 1, fd;
     while ((fd = accept(listener, NULL, NULL)) < 0)
         assert_compare(monotonic_now_ns(), <, deadline_ns);
@@ -187,14 +187,14 @@ static void check_that_nothing_crosses_a_cut(const char *const *extra)
     start_hammers(hammers);
     for (int round = 0; round < 40; round++) {
         unsigned long before[FLOWS];
-        severd_tell(&severd, "POST", "/v1/partitions",
+        severd_send(&severd, "POST", "/v1/partitions",
                     json_pack("{s:s, s:s}", "name", "p", "isolate", "n1"));
         atomic_fetch_add(&epoch, 1);
         monotonic_sleep_until(monotonic_now_ns() + (uint64_t)(round % 5) * 2 * NS_PER_MS);
         for (int i = 0; i < FLOWS; i++)
             before[i] = atomic_load(&hammers[i].received);
         atomic_fetch_add(&epoch, 1);
-        severd_tell(&severd, "DELETE", "/v1/partitions/p", NULL);
+        severd_send(&severd, "DELETE", "/v1/partitions/p", NULL);
         for (int i = 0; i < FLOWS; i++)
             net_await(atomic_load(&hammers[i].received) > before[i]);
     }
@@ -205,7 +205,7 @@ static void check_that_nothing_crosses_a_cut(const char *const *extra)
         sent_while_cut += atomic_load(&hammers[i].sent_while_cut);
     }
     assert_compare(sent_while_cut, >, 0); /* senders did try while it was cut */
-    json_t *link = severd_ask(&severd, "GET", "/v1/links?node=n1", NULL);
+    json_t *link = severd_request(&severd, "GET", "/v1/links?node=n1", NULL);
     assert_non_null(json_object_get(link, "links"));
     json_decref(link);
     for (int i = 0; i < ROUTES; i++) {
@@ -256,11 +256,11 @@ static void *ring_run(void *context)
 
 static void put_cut(struct severd *severd, const char *link)
 {
-    json_t *ruleset = severd_ask(severd, "GET", "/v1/ruleset", NULL);
+    json_t *ruleset = severd_request(severd, "GET", "/v1/ruleset", NULL);
     assert_int_equal(json_object_set_new(ruleset, "partitions",
                                          json_pack("[{s:s, s:[s]}]", "name", "p", "links", link)),
                      0);
-    severd_tell(severd, "PUT", "/v1/ruleset", ruleset);
+    severd_send(severd, "PUT", "/v1/ruleset", ruleset);
 }
 
 static void a_change_to_many_links_is_atomic(void **state)
@@ -324,15 +324,15 @@ static void a_split_of_a_hundred_nodes_is_quick(void **state)
         json_array_append_new(nodes, json_pack("{s:s}", "name", name));
         json_array_append_new(i < NODES / 2 ? left : right, json_string(name));
     }
-    severd_tell(&severd, "PUT", "/v1/ruleset", json_pack("{s:i, s:o}", "seed", 1, "nodes", nodes));
+    severd_send(&severd, "PUT", "/v1/ruleset", json_pack("{s:i, s:o}", "seed", 1, "nodes", nodes));
     json_t *split = json_pack("{s:s, s:[o, o]}", "name", "split", "groups", left, right);
     for (int i = 0; i < SPLITS; i++) {
         uint64_t begin_ns = monotonic_now_ns();
-        json_t *answer = severd_ask(&severd, "POST", "/v1/partitions", json_incref(split));
+        json_t *answer = severd_request(&severd, "POST", "/v1/partitions", json_incref(split));
         times[i] = monotonic_now_ns() - begin_ns;
         assert_int_equal(json_array_size(json_object_get(answer, "links")), LINKS);
         json_decref(answer);
-        severd_tell(&severd, "DELETE", "/v1/partitions/split", NULL);
+        severd_send(&severd, "DELETE", "/v1/partitions/split", NULL);
     }
     json_decref(split);
     qsort(times, SPLITS, sizeof(times[0]), compare_times);
@@ -346,7 +346,7 @@ static void a_split_of_a_hundred_nodes_is_quick(void **state)
 static json_int_t count_of(struct severd *severd, const char *link, const char *group,
                            const char *counter)
 {
-    json_t *answer = severd_ask(severd, "GET", "/v1/links", NULL), *entry;
+    json_t *answer = severd_request(severd, "GET", "/v1/links", NULL), *entry;
     size_t index;
     json_int_t value = -1;
     json_array_foreach(json_object_get(answer, "links"), index, entry)
@@ -379,7 +379,7 @@ static void what_a_cut_drops_or_holds_is_counted(void **state)
     assert_int_equal(connect(udp, (struct sockaddr *)&route, sizeof(route)), 0);
     assert_int_equal(send(udp, "one", 3, 0), 3);
     net_await(recv(udp_server, buffer, sizeof(buffer), 0) == 3);
-    severd_tell(&severd, "POST", "/v1/partitions", json_pack("{s:[s]}", "links", "n1->n2"));
+    severd_send(&severd, "POST", "/v1/partitions", json_pack("{s:[s]}", "links", "n1->n2"));
     for (int i = 0; i < 5; i++)
         assert_int_equal(send(udp, "lost", 4, 0), 4);
     assert_int_equal(send(tcp, "held", 4, 0), 4);
@@ -387,7 +387,7 @@ static void what_a_cut_drops_or_holds_is_counted(void **state)
     net_await(count_of(&severd, "n1->n2", NULL, "held_bytes") == 4);
     assert_int_equal(count_of(&severd, "n1->n2", NULL, "held_connections"), 1);
     assert_int_equal(recv(udp_server, buffer, sizeof(buffer), MSG_DONTWAIT), -1);
-    severd_tell(&severd, "DELETE", "/v1/partitions", NULL);
+    severd_send(&severd, "DELETE", "/v1/partitions", NULL);
     net_await(recv(far, buffer, sizeof(buffer), 0) == 4);
     assert_memory_equal(buffer, "held", 4);
     assert_int_equal(recv(udp_server, buffer, sizeof(buffer), MSG_DONTWAIT), -1);
@@ -416,12 +416,12 @@ static void segments_that_a_cut_drops_are_counted(void **state)
     int listener = open_server(SOCK_STREAM, &port);
     int client = connect_to(severd_add_route(&severd, "t", "tcp", port, "n1", "n2"));
     int far = accept_from(listener);
-    severd_tell(&severd, "POST", "/v1/partitions", json_pack("{s:[s]}", "links", "n1->n2"));
+    severd_send(&severd, "POST", "/v1/partitions", json_pack("{s:[s]}", "links", "n1->n2"));
     assert_int_equal(send(client, "lost", 4, 0), 4);
     net_await(count_of(&severd, "n1->n2", "dropped", "cut") >= 2);
     assert_int_equal(count_of(&severd, "n1->n2", NULL, "held_connections"), 1);
     assert_int_equal(count_of(&severd, "n1->n2", NULL, "held_bytes"), 0);
-    severd_tell(&severd, "DELETE", "/v1/partitions", NULL);
+    severd_send(&severd, "DELETE", "/v1/partitions", NULL);
     net_await(recv(far, buffer, sizeof(buffer), 0) == 4);
     assert_memory_equal(buffer, "lost", 4);
     close(client);
@@ -440,17 +440,17 @@ static void a_refused_change_changes_nothing(void **state)
     severd_start(&severd, "2", NULL);
     int taken = open_server(SOCK_STREAM, &port);
     snprintf(listen, sizeof(listen), "127.0.0.1:%d", port);
-    json_t *before = severd_ask(&severd, "GET", "/v1/ruleset", NULL);
+    json_t *before = severd_request(&severd, "GET", "/v1/ruleset", NULL);
     json_t *route = json_pack("{s:s, s:s, s:s, s:s, s:b}", "name", "r", "protocol", "tcp", "listen",
                               listen, "upstream", "127.0.0.1:1", "enabled", 1);
     assert_compare(wire_client_request(severd.client, "POST", "/v1/routes", route, NULL, &error), <,
                    0);
     assert_non_null(strstr(error.place, "listen"));
-    json_t *after = severd_ask(&severd, "GET", "/v1/ruleset", NULL);
+    json_t *after = severd_request(&severd, "GET", "/v1/ruleset", NULL);
     assert_true(json_equal(before, after));
     /* The same name is accepted once the address is free. */
     close(taken);
-    severd_tell(&severd, "POST", "/v1/routes", route);
+    severd_send(&severd, "POST", "/v1/routes", route);
     json_decref(before);
     json_decref(after);
     severd_stop(&severd);
@@ -486,7 +486,7 @@ static void a_stuck_peer_delays_nobody(void **state)
         uint64_t begin_ns = monotonic_now_ns();
         assert_int_equal(send(client, "x", 1, MSG_NOSIGNAL), 1);
         net_await(recv(server, &byte, 1, 0) == 1);
-        severd_tell(&severd, "GET", "/v1/status", NULL);
+        severd_send(&severd, "GET", "/v1/status", NULL);
         times[i] = monotonic_now_ns() - begin_ns;
     }
     qsort(times, ROUNDS, sizeof(times[0]), compare_times);
@@ -516,7 +516,7 @@ static void sighup_stops_severd_unless_it_is_ignored(void **state)
     sigaction(SIGHUP, &before, NULL);
     assert_int_equal(kill(severd.pid, SIGHUP), 0);
     for (int i = 0; i < 2; i++) /* severd handles the signal no later than the first request. */
-        json_decref(severd_ask(&severd, "GET", "/v1/status", NULL));
+        json_decref(severd_request(&severd, "GET", "/v1/status", NULL));
     severd_stop(&severd);
 }
 

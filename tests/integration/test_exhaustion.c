@@ -11,7 +11,7 @@
 
 static json_int_t open_connections(struct severd *severd)
 {
-    json_t *status = severd_ask(severd, "GET", "/v1/status", NULL);
+    json_t *status = severd_request(severd, "GET", "/v1/status", NULL);
     json_int_t open =
         json_integer_value(json_object_get(json_object_get(status, "connections"), "open"));
     json_decref(status);
@@ -20,11 +20,11 @@ static json_int_t open_connections(struct severd *severd)
 
 static void check_api(struct severd *severd)
 {
-    severd_tell(severd, "POST", "/v1/faults",
+    severd_send(severd, "POST", "/v1/faults",
                 json_pack("{s:s, s:s, s:s, s:i}", "name", "f", "type", "latency", "route", "r",
                           "delay_ns", 1000));
-    severd_tell(severd, "GET", "/v1/routes", NULL);
-    severd_tell(severd, "DELETE", "/v1/faults/f", NULL);
+    severd_send(severd, "GET", "/v1/routes", NULL);
+    severd_send(severd, "DELETE", "/v1/faults/f", NULL);
 }
 
 /* --- descriptors --- */
@@ -118,9 +118,9 @@ static void datagrams_without_a_descriptor_are_counted(void **state)
             sendto(clients[i], "x", 1, 0, (struct sockaddr *)&address, sizeof(address)), 1);
     }
     json_int_t dropped = 0, units = 0;
-    for (uint64_t deadline_ns = monotonic_now_ns() + NET_PATIENCE_NS; dropped + units < CROWD;) {
+    for (uint64_t deadline_ns = monotonic_now_ns() + NET_TIMEOUT_NS; dropped + units < CROWD;) {
         assert_compare(monotonic_now_ns(), <, deadline_ns);
-        json_t *answer = severd_ask(&severd, "GET", "/v1/links?node=n2", NULL), *link;
+        json_t *answer = severd_request(&severd, "GET", "/v1/links?node=n2", NULL), *link;
         size_t index;
         json_array_foreach(json_object_get(answer, "links"), index, link)
         {
@@ -166,7 +166,7 @@ static void idle_api_clients_are_evicted(void **state)
             fail_msg("beside %d silent clients: %s", i + 1, error.message);
         wire_client_destroy(client);
     }
-    severd_tell(&severd, "GET", "/v1/status", NULL);
+    severd_send(&severd, "GET", "/v1/status", NULL);
     for (int i = 0; i < CROWD; i++)
         close(silent[i]);
     severd_stop(&severd);
@@ -271,12 +271,12 @@ static void run_on_read_only(struct severd *severd)
 }
 
 /* Waits for a severd that fails to start. Returns its exit code, and stores its log. */
-static int await_refusal(struct severd *severd, struct text *said)
+static int await_refusal(struct severd *severd, struct text *printed)
 {
     int status;
     char buffer[1024];
     for (ssize_t got; (got = read(severd->log_fd, buffer, sizeof(buffer))) > 0;)
-        text_append_bytes(said, buffer, (size_t)got);
+        text_append_bytes(printed, buffer, (size_t)got);
     close(severd->log_fd);
     wire_client_destroy(severd->client);
     assert_int_equal(waitpid(severd->pid, &status, 0), severd->pid);
@@ -289,17 +289,17 @@ static void no_run_directory_is_an_error_at_the_start(void **state)
 {
     (void)state;
     struct severd severd;
-    struct text said = {0};
+    struct text printed = {0};
     severd_launch(&severd, "1", NULL, run_on_read_only);
-    int code = await_refusal(&severd, &said);
+    int code = await_refusal(&severd, &printed);
     if (code == EXIT_SUCCESS) {
         print_message("nothing may be mounted here: skipped\n");
         skip();
     }
     assert_int_equal(code, EXIT_FAILURE);
-    assert_non_null(strstr(text_get(&said), "--run-dir"));
-    assert_non_null(strstr(text_get(&said), "Read-only file system"));
-    text_free(&said);
+    assert_non_null(strstr(text_get(&printed), "--run-dir"));
+    assert_non_null(strstr(text_get(&printed), "Read-only file system"));
+    text_free(&printed);
 }
 
 /* There is no room for the node's clock page. Everything else must keep working. */
@@ -313,17 +313,17 @@ static void a_full_disk_refuses_nodes(void **state)
     close(fd);
     const char *const extra[] = {"--ruleset", ruleset, NULL};
     struct severd severd;
-    struct text said = {0};
+    struct text printed = {0};
     severd_launch(&severd, "1", extra, run_on_full_disk);
-    int code = await_refusal(&severd, &said);
+    int code = await_refusal(&severd, &printed);
     unlink(ruleset);
     if (code == EXIT_SUCCESS) {
         print_message("nothing may be mounted here: skipped\n");
         skip();
     }
-    if (code != EXIT_FAILURE || !strstr(text_get(&said), "No space left on device"))
-        fail_msg("%d: %s", code, text_get(&said));
-    text_free(&said);
+    if (code != EXIT_FAILURE || !strstr(text_get(&printed), "No space left on device"))
+        fail_msg("%d: %s", code, text_get(&printed));
+    text_free(&printed);
 }
 
 /* --- memory, and peers that do not answer --- */
@@ -382,7 +382,7 @@ static void a_blocked_connection_uses_bounded_memory(void **state)
     int other = severd_add_route(&severd, "o", "tcp", port, "n1", "n2");
     size_t before = resident_bytes(&severd);
     for (size_t f = 0; f < sizeof(faults) / sizeof(faults[0]); f++) {
-        severd_tell(&severd, "POST", "/v1/faults", json_loads(faults[f], 0, NULL));
+        severd_send(&severd, "POST", "/v1/faults", json_loads(faults[f], 0, NULL));
         for (int i = 0; i < FLOODS; i++) {
             clients[i] = net_start_connect(route);
             servers[i] = net_accept(listener);
@@ -391,7 +391,7 @@ static void a_blocked_connection_uses_bounded_memory(void **state)
         int near = net_start_connect(other), far = net_accept(listener);
         for (int i = 0; i < 50; i++)
             net_round_trip(near, far);
-        severd_tell(&severd, "GET", "/v1/status", NULL);
+        severd_send(&severd, "GET", "/v1/status", NULL);
         size_t grown = resident_bytes(&severd) - before;
         if (grown > SHADOW * (MEMORY_MIB + 16) * 1024UL * 1024)
             fail_msg("%zu bytes more for %d MiB of buffers", grown, MEMORY_MIB);
@@ -401,7 +401,7 @@ static void a_blocked_connection_uses_bounded_memory(void **state)
             net_close_reset(clients[i]);
             net_close_reset(servers[i]);
         }
-        severd_tell(&severd, "DELETE", "/v1/faults/slow", NULL);
+        severd_send(&severd, "DELETE", "/v1/faults/slow", NULL);
         net_await(open_connections(&severd) == 0);
     }
     close(listener);
@@ -435,7 +435,7 @@ static void an_unresponsive_upstream_blocks_no_other_route(void **state)
     for (int i = 0; i < CROWD / 2; i++)
         net_close_reset(waiting[i]); /* RST: they are gone at once */
     net_await(open_connections(&severd) == CROWD / 2 + 1);
-    severd_tell(&severd, "DELETE", "/v1/routes/dead", NULL);
+    severd_send(&severd, "DELETE", "/v1/routes/dead", NULL);
     net_await(open_connections(&severd) == 1);
     net_round_trip(near, far);
     for (int i = CROWD / 2; i < CROWD; i++)

@@ -12,7 +12,8 @@
 /* Runs a shell script in the test's directory, with the built programs in PATH. */
 static void start_script(struct child *child, const char *script)
 {
-    const char *const words[] = {"sh", "-ec", "cd \"$0\"; eval \"$1\"", folder, script, NULL};
+    const char *const words[] = {"sh",           "-ec",  "cd \"$0\"; eval \"$1\"",
+                                 test_directory, script, NULL};
     start_program(child, words);
 }
 

@@ -18,7 +18,7 @@ static void make(const char *target)
     struct text output = {0};
     files_find_built("", built, sizeof(built));
     snprintf(build, sizeof(build), "BUILD=%s", built);
-    snprintf(root, sizeof(root), "DESTDIR=%s/root", folder);
+    snprintf(root, sizeof(root), "DESTDIR=%s/root", test_directory);
     const char *argv[] = {
         "make", "--no-print-directory", "-C", source ? source : ".", target, build,
         root,   "PREFIX=/usr",          NULL};
@@ -132,7 +132,7 @@ static int set_up(void **state)
     if (sever_set_up(state))
         return -1;
     make("install");
-    snprintf(sever, sizeof(sever), "%s/root/usr/bin/sever", folder);
+    snprintf(sever, sizeof(sever), "%s/root/usr/bin/sever", test_directory);
     as_nobody = geteuid() == 0;
     return 0;
 }

@@ -12,7 +12,7 @@
 /* Returns a counter of a link, such as "units", or "cut" from its dropped packets. */
 static int64_t count(struct fixture *fixture, const char *name, const char *counter)
 {
-    json_t *answer = severd_ask(&fixture->severd, "GET", "/v1/links", NULL), *link;
+    json_t *answer = severd_request(&fixture->severd, "GET", "/v1/links", NULL), *link;
     int64_t value = -1;
     size_t index;
     json_array_foreach(json_object_get(answer, "links"), index, link)
@@ -38,12 +38,12 @@ static void tcp_and_icmp_cross_over_both_families(void **state)
     start_server(fixture, &server, "n2");
     for (size_t i = 0; i < 3; i++) {
         char role[64];
-        snprintf(role, sizeof(role), "talk %s 2379 %d", hosts[i], PATIENCE_MS);
+        snprintf(role, sizeof(role), "talk %s 2379 %d", hosts[i], WAIT_LIMIT_MS);
         start(fixture, &client, "n1", role);
-        hear(&client, "connected");
+        read_result(&client, "connected");
         child_write(&client, "1\n200000\n");
-        hear(&client, "echoed");
-        hear(&client, "echoed");
+        read_result(&client, "echoed");
+        read_result(&client, "echoed");
         assert_int_equal(child_finish(&client, NULL), 0);
         assert_int_equal(ping(fixture, "n3", hosts[i]), 5);
     }
@@ -70,20 +70,20 @@ static void a_cut_stalls_connections_and_a_heal_resumes_them(void **state)
     /* TCP's backoff can double the outage. */
     start(fixture, &stubborn, "n1", "talk n2 2379 60000");
     start(fixture, &impatient, "n1", "talk 10.77.0.2 2379 20000 800");
-    hear(&stubborn, "connected");
-    hear(&impatient, "connected");
+    read_result(&stubborn, "connected");
+    read_result(&impatient, "connected");
     must(fixture, "cut n1 n2");
     child_write(&stubborn, "1000\n");
     child_write(&impatient, "1000\n");
     start(fixture, &late, "n1", "talk n2 2379 600");
-    hear(&late, "failed silence");
+    read_result(&late, "failed silence");
     child_finish(&late, NULL);
-    hear(&impatient, "failed ETIMEDOUT");
+    read_result(&impatient, "failed ETIMEDOUT");
     net_await(count(fixture, "n1->n2", "cut") > 3);
-    assert_int_equal(ping_in_vain(fixture, "n1", "n2"), 0);
+    assert_int_equal(ping_briefly(fixture, "n1", "n2"), 0);
     assert_int_equal(ping(fixture, "n1", "n3"), 5);
     must(fixture, "heal");
-    hear(&stubborn, "echoed");
+    read_result(&stubborn, "echoed");
     assert_int_equal(child_finish(&stubborn, NULL), 0);
     child_finish(&impatient, NULL);
     child_kill(&server);
@@ -96,7 +96,7 @@ static void a_one_way_cut_blocks_only_one_direction(void **state)
     assert_int_equal(ping(fixture, "n1", "n2"), 5); /* This fills the neighbour caches. */
     must(fixture, "cut n1->n2");
     int64_t there = count(fixture, "n1->n2", "units"), back = count(fixture, "n2->n1", "units");
-    assert_int_equal(ping_in_vain(fixture, "n2", "n1"), 0); /* requests arrive, answers do not */
+    assert_int_equal(ping_briefly(fixture, "n2", "n1"), 0); /* requests arrive, answers do not */
     net_await(count(fixture, "n2->n1", "units") >= back + 5);
     net_await(count(fixture, "n1->n2", "cut") >= 5);
     assert_int_equal(count(fixture, "n2->n1", "cut"), 0);
@@ -112,7 +112,7 @@ static void loss_makes_tcp_send_again(void **state)
     must(fixture, "lab up 2");
     start_server(fixture, &server, "n2");
     start(fixture, &client, "n1", "talk n2 2379 60000");
-    hear(&client, "connected");
+    read_result(&client, "connected");
     must(fixture, "loss n1->n2 10%");
     child_write(&client, "500000\n");
     assert_true(child_read_line(&client, line, sizeof(line)));
@@ -134,10 +134,10 @@ static void latency_is_added_to_each_way(void **state)
     start_server(fixture, &server, "n2");
     must(fixture, "delay n1 n2 40ms");
     start(fixture, &client, "n1", "talk n2 2379 25000");
-    assert_compare(hear(&client, "connected"), >=, LEAST_US);
+    assert_compare(read_result(&client, "connected"), >=, LEAST_US);
     for (int i = 0; i < TRIES && us > MOST_US; i++) {
         child_write(&client, "1\n");
-        us = hear(&client, "echoed");
+        us = read_result(&client, "echoed");
         assert_compare(us, >=, LEAST_US);
     }
     assert_compare(us, <=, MOST_US);
@@ -153,7 +153,7 @@ static void a_rejecting_link_refuses_connections(void **state)
     start_server(fixture, &server, "n2");
     must(fixture, "reject n1->n2");
     start(fixture, &client, "n1", "talk n2 2379 25000");
-    hear(&client, "failed ECONNREFUSED");
+    read_result(&client, "failed ECONNREFUSED");
     child_finish(&client, NULL);
     net_await(count(fixture, "n1->n2", "reject") > 0);
     child_kill(&server);
@@ -167,17 +167,17 @@ static void nodes_come_and_go_while_others_talk(void **state)
     must(fixture, "lab up 3");
     start_server(fixture, &server, "n2");
     start(fixture, &client, "n1", "talk n2 2379 25000");
-    hear(&client, "connected");
+    read_result(&client, "connected");
     start(fixture, &gone, "n3", "sleep");
-    hear(&gone, "ready");
+    read_result(&gone, "ready");
     for (int i = 0; i < 3; i++) {
         child_write(&client, "2000000\n");
         must(fixture, "lab add n4");
         child_write(&client, "1\n");
         assert_int_equal(ping(fixture, "n4", "n1"), 5);
         must(fixture, "lab remove n4");
-        hear(&client, "echoed");
-        hear(&client, "echoed");
+        read_result(&client, "echoed");
+        read_result(&client, "echoed");
     }
     must(fixture, "lab remove n3");
     child_finish(&gone, &output); /* Removing the node has ended its command and that severctl. */
@@ -186,7 +186,7 @@ static void nodes_come_and_go_while_others_talk(void **state)
     assert_int_equal(ctl(fixture, &output, "nodes remove n2"), 1);
     assert_non_null(strstr(text_get(&output), "severctl lab remove n2"));
     child_write(&client, "1\n");
-    hear(&client, "echoed");
+    read_result(&client, "echoed");
     child_finish(&client, NULL);
     child_kill(&server);
     text_free(&output);
@@ -234,16 +234,16 @@ static void connections_show_which_cut_holds_them(void **state)
     must(fixture, "lab up n0 n3 n1 n2");
     start_server(fixture, &free_server, "n3");
     start(fixture, &free_client, "n0", "talk n3 2379 60000");
-    hear(&free_client, "connected");
+    read_result(&free_client, "connected");
     start_server(fixture, &server, "n2");
     start(fixture, &client, "n1", "talk 10.77.0.4 2379 60000");
-    hear(&client, "connected");
+    read_result(&client, "connected");
     must(fixture, "cut n1->n2");
     start(fixture, &late, "n1", "talk fd77::4 2379 60000");
     child_write(&client, "1\n");
     net_await(ctl(fixture, &output, "lab connections") == 0 &&
               strstr(text_get(&output), "syn-sent"));
-    json_t *answer = severd_ask(&fixture->severd, "GET", "/v1/lab/connections", NULL), *c;
+    json_t *answer = severd_request(&fixture->severd, "GET", "/v1/lab/connections", NULL), *c;
     size_t index, seen = 0;
     json_array_foreach(json_object_get(answer, "connections"), index, c)
     {
@@ -278,7 +278,7 @@ static void lab_exec_behaves_like_a_local_command(void **state)
     assert_int_equal(ctl(fixture, &output, "lab exec n2 -- true"), 1);
     assert_int_equal(ctl(fixture, &output, "lab exec n1"), 2);
     start(fixture, &child, "n1", "sleep");
-    hear(&child, "ready");
+    read_result(&child, "ready");
     assert_int_equal(kill(child.pid, SIGTERM), 0); /* severctl forwards the signal. */
     assert_int_equal(child_finish(&child, NULL), 128 + SIGTERM);
     text_free(&output);
@@ -308,7 +308,7 @@ static void two_labs_are_independent(void **state)
     must(&other, "lab up 2");
     start_server(&other, &server, "n2"); /* The first lab has no server. */
     must(one, "cut n1 n2");
-    assert_int_equal(ping_in_vain(one, "n1", "n2"), 0);
+    assert_int_equal(ping_briefly(one, "n1", "n2"), 0);
     assert_int_equal(ping(&other, "n1", "n2"), 5);
     must(one, "lab down");
     assert_int_equal(ping(&other, "n1", "n2"), 5);

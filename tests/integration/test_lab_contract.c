@@ -122,7 +122,7 @@ static void scene_open(struct scene *scene)
     snprintf(scene->url_setting, sizeof(scene->url_setting), "SEVER_URL=%s", scene->severd.url);
     snprintf(scene->path, sizeof(scene->path), "%s/board", scene->severd.directory);
     scene->board = map_board(scene->path);
-    severd_tell(&scene->severd, "PUT", "/v1/lab",
+    severd_send(&scene->severd, "PUT", "/v1/lab",
                 json_pack("{s:[s,s,s]}", "nodes", "n1", "n2", "n3"));
     for (unsigned i = 0; i < RECEIVERS; i++) {
         char line[16];
@@ -138,7 +138,7 @@ static void scene_close(struct scene *scene)
         child_kill(&scene->receivers[i]);
     munmap(scene->board, sizeof(*scene->board));
     unlink(scene->path);
-    severd_tell(&scene->severd, "DELETE", "/v1/lab", NULL);
+    severd_send(&scene->severd, "DELETE", "/v1/lab", NULL);
     severd_stop(&scene->severd);
 }
 
@@ -193,16 +193,16 @@ static void play(struct scene *scene, struct round *round)
 {
     drain_log(&scene->severd);
     await_open(scene);
-    severd_tell(&scene->severd, "POST", "/v1/partitions",
+    severd_send(&scene->severd, "POST", "/v1/partitions",
                 json_pack("{s:s,s:[s,s]}", "name", "p", "links", "n1->n2", "n1->n3"));
     round->answered_ns = monotonic_now_ns();
     await_sent(scene, 2 * RECEIVERS);
     round->healing_ns = monotonic_now_ns();
-    severd_tell(&scene->severd, "DELETE", "/v1/partitions/p", NULL);
+    severd_send(&scene->severd, "DELETE", "/v1/partitions/p", NULL);
 }
 
 /* Checks the datagrams that were sent entirely during the cut, and returns their number. */
-static unsigned judge(const struct board *board, const struct round *round, uint32_t *number)
+static unsigned check_round(const struct board *board, const struct round *round, uint32_t *number)
 {
     unsigned judged = 0;
     uint32_t sent = atomic_load(&board->sent);
@@ -233,7 +233,7 @@ static unsigned count_interruptions(const struct board *board)
 
 static json_int_t count_lost_at_port(struct scene *scene)
 {
-    json_t *lab = severd_ask(&scene->severd, "GET", "/v1/lab", NULL);
+    json_t *lab = severd_request(&scene->severd, "GET", "/v1/lab", NULL);
     json_t *lost = json_object_get(json_array_get(json_object_get(lab, "nodes"), 0), "lost");
     assert_true(json_is_integer(lost));
     json_int_t count = json_integer_value(lost);
@@ -257,7 +257,7 @@ static void nothing_crosses_an_acknowledged_cut(void **state)
     for (uint32_t i = sent - RECEIVERS; i < sent; i++) /* Wait for the last datagrams. */
         await_board(atomic_load(&scene.board->datagrams[i].came));
     for (unsigned i = 0; i < ROUNDS; i++)
-        assert_compare(judge(scene.board, &rounds[i], &number), >=, RECEIVERS);
+        assert_compare(check_round(scene.board, &rounds[i], &number), >=, RECEIVERS);
     if (atomic_load(&scene.board->overflown) == 0 && count_lost_at_port(&scene) == 0)
         assert_int_equal(count_interruptions(scene.board), ROUNDS);
     else

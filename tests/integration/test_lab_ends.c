@@ -45,7 +45,7 @@ static void note(struct traces *traces, pid_t pid)
 static struct traces find_traces(struct fixture *fixture)
 {
     struct traces traces = {0};
-    json_t *lab = severd_ask(&fixture->severd, "GET", "/v1/lab", NULL), *node;
+    json_t *lab = severd_request(&fixture->severd, "GET", "/v1/lab", NULL), *node;
     size_t index;
     traces.supervisor = (pid_t)json_integer_value(json_object_get(lab, "keeper"));
     note(&traces, traces.supervisor);
@@ -108,7 +108,7 @@ static void start_busy_lab(struct fixture *fixture, struct child *server, struct
     must(fixture, "lab up 3");
     start_server(fixture, server, "n2");
     start(fixture, client, "n1", "talk n2 2379 30000");
-    hear(client, "connected");
+    read_result(client, "connected");
     child_write(client, "100000000\n");
     *traces = find_traces(fixture);
     assert_int_equal(traces->count, 4);
@@ -129,7 +129,7 @@ static void severd_killed_leaves_nothing(void **state)
     child_kill(&client);
     wire_client_destroy(fixture->severd.client);
     close(fixture->severd.log_fd);
-    assert_int_equal(files_remove_folder(fixture->severd.directory), 0);
+    assert_int_equal(files_remove_directory(fixture->severd.directory), 0);
 }
 
 static void severd_ended_leaves_nothing(void **state)
@@ -222,7 +222,7 @@ static void a_stopped_supervisor_blocks_no_other_request(void **state)
     struct child adding, client, server;
     struct traces traces;
     struct line line;
-    char words[] = "lab add n9", told[256];
+    char words[] = "lab add n9", reported[256];
     uint64_t longest_ns = 0;
     start_busy_lab(fixture, &server, &client, &traces);
     assert_int_equal(kill(traces.supervisor, SIGSTOP), 0);
@@ -238,8 +238,8 @@ static void a_stopped_supervisor_blocks_no_other_request(void **state)
         must_timed(fixture, &output, "heal", &longest_ns);
     }
     assert_compare(longest_ns, <, GIVEN_UP_NS - NS_PER_S);
-    assert_true(child_read_line(&adding, told, sizeof(told)));
-    assert_non_null(strstr(told, "does not respond"));
+    assert_true(child_read_line(&adding, reported, sizeof(reported)));
+    assert_non_null(strstr(reported, "does not respond"));
     assert_int_equal(child_finish(&adding, NULL), 1);
     severd_await_log(&fixture->severd, "the lab's supervisor has exited");
     begin_anew(fixture, &server, &client, &traces);

@@ -23,21 +23,21 @@ begin(struct fixture *fixture, struct child *child, const char *format, ...)
     child_start(child, line.words, fixture->environment);
 }
 
-static void expect_end(struct child *child, int code, const char *told)
+static void expect_end(struct child *child, int code, const char *reported)
 {
     struct text output = {0};
     int got = child_finish(child, &output);
-    if (got != code || !strstr(text_get(&output), told))
-        fail_msg("not %d with '%s', but %d with '%s'", code, told, got, text_get(&output));
+    if (got != code || !strstr(text_get(&output), reported))
+        fail_msg("not %d with '%s', but %d with '%s'", code, reported, got, text_get(&output));
     text_free(&output);
 }
 
 /* Runs severctl with formatted arguments, and checks its exit code and output. */
-#define expect(fixture, code, told, ...)                                                           \
+#define expect(fixture, code, reported, ...)                                                       \
     do {                                                                                           \
         struct child child_;                                                                       \
         begin(fixture, &child_, __VA_ARGS__);                                                      \
-        expect_end(&child_, code, told);                                                           \
+        expect_end(&child_, code, reported);                                                       \
     } while (0)
 
 static void shell(const char *script)
@@ -64,7 +64,7 @@ static struct service open_service(const char *where)
 
 static void await_input(int fd)
 {
-    assert_true(role_wait(fd, POLLIN, monotonic_now_ns() + PATIENCE_MS * NS_PER_MS));
+    assert_true(role_wait(fd, POLLIN, monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS));
 }
 
 static int take_client(const struct service *service)
@@ -83,7 +83,7 @@ static uint64_t echo(struct child *talker, int fd)
     await_input(fd);
     assert_int_equal(read(fd, &byte, 1), 1);
     assert_int_equal(write(fd, &byte, 1), 1);
-    return hear(talker, "echoed");
+    return read_result(talker, "echoed");
 }
 
 /* Connects from n1, and returns the service's socket. */
@@ -91,8 +91,8 @@ static int reach(struct fixture *fixture, struct child *talker, const char *opti
                  const char *host, int port, const struct service *service)
 {
     begin(fixture, talker, "lab exec n1%s -- %s talk %s %d %d", options, fixture->self, host, port,
-          PATIENCE_MS);
-    hear(talker, "connected");
+          WAIT_LIMIT_MS);
+    read_result(talker, "connected");
     int fd = take_client(service);
     echo(talker, fd);
     return fd;
@@ -224,7 +224,7 @@ static void a_command_has_the_hosts_ports_as_long_as_it_runs(void **state)
     expect(fixture, 7, fixture->url_setting, "lab exec n1%s -- sh -c env;exit\t7", option);
     assert_int_equal(socket_refuse(service.listener), 0);
     begin(fixture, &talker, "lab exec n1%s -- %s ask ::1 %d", option, fixture->self, service.port);
-    hear(&talker, "severctl: --host-port");
+    read_result(&talker, "severctl: --host-port");
     assert_int_not_equal(child_finish(&talker, NULL), 0);
     close(service.listener);
 }

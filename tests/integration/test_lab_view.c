@@ -89,21 +89,21 @@ static void programs_with_file_capabilities_start(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
-    char command[600], folder[] = "/tmp/sever-test-XXXXXX";
+    char command[600], directory[] = "/tmp/sever-test-XXXXXX";
     if (geteuid() != 0)
         skip(); /* Only root can set file capabilities. */
     child_needs("setcap");
-    assert_non_null(mkdtemp(folder));
-    assert_int_equal(chmod(folder, 0755), 0);
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(chmod(directory, 0755), 0);
     snprintf(command, sizeof(command),
              "cp /bin/true %s/true && setcap cap_ipc_lock,cap_sys_nice,cap_net_raw=ep %s/true",
-             folder, folder);
+             directory, directory);
     const char *make[] = {"sh", "-c", command, NULL};
     assert_int_equal(child_run(make, NULL, NULL, &output), 0);
     must(fixture, "lab up 1");
-    snprintf(command, sizeof(command), "lab exec n1 -- %s/true", folder);
+    snprintf(command, sizeof(command), "lab exec n1 -- %s/true", directory);
     must(fixture, command);
-    const char *remove[] = {"rm", "-r", folder, NULL};
+    const char *remove[] = {"rm", "-r", directory, NULL};
     child_run(remove, NULL, NULL, &output);
     text_free(&output);
 }
@@ -112,11 +112,11 @@ static void a_node_can_have_private_directories(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
-    char folder[] = "/dev/shm/sever-test-XXXXXX", script[256];
-    assert_non_null(mkdtemp(folder));
-    assert_int_equal(chmod(folder, 0777), 0);
+    char directory[] = "/dev/shm/sever-test-XXXXXX", script[256];
+    assert_non_null(mkdtemp(directory));
+    assert_int_equal(chmod(directory, 0777), 0);
     must(fixture, "lab up 2 --private /run,/dev/shm,/tmp");
-    snprintf(script, sizeof(script), "touch\t/dev/shm/mine\t/tmp/mine&&mkdir\t%s", folder);
+    snprintf(script, sizeof(script), "touch\t/dev/shm/mine\t/tmp/mine&&mkdir\t%s", directory);
     assert_int_equal(sh(fixture, "n1", "", script, &output), 0);
     assert_int_not_equal(sh(fixture, "n2", "", "ls\t/dev/shm/mine", &output), 0);
     assert_int_equal(sh(fixture, "n1", "", "ls\t/tmp/mine", &output), 0); /* another program */
@@ -130,7 +130,7 @@ static void a_node_can_have_private_directories(void **state)
     assert_non_null(strstr(text_get(&output), "/nowhere: No such file"));
     assert_int_equal(ctl(fixture, &output, "lab up 2 --private /etc"), 1);
     assert_non_null(strstr(text_get(&output), "cannot be private"));
-    assert_int_equal(rmdir(folder), 0);
+    assert_int_equal(rmdir(directory), 0);
     text_free(&output);
 }
 
@@ -165,11 +165,11 @@ static void the_host_is_in_the_lab(void **state)
                            "--fork",  "--kill-child", "--mount-proc",    "sh",          "-c",
                            script,    "sh",           fixture->severctl, fixture->self, NULL};
     child_run(words, NULL, NULL, &output);
-    static const char *const told[] = {"n1 answers", "the host answers", "in both", "nothing left",
-                                       "left alone"};
-    for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++)
-        if (!strstr(text_get(&output), told[i]))
-            fail_msg("not told: %s\n%s", told[i], text_get(&output));
+    static const char *const reported[] = {"n1 answers", "the host answers", "in both",
+                                           "nothing left", "left alone"};
+    for (size_t i = 0; i < sizeof(reported) / sizeof(reported[0]); i++)
+        if (!strstr(text_get(&output), reported[i]))
+            fail_msg("not told: %s\n%s", reported[i], text_get(&output));
     text_free(&output);
 }
 
@@ -198,7 +198,7 @@ static void nodes_do_not_use_the_hosts_nscd(void **state)
 }
 
 /* Finds the local address by connecting a UDP socket, which sends no packet. */
-static int tell_own_address(void)
+static int print_own_address(void)
 {
     struct address far, own = {.length = sizeof(own.storage)};
     char text[ADDRESS_TEXT_MAX];
@@ -209,7 +209,7 @@ static int tell_own_address(void)
         return role_fail(errno, monotonic_now_ns());
     printf("own %s\n", address_format(&own, text));
     send(fd, text, 1, 0); /* a question to a name server outside */
-    if (!role_wait(fd, POLLIN, monotonic_now_ns() + PATIENCE_MS * NS_PER_MS))
+    if (!role_wait(fd, POLLIN, monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS))
         return role_fail(0, monotonic_now_ns());
     return recv(fd, text, 1, 0) < 0 ? role_fail(errno, monotonic_now_ns()) : 0;
 }
@@ -220,21 +220,21 @@ static void outside_addresses_are_unreachable_at_once(void **state)
     struct child child;
     must(fixture, "lab up 2");
     start(fixture, &child, "n2", "own");
-    hear(&child, "own 10.77.0.2:");
-    hear(&child, "failed ENETUNREACH");
+    read_result(&child, "own 10.77.0.2:");
+    read_result(&child, "failed ENETUNREACH");
     child_kill(&child);
     start(fixture, &child, "n2", "talk 192.0.2.1 80 25000");
-    hear(&child, "failed ENETUNREACH");
+    read_result(&child, "failed ENETUNREACH");
     child_kill(&child);
     start(fixture, &child, "n2", "talk nosuch.example 80 25000");
-    hear(&child, "failed name");
+    read_result(&child, "failed name");
     child_kill(&child);
 }
 
 int main(int argc, char **argv)
 {
     if (argc > 1 && strcmp(argv[1], "own") == 0)
-        return tell_own_address();
+        return print_own_address();
     if (argc > 1)
         return role_main(argc, argv);
     const struct CMUnitTest tests[] = {

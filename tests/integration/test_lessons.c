@@ -4,7 +4,7 @@
 
 /* The example's skew of 2 ms shows only where operations take less than that, which a busy machine
  * does not promise. So the example runs in virtual time, and the real run gets a larger skew. */
-static void clock_skew_orders_an_answer_before_its_question(void **state)
+static void clock_skew_reorders_ledger_entries(void **state)
 {
     (void)state;
     static const char *const scripts[] = {
@@ -59,7 +59,7 @@ static void a_consistent_cart_becomes_unavailable(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(clock_skew_orders_an_answer_before_its_question),
+        cmocka_unit_test(clock_skew_reorders_ledger_entries),
         cmocka_unit_test(cache_staleness_stays_within_its_bound),
         cmocka_unit_test(an_available_cart_keeps_its_items),
         cmocka_unit_test(a_consistent_cart_becomes_unavailable),

@@ -13,7 +13,7 @@
 #define TEST "\"$SEVER\" maelstrom test --seed 1 --node-count 1 --time-limit 1 --rate 100 "
 #define NODES "\"$SEVER_SOURCE_DIR\"/examples/maelstrom/"
 
-static char folder[] = "/tmp/sever-maelstrom-XXXXXX";
+static char directory[] = "/tmp/sever-maelstrom-XXXXXX";
 static struct text output;
 
 static int begin(void **state)
@@ -22,8 +22,8 @@ static int begin(void **state)
     (void)state;
     child_needs("python3");
     files_find_built("bin/sever", sever, sizeof(sever));
-    return !files_begin(folder) || chdir(folder) || setenv("SEVER", sever, 1) ||
-           setenv("TMPDIR", folder, 1) || setenv("PYTHONDONTWRITEBYTECODE", "1", 1) ||
+    return !files_begin(directory) || chdir(directory) || setenv("SEVER", sever, 1) ||
+           setenv("TMPDIR", directory, 1) || setenv("PYTHONDONTWRITEBYTECODE", "1", 1) ||
            setenv("PATH", "/usr/bin:/bin", 1);
 }
 
@@ -31,7 +31,7 @@ static int end(void **state)
 {
     (void)state;
     text_free(&output);
-    return files_end(folder);
+    return files_end(directory);
 }
 
 static void assert_shown(const char *part)

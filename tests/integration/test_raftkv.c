@@ -98,7 +98,7 @@ static struct load *start_load(unsigned node, bool counts)
 static void await_writes(struct load *load, unsigned more)
 {
     unsigned goal = atomic_load(&load->done) + more;
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (atomic_load(&load->done) < goal) {
         if (monotonic_now_ns() > end) {
             show_logs();
@@ -112,7 +112,7 @@ static void await_writes(struct load *load, unsigned more)
 static void read_value(struct connection *connection, unsigned node, const char *command,
                        char *reply)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (!ask(connection, command, reply) || reply[0] == '-') {
         if (monotonic_now_ns() > end)
             fail_msg("n%u does not answer %s in time", node + 1, command);
@@ -179,12 +179,12 @@ static void stop_load(struct load *load)
 /* -------------------------------------------------------------------------------- tests --- */
 
 /* Retries a refused command, which has had no effect. A node may have no leader for a while. */
-static bool ask_until_taken(unsigned i, const char *command, char *reply)
+static bool retry_until_accepted(unsigned i, const char *command, char *reply)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     bool answered;
     do
-        answered = ask_node(i, command, reply);
+        answered = query_node(i, command, reply);
     while (answered && monotonic_now_ns() < end &&
            (strncmp(reply, "-NOQUORUM", 9) == 0 || strncmp(reply, "-NOTDONE", 8) == 0));
     return answered;
@@ -194,17 +194,17 @@ static void any_node_serves(void **state)
 {
     (void)state;
     char reply[REPLY_MAX];
-    be_patient();
+    use_long_election_timeout();
     start_all();
     for (unsigned i = 0; i < NODES; i++) {
         char command[64], value[16];
         snprintf(command, sizeof(command), "SET key%u value%u", i, i);
         snprintf(value, sizeof(value), "value%u", i);
-        assert_true(ask_until_taken(i, command, reply));
+        assert_true(retry_until_accepted(i, command, reply));
         assert_string_equal(reply, "OK");
         snprintf(command, sizeof(command), "GET key%u", i);
         for (unsigned reader = 0; reader < NODES; reader++) {
-            assert_true(ask_until_taken(reader, command, reply));
+            assert_true(retry_until_accepted(reader, command, reply));
             assert_string_equal(reply, value); /* Reads are linearizable on every node. */
         }
     }
@@ -220,12 +220,12 @@ static void any_node_serves(void **state)
         {"SELECT 0", "OK"},       {"QUIT", "OK"},
     };
     for (size_t t = 0; t < sizeof(talk) / sizeof(talk[0]); t++) {
-        assert_true(ask_until_taken((unsigned)t % NODES, talk[t][0], reply));
+        assert_true(retry_until_accepted((unsigned)t % NODES, talk[t][0], reply));
         assert_string_equal(reply, talk[t][1]);
     }
-    assert_true(ask_node(0, "SET a b NX", reply));
+    assert_true(query_node(0, "SET a b NX", reply));
     assert_int_equal(strncmp(reply, "-ERR", 4), 0);
-    assert_true(ask_node(0, "SHUTDOWN", reply));
+    assert_true(query_node(0, "SHUTDOWN", reply));
     assert_int_equal(strncmp(reply, "-ERR unknown command", 20), 0);
 }
 
@@ -250,7 +250,7 @@ static int run_tool(const char *const *argv)
 static void redis_tools_work_as_clients(void **state)
 {
     (void)state;
-    be_patient();
+    use_long_election_timeout();
     start_all();
     const char *cli[] = {"redis-cli", "-e", "-h", cluster.host[1], "set", "from", "cli", NULL};
     int code = run_tool(cli);
@@ -273,7 +273,7 @@ static void redis_tools_work_as_clients(void **state)
                                    NULL};
         assert_int_equal(run_tool(benchmark), 0);
         char reply[REPLY_MAX];
-        assert_true(ask_node(i, "GET key:__rand_int__", reply));
+        assert_true(query_node(i, "GET key:__rand_int__", reply));
         assert_string_equal(reply, "VXK");
     }
 }
@@ -298,7 +298,7 @@ static void clients_leave_descriptors_for_peers(void **state)
     struct connection clients[CLIENTS];
     char reply[REPLY_MAX];
     unsigned served = 0, refused = 0;
-    be_patient();
+    use_long_election_timeout();
     cluster.descriptors = LIMIT;
     unsigned leader = start_all();
     for (unsigned i = 0; i < CLIENTS; i++) {
@@ -411,9 +411,9 @@ static void a_torn_tail_is_cut_and_corruption_refused(void **state)
 static void never_older(unsigned i, const char *command, const char *wanted)
 {
     char reply[REPLY_MAX];
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (monotonic_now_ns() < end) {
-        bool answers = ask_node(i, command, reply);
+        bool answers = query_node(i, command, reply);
         if (answers && strcmp(reply, wanted) == 0)
             return;
         if (answers && reply[0] != '-')
@@ -441,19 +441,19 @@ static void a_minority_refuses_requests(void **state)
 {
     (void)state;
     char reply[REPLY_MAX];
-    be_patient();
+    use_long_election_timeout();
     unsigned leader = start_all();
     await_reply(leader, "SET k before", "OK");
     kill_node((leader + 1) % NODES, SIGKILL);
     kill_node((leader + 2) % NODES, SIGKILL);
     uint64_t killed = monotonic_now_ns();
-    struct connection connection = {raftkv_dial(cluster.host[leader], PATIENCE_MS / 1000)};
+    struct connection connection = {raftkv_dial(cluster.host[leader], WAIT_LIMIT_MS / 1000)};
     assert_true(ask(&connection, "GET k", reply));
     hang_up(&connection);
     assert_int_equal(strncmp(reply, "-NOQUORUM", 9), 0);
     assert_compare(monotonic_now_ns() - killed, <, 10 * NS_PER_S);
     assert_true(info_has(leader, "leader:none"));
-    assert_true(ask_node(leader, "SET k after", reply));
+    assert_true(query_node(leader, "SET k after", reply));
     assert_int_equal(strncmp(reply, "-NOQUORUM", 9), 0);
     assert_true(log_has(leader, "steps down in term"));
     start_node((leader + 1) % NODES);
@@ -466,7 +466,7 @@ static void a_minority_exits_if_configured_to(void **state)
 {
     (void)state;
     int code = 0;
-    be_patient(); /* A short stall must not make a node exit. */
+    use_long_election_timeout(); /* A short stall must not make a node exit. */
     cluster.extra[2] = "--on-minority";
     cluster.extra[3] = "exit";
     unsigned leader = start_all();
@@ -490,7 +490,7 @@ static void half_quorum_lets_one_of_three_go_on(void **state)
     kill_node((leader + 1) % NODES, SIGKILL);
     kill_node((leader + 2) % NODES, SIGKILL);
     await_reply(leader, "SET k alone", "OK");
-    assert_true(ask_node(leader, "GET k", reply));
+    assert_true(query_node(leader, "GET k", reply));
     assert_string_equal(reply, "alone");
 }
 
@@ -523,14 +523,14 @@ static void half_quorum_loses_an_acknowledged_write(void **state)
     cluster.extra[2] = NULL;
     start_node(1);
     start_node(2);
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     unsigned only_x = 0, only_y = 0;
     while (only_x < NODES && only_y < NODES && monotonic_now_ns() < end) {
         only_x = only_y = 0;
         for (unsigned i = 0; i < NODES; i++) {
-            bool answers = ask_node(i, "GET x", reply);
+            bool answers = query_node(i, "GET x", reply);
             bool x = answers && strcmp(reply, "1") == 0, no_x = answers && !x && reply[0] == '(';
-            answers = ask_node(i, "GET y", reply);
+            answers = query_node(i, "GET y", reply);
             bool y = answers && strcmp(reply, "1") == 0, no_y = answers && !y && reply[0] == '(';
             only_x += x && no_y;
             only_y += y && no_x;

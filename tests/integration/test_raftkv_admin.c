@@ -10,7 +10,7 @@
 /* ------------------------------------------------------------------------------ helpers --- */
 
 #define AWAIT(condition)                                                                           \
-    for (uint64_t end_ns = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS; !(condition);) {          \
+    for (uint64_t end_ns = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS; !(condition);) {        \
         if (monotonic_now_ns() > end_ns) {                                                         \
             show_logs();                                                                           \
             fail_msg("timed out: %s", #condition);                                                 \
@@ -23,14 +23,14 @@ static char reply[REPLY_MAX];
 /* Returns whether the node's reply begins with this text. */
 static bool replies(unsigned node, const char *command, const char *start)
 {
-    return ask_node(node, command, reply) && strncmp(reply, start, strlen(start)) == 0;
+    return query_node(node, command, reply) && strncmp(reply, start, strlen(start)) == 0;
 }
 
 static long info_number(unsigned node, const char *field)
 {
     char name[64];
     snprintf(name, sizeof(name), "\n%s:", field);
-    const char *at = ask_node(node, "INFO", reply) ? strstr(reply, name) : NULL;
+    const char *at = query_node(node, "INFO", reply) ? strstr(reply, name) : NULL;
     return at ? strtol(at + strlen(name), NULL, 10) : -1;
 }
 

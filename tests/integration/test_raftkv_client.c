@@ -16,7 +16,7 @@
 #include "tests/lib/files.h"
 
 enum {
-    PATIENCE_S = 20,
+    WAIT_LIMIT_S = 20,
     MEMORY_MAX_KIB = 200 << 10 /* the limit for a node, whatever one client does */
 };
 
@@ -44,9 +44,9 @@ static int tear_down(void **state)
 
 static int dial(void)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     int fd;
-    while ((fd = raftkv_dial(host, PATIENCE_S)) < 0) {
+    while ((fd = raftkv_dial(host, WAIT_LIMIT_S)) < 0) {
         assert_compare(monotonic_now_ns(), <, end);
         monotonic_sleep_until(monotonic_now_ns() + 5 * NS_PER_MS);
     }
@@ -115,7 +115,7 @@ static uint64_t read_info(const char *name, char *info, size_t size)
 
 static void await_leader(void)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     char info[4096] = "";
     while (read_info("term:", info, sizeof(info)), !strstr(info, "role:leader")) {
         assert_compare(monotonic_now_ns(), <, end);
@@ -300,12 +300,12 @@ static void a_starting_node_responds_while_it_replays_its_log(void **state)
     close(fd);
     child_kill(&node);
     start_node(NULL);
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     while (applied < COUNT) {
         uint64_t before = applied;
         applied = read_info("applied_index:", info, sizeof(info));
         if (applied > before) /* Only a server that makes no progress runs out of time. */
-            end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+            end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
         between += applied > 0 && applied < COUNT;
         assert_compare(monotonic_now_ns(), <, end);
     }

@@ -50,7 +50,7 @@ static void restart_and_read(const char *counter)
 
 static void await_snapshot(void)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     struct stat log;
     while (stat(path_of("log"), &log) || log.st_size > 20) {
         assert_compare(monotonic_now_ns(), <, end);
@@ -67,7 +67,7 @@ static void migrate(const char *commit)
     snprintf(cluster.peers, sizeof(cluster.peers), "n1=%s:16379", cluster.host[0]);
     cluster.extra[0] = "--election-timeout=100ms";
     restart_and_read("3");
-    assert_true(ask_node(0, "INCR counter", text));
+    assert_true(query_node(0, "INCR counter", text));
     assert_string_equal(text, "4");
     /* Earlier versions accept only an identity that begins with "raftkv 1". */
     read_file(path_of("identity"), text, sizeof(text));

@@ -7,8 +7,8 @@
 #include "tests/integration/raftkv_cluster.h"
 
 /* Sends all lines, and keeps only the last reply. */
-static bool ask_all(struct connection *connection, const char *const *lines, size_t count,
-                    char *reply)
+static bool request_all(struct connection *connection, const char *const *lines, size_t count,
+                        char *reply)
 {
     for (size_t i = 0; i < count; i++)
         if (!ask(connection, lines[i], reply))
@@ -16,9 +16,9 @@ static bool ask_all(struct connection *connection, const char *const *lines, siz
     return true;
 }
 
-#define ASK_ALL(connection, reply, ...)                                                            \
-    ask_all(connection, (const char *const[]){__VA_ARGS__},                                        \
-            sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *), reply)
+#define REQUEST_ALL(connection, reply, ...)                                                        \
+    request_all(connection, (const char *const[]){__VA_ARGS__},                                    \
+                sizeof((const char *const[]){__VA_ARGS__}) / sizeof(const char *), reply)
 
 static void expect(struct connection *connection, const char *line, const char *wanted)
 {
@@ -37,7 +37,7 @@ static void expect_next(struct connection *connection, const char *wanted)
 static void watch_detects_a_write_on_another_node(void **state)
 {
     (void)state;
-    be_patient();
+    use_long_election_timeout();
     unsigned leader = start_all();
     for (unsigned i = 0; i < NODES; i++) {
         struct connection connection = dial(i);
@@ -64,7 +64,7 @@ static void watch_detects_a_write_on_another_node(void **state)
 static void versions_outlive_a_restart(void **state)
 {
     (void)state;
-    be_patient();
+    use_long_election_timeout();
     unsigned victim = (start_all() + 1) % NODES;
     await_reply(victim, "SET k 1", "OK");
     await_reply(victim, "SET k 2", "OK");
@@ -107,12 +107,12 @@ static long read_count(const char *reply)
 static bool increment_both(struct writer *writer, struct connection *connection)
 {
     char x[REPLY_MAX], y[REPLY_MAX], reply[REPLY_MAX], set_x[64], set_y[64];
-    if (!ASK_ALL(connection, x, "WATCH x y", "GET x") || !ask(connection, "GET y", y) ||
+    if (!REQUEST_ALL(connection, x, "WATCH x y", "GET x") || !ask(connection, "GET y", y) ||
         read_count(x) < 0 || read_count(y) < 0)
         return false;
     snprintf(set_x, sizeof(set_x), "SET x %ld", read_count(x) + 1);
     snprintf(set_y, sizeof(set_y), "SET y %ld", read_count(y) + 1);
-    if (!ASK_ALL(connection, reply, "MULTI", set_x, set_y))
+    if (!REQUEST_ALL(connection, reply, "MULTI", set_x, set_y))
         return false;
     bool answered = ask(connection, "EXEC", reply);
     if (answered && strcmp(reply, "*2") == 0) {
@@ -153,7 +153,7 @@ static long read_both(unsigned node)
 {
     char reply[REPLY_MAX], x[REPLY_MAX], y[REPLY_MAX];
     struct connection connection = dial(node);
-    bool answered = ASK_ALL(&connection, reply, "MULTI", "GET x", "GET y", "EXEC") &&
+    bool answered = REQUEST_ALL(&connection, reply, "MULTI", "GET x", "GET y", "EXEC") &&
                     strcmp(reply, "*2") == 0 && read_reply(&connection, x) &&
                     read_reply(&connection, y);
     hang_up(&connection);
@@ -170,7 +170,7 @@ static void read_on(struct writer *writers, unsigned more, long *seen)
     unsigned goals[2];
     for (unsigned w = 0; w < 2; w++)
         goals[w] = atomic_load(&writers[w].done) + more;
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     for (unsigned turn = 0;
          atomic_load(&writers[0].done) < goals[0] || atomic_load(&writers[1].done) < goals[1];
          turn++) {
@@ -213,7 +213,7 @@ static void no_update_is_lost_and_both_keys_stay_equal(void **state)
                       writers[w].unknown);
     }
     await_leader(7);
-    uint64_t end = monotonic_now_ns() + PATIENCE_MS * NS_PER_MS;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_MS * NS_PER_MS;
     while (total < 0 && monotonic_now_ns() < end)
         total = read_both(leader);
     assert_in_range(total, done, done + unknown);

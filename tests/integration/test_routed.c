@@ -1,8 +1,8 @@
-/* A raftkv cluster behind severd, with no chaos runner between: what users wrap by hand.
+/* Runs a raftkv cluster behind routes that are set up by hand, without `sever run`.
  *
  *     nodes:   127.89.S.1   127.89.S.2   127.89.S.3     bind and dial from here
- *     severd:  127.89.S.101 127.89.S.102 127.89.S.103   listens here, on the client and the peer
- * port client:  127.89.S.201
+ *     severd:  127.89.S.101 127.89.S.102 127.89.S.103   listens on the client and peer ports
+ *     client:  127.89.S.201
  *
  * S comes from this process's id. severd or any node is killed with SIGKILL while a client writes:
  * every write that was acknowledged must be there afterwards. */
@@ -27,9 +27,9 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-enum { NODES = 3, PATIENCE_S = 20, ROUNDS = 6, WRITES_PER_ROUND = 150 };
+enum { NODES = 3, WAIT_LIMIT_S = 20, ROUNDS = 6, WRITES_PER_ROUND = 150 };
 
-static char folder[64], subnet[32], bin[512], ruleset_file[96], control[96];
+static char directory[64], subnet[32], bin[512], ruleset_file[96], control[96];
 static const char *election_timeout;
 static struct child severd, nodes[NODES];
 
@@ -62,7 +62,7 @@ static void write_ruleset(void)
 static void start_logged(struct child *child, const char *name, struct text *command)
 {
     struct text line = {0};
-    text_append(&line, "exec %s >>%s/%s.log 2>&1", text_get(command), folder, name);
+    text_append(&line, "exec %s >>%s/%s.log 2>&1", text_get(command), directory, name);
     child_start(child, (const char *const[]){"/bin/sh", "-c", text_get(&line), NULL}, NULL);
     text_free(&line);
 }
@@ -71,7 +71,7 @@ static void start_severd(void)
 {
     struct text command = {0};
     text_append(&command, "%s/severd --listen %s --ruleset %s --run-dir %s", bin, control,
-                ruleset_file, folder);
+                ruleset_file, directory);
     start_logged(&severd, "severd", &command);
     text_free(&command);
 }
@@ -82,7 +82,7 @@ static void start_node(int i)
     text_append(&command,
                 "%s/raftkv --id n%d --bind %s.%d -p 6379 --data %s/n%d --election-timeout %s "
                 "--peers ",
-                bin, i, subnet, i, folder, i, election_timeout);
+                bin, i, subnet, i, directory, i, election_timeout);
     for (int j = 1; j <= NODES; j++)
         text_append(&command, "%sn%d=%s.%d:16379", j > 1 ? "," : "", j, subnet,
                     j == i ? j : 100 + j);
@@ -149,12 +149,12 @@ static bool set_key(int *fd, int i, unsigned number)
 /* Waits until node i accepts a write through severd. */
 static void await_service(int i)
 {
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     int fd = -1;
     while (!set_key(&fd, i, 0)) {
         if (monotonic_now_ns() > end)
-            fail_msg("n%d does not serve through severd within %d s; logs in %s", i, PATIENCE_S,
-                     folder);
+            fail_msg("n%d does not serve through severd within %d s; logs in %s", i, WAIT_LIMIT_S,
+                     directory);
         monotonic_sleep_until(monotonic_now_ns() + 20 * NS_PER_MS);
     }
     close(fd);
@@ -164,11 +164,11 @@ static void await_service(int i)
 static void await_header(int *fd, unsigned number, char *line, size_t size)
 {
     char command[64];
-    uint64_t end = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t end = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     snprintf(command, sizeof(command), "GET key%u", number);
     while (!ask(*fd, command, line, size) || line[0] == '-') {
         if (monotonic_now_ns() > end)
-            fail_msg("n1 does not answer %s within %d s", command, PATIENCE_S);
+            fail_msg("n1 does not answer %s within %d s", command, WAIT_LIMIT_S);
         if (*fd >= 0)
             close(*fd);
         monotonic_sleep_until(monotonic_now_ns() + 20 * NS_PER_MS);
@@ -191,10 +191,10 @@ static int set_up(void **state)
     const char *given = getenv("SEVER_BIN_DIR");
     snprintf(bin, sizeof(bin), "%s", given ? given : "build/bin");
     snprintf(subnet, sizeof(subnet), "127.89.%u", (unsigned)getpid() % 250 + 1);
-    snprintf(folder, sizeof(folder), "/tmp/sever-routed-XXXXXX");
-    assert_non_null(files_begin(folder));
-    snprintf(ruleset_file, sizeof(ruleset_file), "%s/ruleset.json", folder);
-    snprintf(control, sizeof(control), "unix:%s/control.sock", folder);
+    snprintf(directory, sizeof(directory), "/tmp/sever-routed-XXXXXX");
+    assert_non_null(files_begin(directory));
+    snprintf(ruleset_file, sizeof(ruleset_file), "%s/ruleset.json", directory);
+    snprintf(control, sizeof(control), "unix:%s/control.sock", directory);
     write_ruleset();
     start_severd();
     return 0;
@@ -206,7 +206,7 @@ static int tear_down(void **state)
     for (int i = 0; i < NODES; i++)
         child_kill(&nodes[i]);
     child_kill(&severd);
-    return files_end(folder);
+    return files_end(directory);
 }
 
 /* redis-benchmark tolerates no error, so a stall of a busy machine must not cause an election. */
@@ -215,7 +215,7 @@ static void redis_benchmark_completes(void **state)
     (void)state;
     char host[64];
     child_needs("redis-benchmark");
-    start_nodes(RAFTKV_PATIENT);
+    start_nodes(RAFTKV_LONG_ELECTION);
     for (int i = 1; i <= NODES; i++) {
         struct text output = {0};
         snprintf(host, sizeof(host), "%s.%d", subnet, 100 + i);
@@ -242,9 +242,9 @@ static void redis_benchmark_completes(void **state)
 static void talk(int i, const char *request, size_t length, char *answer, size_t size)
 {
     int fd = dial(i);
-    struct timeval patience = {.tv_sec = 2 * PATIENCE_S};
+    struct timeval wait_limit = {.tv_sec = 2 * WAIT_LIMIT_S};
     assert_compare(fd, >=, 0);
-    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof(patience));
+    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &wait_limit, sizeof(wait_limit));
     assert_int_equal(send(fd, request, length, MSG_NOSIGNAL), length);
     assert_int_equal(send(fd, "QUIT\r\n", 6, MSG_NOSIGNAL), 6);
     size_t used = 0;
@@ -270,7 +270,7 @@ static void large_values_over_slow_links_cost_no_election(void **state)
     char program[600], answer[4096];
     struct text set = {0};
     snprintf(program, sizeof(program), "%s/severctl", bin);
-    start_nodes(RAFTKV_PATIENT);
+    start_nodes(RAFTKV_LONG_ELECTION);
     for (int i = 0; i < NODES; i++) {
         const char *ends[] = {"n1", "n2", "n3", "n1"};
         assert_int_equal(child_run((const char *const[]){program, "--url", control, "rate", ends[i],

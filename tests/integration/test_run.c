@@ -569,11 +569,11 @@ static void start_hiding(struct child *child, const char *name, const char *comm
 }
 
 static void expect_of_hiding(const char *name, const char *command, const char *step, int expected,
-                             const char *told)
+                             const char *reported)
 {
     struct child child;
     start_hiding(&child, name, command, step);
-    expect_finish(&child, expected, told);
+    expect_finish(&child, expected, reported);
     expect_no_process(name);
 }
 
@@ -619,14 +619,15 @@ static void steps_reach_detached_processes(void **state)
 static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
 {
     (void)state;
-    bool told = kernel_is_from(6, 15);
+    bool reported = kernel_is_from(6, 15);
     expect_of_hiding(
         "reborn",
         "[bash, -c, '$SERVER & n=$(date +%s);\n"
         "    while [ $(date +%s) -lt $((n + 3000)) ]; do sleep 0.2; done;\n"
         "    sleep 1; kill -SYS $!; wait $!; exec $SERVER']",
-        "clock: {node: n1, offset: +1h}", told ? CANNOT_RUN : PASS,
-        told ? "no step of the timeline caused this: n1 had a process crash: redis-server" : "");
+        "clock: {node: n1, offset: +1h}", reported ? CANNOT_RUN : PASS,
+        reported ? "no step of the timeline caused this: n1 had a process crash: redis-server"
+                 : "");
 }
 
 static void a_node_that_exits_unexpectedly_is_no_pass(void **state)
@@ -695,7 +696,7 @@ static void runs_write_only_to_their_directories(void **state)
                                        "lost",         "named",        "reborn",
                                        "moved",        "beside",       "hiding-allowed",
                                        "hiding-later", "hiding-waits", "never-stepped"};
-    DIR *directory = opendir(folder);
+    DIR *directory = opendir(test_directory);
     assert_non_null(directory);
     for (struct dirent *entry; (entry = readdir(directory));) {
         size_t length = strlen(entry->d_name);
@@ -704,7 +705,7 @@ static void runs_write_only_to_their_directories(void **state)
         for (size_t i = 0; i < sizeof(runs) / sizeof(runs[0]); i++)
             known |= strcmp(entry->d_name, runs[i]) == 0;
         if (!known)
-            fail_msg("%s/%s was left", folder, entry->d_name);
+            fail_msg("%s/%s was left", test_directory, entry->d_name);
     }
     closedir(directory);
 }

@@ -26,7 +26,7 @@ static void shell(const char *script)
     expect_code(child_finish(&child, &output), 0, &output);
 }
 
-static void expect_said(const char *text)
+static void expect_printed(const char *text)
 {
     if (!strstr(text_get(&output), text))
         fail_msg("'%s' is not in: %s", text, text_get(&output));
@@ -42,7 +42,7 @@ static void start_cluster(const char *options)
     shell(count ? "for n in 1 2 3; do podman container kill -- $n; done"
                 : "ip link add br0 address 02:00:00:00:00:09 up type bridge; ip address add "
                   "10.78.0.9/24 dev br0; ip link set lo up");
-    snprintf(runtime, sizeof(runtime), "%s/engine-%u", folder, ++count);
+    snprintf(runtime, sizeof(runtime), "%s/engine-%u", test_directory, ++count);
     snprintf(paths, sizeof(paths), "[%s/n1, %s/n2, %s/n3]", runtime, runtime, runtime);
     setenv("ENGINE", runtime, 1);
     setenv("OPTIONS", options, 1);
@@ -71,7 +71,7 @@ static void expect_end(struct child *child, int code, const char *text)
 {
     text_clear(&output);
     expect_code(child_finish(child, &output), code, &output);
-    expect_said(text);
+    expect_printed(text);
 }
 
 static void each_run_has_keys_of_its_own(void **state)
@@ -159,7 +159,7 @@ static void a_fault_that_cannot_be_undone_is_reported(void **state)
     expect_end(&child, CANNOT_RUN,
                "shop-1 is still killed or paused, and you must restore it yourself: the request "
                "had no effect");
-    expect_said("resume: n1: the request had no effect");
+    expect_printed("resume: n1: the request had no effect");
 }
 
 static void an_interrupted_run_heals_while_the_runtime_hangs(void **state)
@@ -308,10 +308,10 @@ static void unsupported_steps_are_refused_before_the_load(void **state)
     expect_end(&child, CANNOT_RUN, "cluster.adopt: shoe: no running container");
     shell("cd $TMPDIR; f=$SEVER_SOURCE_DIR/examples/compose/split.yaml; ! sever sim $f && ! sever "
           "wrap $f && ! sever run $f --network lab && ! sever run $f -- -v");
-    expect_said("use sever run");
-    expect_said("'severctl adopt'");
-    expect_said("which keep their own network");
-    expect_said("where the nodes are started");
+    expect_printed("use sever run");
+    expect_printed("'severctl adopt'");
+    expect_printed("which keep their own network");
+    expect_printed("where the nodes are started");
 }
 
 /* Executes the test again in new namespaces, with a shell as init. Returns if that is not

@@ -5,7 +5,8 @@
 /* Runs a shell script in the test's directory, with the built programs in PATH. */
 static void expect_script(const char *script, int status, const char *expected)
 {
-    const char *const words[] = {"sh", "-ec", "cd \"$0\"; eval \"$1\"", folder, script, NULL};
+    const char *const words[] = {"sh",           "-ec",  "cd \"$0\"; eval \"$1\"",
+                                 test_directory, script, NULL};
     struct child child;
     struct text output = {0};
     start_program(&child, words);

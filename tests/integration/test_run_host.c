@@ -12,7 +12,7 @@ static const char top[] = "name: host\n"
                           "  ports: {client: 7000}\n"
                           "  system: client\n";
 
-#define PATIENT "  ready: {within: 25s}\n"
+#define LONG_READY "  ready: {within: 25s}\n"
 #define SLEEPS "  command: [sleep, '1000']\n"
 #define READS "  client: {read: 'true'}\n"
 
@@ -36,14 +36,14 @@ static void the_path_of_the_run_is_never_executed(void **state)
     (void)state;
     write_experiment("start.sh", "touch {dir}/started; exec sleep 1000\n", "");
     free(play("My 'x$(exit);",
-              PATIENT "  files: [start.sh]\n"
-                      "  init: [sh, -ec, 'echo 1 >{dir}/init']\n"
-                      "  command: [sh, '{dir}/start.sh']\n"
-                      "  once: [bash, -c, 'test -e \"{dir}/init\"']\n"
-                      "  client:\n"
-                      "    ready: test -e {dir}/started\n"
-                      "    setup: sh -c 'touch {dir}/value'\n"
-                      "    read: cat '{dir}/value' | cat\n",
+              LONG_READY "  files: [start.sh]\n"
+                         "  init: [sh, -ec, 'echo 1 >{dir}/init']\n"
+                         "  command: [sh, '{dir}/start.sh']\n"
+                         "  once: [bash, -c, 'test -e \"{dir}/init\"']\n"
+                         "  client:\n"
+                         "    ready: test -e {dir}/started\n"
+                         "    setup: sh -c 'touch {dir}/value'\n"
+                         "    read: cat '{dir}/value' | cat\n",
               PASS));
 }
 
@@ -72,7 +72,7 @@ static void the_client_is_suspected_only_if_it_never_reads_a_value(void **state)
         struct text cluster = {0}, output = {0};
         text_append(
             &cluster,
-            "cluster:\n  nodes: 1\n  ports: {client: 7000}\n  system: client\n" PATIENT SLEEPS
+            "cluster:\n  nodes: 1\n  ports: {client: 7000}\n  system: client\n" LONG_READY SLEEPS
             "  client:\n    ready: touch {dir}/new {dir}/old\n"
             "    write: echo {value} >{dir}/new\n    read: %s\n",
             reads[i]);
@@ -89,9 +89,10 @@ static void the_client_is_suspected_only_if_it_never_reads_a_value(void **state)
 }
 
 #define USES_SHARED_PATHS                                                                          \
-    PATIENT "  network: lab\n"                                                                     \
-            "  command: [python3, '{dir}/../../../server.py', '{dir}/../../../common', '{dir}']\n" \
-            "  client: {read: 'true', ready: 'test -e {dir}/up'}\n"
+    LONG_READY                                                                                     \
+        "  network: lab\n"                                                                         \
+        "  command: [python3, '{dir}/../../../server.py', '{dir}/../../../common', '{dir}']\n"     \
+        "  client: {read: 'true', ready: 'test -e {dir}/up'}\n"
 
 static void nodes_that_share_a_socket_or_a_file_get_a_warning(void **state)
 {
@@ -142,7 +143,7 @@ static void wrap_quotes_its_directory_and_warns_too(void **state)
 static void a_private_directory_does_not_hide_the_experiment_silently(void **state)
 {
     (void)state;
-    static const char client[] = PATIENT SLEEPS "  network: lab\n  client: {read: sh read.sh}\n";
+    static const char client[] = LONG_READY SLEEPS "  network: lab\n  client: {read: sh read.sh}\n";
     struct text cluster = {0};
     if (strncmp(sever, "/tmp/", 5) == 0)
         skip(); /* sever itself would be hidden */
@@ -150,7 +151,7 @@ static void a_private_directory_does_not_hide_the_experiment_silently(void **sta
     text_append(&cluster, "%s  private: [/tmp]\n", client);
     free(play("below", text_get(&cluster), PASS));
     text_clear(&cluster);
-    text_append(&cluster, "%s  private: [%s]\n", client, folder);
+    text_append(&cluster, "%s  private: [%s]\n", client, test_directory);
     char *output = play("inside", text_get(&cluster), CANNOT_RUN);
     expect_text(output, "/read.sh from the nodes and their clients: move the file");
     free(output);
@@ -165,7 +166,7 @@ static void logs_are_bounded_and_writers_are_not_killed(void **state)
     struct stat log;
     char *output =
         play("flood",
-             PATIENT
+             LONG_READY
              "  network: lab\n"
              "  command: [sh, -ec, 'test {id} = 2 || head -c 40000000 /dev/zero; touch up;\n"
              "            exec sleep 1000']\n"
@@ -194,8 +195,8 @@ static void all_outputs_agree_when_the_disk_is_full(void **state)
     struct text output = {0};
     struct child child;
     write_experiment("full.yaml", top,
-                     PATIENT SLEEPS "  client:\n    read: 'true'\n"
-                                    "    setup: cat /dev/zero >{dir}/fill; true\n");
+                     LONG_READY SLEEPS "  client:\n    read: 'true'\n"
+                                       "    setup: cat /dev/zero >{dir}/fill; true\n");
     start_program(&child, (const char *const[]){
                               "unshare", geteuid() ? "-rm" : "-m", "sh", "-c", on_small_disk, sever,
                               path_of(file, sizeof(file), "full.yaml", ""),
@@ -211,10 +212,10 @@ static void the_files_agree_when_standard_output_is_full(void **state)
 {
     (void)state;
     struct child child;
-    write_experiment("mute.yaml", top, PATIENT SLEEPS READS);
+    write_experiment("mute.yaml", top, LONG_READY SLEEPS READS);
     start_program(&child, (const char *const[]){
                               "sh", "-c", "cd \"$1\" && \"$0\" run mute.yaml --out mute >/dev/full",
-                              sever, folder, NULL});
+                              sever, test_directory, NULL});
     assert_int_equal(child_finish(&child, NULL), CANNOT_RUN);
     char *report = read_file("mute", "report.txt");
     expect_text(report, "verdict: cannot run");

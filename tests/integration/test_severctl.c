@@ -216,12 +216,12 @@ static void test_no_transcript_is_forgotten(void **state)
                                          "tables", "regions", "typing",   "dns"};
     char path[4096];
     snprintf(path, sizeof(path), "%s/tests/integration/severctl", source_directory());
-    DIR *folder = opendir(path);
-    assert_non_null(folder);
+    DIR *work_directory = opendir(path);
+    assert_non_null(work_directory);
     size_t found = 0;
-    for (struct dirent *entry; (entry = readdir(folder)) != NULL;)
+    for (struct dirent *entry; (entry = readdir(work_directory)) != NULL;)
         found += entry->d_name[0] != '.';
-    closedir(folder);
+    closedir(work_directory);
     assert_int_equal(found, sizeof(played) / sizeof(played[0]));
 }
 

@@ -19,7 +19,7 @@ static const char noisy[] = "duration: 4s\n"
 static void start_script(struct child *child, const char *script)
 {
     struct text text = {0};
-    text_append(&text, "cd %s && %s", folder, script);
+    text_append(&text, "cd %s && %s", test_directory, script);
     start_program(child, (const char *const[]){"sh", "-c", text_get(&text), NULL});
     text_free(&text);
 }
@@ -140,7 +140,7 @@ static void a_real_candidate_that_failed_by_luck_is_not_the_result(void **state)
     text_append(&cluster,
                 "cluster: {nodes: 1, ports: {client: 6379}, ready: {within: 30s},\n"
                 "  command: [sh, %s/node.sh, '{dir}', '{address}', '{port.client}']}\n",
-                folder);
+                test_directory);
     write_experiment("luck.yaml", text_get(&cluster),
                      "name: luck\nduration: 100ms\nprobes: {up: {shell: 'true'}}\n"
                      "timeline: [{at: 0s, restart: n1}]\nexpect: [logs never match \"BUG\"]\n");

@@ -22,7 +22,7 @@ static void a_retry_storm_keeps_the_database_down(void **state)
 {
     (void)state;
     char directory[256], file[256];
-    struct text told = {0};
+    struct text output = {0};
     write_experiment("storm.yaml", storm, "");
     const char *run[] = {"sh",
                          "-c",
@@ -34,10 +34,10 @@ static void a_retry_storm_keeps_the_database_down(void **state)
                          "--out",
                          path_of(directory, sizeof(directory), "storm", ""),
                          NULL};
-    expect_code(child_run(run, NULL, "", &told), FAIL, &told);
-    assert_non_null(strstr(text_get(&told), "FAIL     recovers within 2s"));
-    assert_non_null(strstr(text_get(&told), "PASS     availability before faults"));
-    text_free(&told);
+    expect_code(child_run(run, NULL, "", &output), FAIL, &output);
+    assert_non_null(strstr(text_get(&output), "FAIL     recovers within 2s"));
+    assert_non_null(strstr(text_get(&output), "PASS     availability before faults"));
+    text_free(&output);
     char *history = read_file("storm", "history.jsonl");
     assert_null(strstr(history, "Too many open files"));
     free(history);
@@ -51,15 +51,15 @@ static void backoff_has_room_for_a_slower_database(void **state)
 {
     (void)state;
     char file[512], directory[256];
-    struct text told = {0};
+    struct text output = {0};
     const char *source = getenv("SEVER_SOURCE_DIR");
     snprintf(file, sizeof(file), "%s/examples/storm/backoff.yaml", source ? source : ".");
     const char *slower = "sed 's/work, 3333us/work, 4000us/' \"$1\" >\"$2.yaml\" && grep -q 4000us "
                          "\"$2.yaml\" && exec \"$0\" sim \"$2.yaml\" --search 5 --out \"$2\"";
     const char *argv[] = {
         "sh", "-c", slower, sever, file, path_of(directory, sizeof(directory), "slower", ""), NULL};
-    expect_code(child_run(argv, NULL, "", &told), PASS, &told);
-    text_free(&told);
+    expect_code(child_run(argv, NULL, "", &output), PASS, &output);
+    text_free(&output);
 }
 
 /* The clients of the paused follower send their increments again to the next node. When the
@@ -89,7 +89,7 @@ static const char resending[] =
 static void expect_resending(const char *command, const char *mode, int code)
 {
     char directory[256], file[256], name[32];
-    struct text told = {0};
+    struct text output = {0};
     snprintf(name, sizeof(name), "resend-%s-%d", command, code);
     write_experiment("resend.yaml", resending, mode);
     const char *argv[] = {sever,
@@ -98,8 +98,8 @@ static void expect_resending(const char *command, const char *mode, int code)
                           "--out",
                           path_of(directory, sizeof(directory), name, ""),
                           NULL};
-    expect_code(child_run(argv, NULL, "", &told), code, &told);
-    text_free(&told);
+    expect_code(child_run(argv, NULL, "", &output), code, &output);
+    text_free(&output);
 }
 
 /* Only the simulator runs without sessions, because a duplicate depends on timing. */

@@ -30,7 +30,8 @@ static void start_script(struct child *child, const char *script)
     static unsigned count;
     char name[16];
     snprintf(name, sizeof(name), "%u", count++);
-    start_program(child, (const char *const[]){"sh", "-ec", prelude, folder, name, script, NULL});
+    start_program(child,
+                  (const char *const[]){"sh", "-ec", prelude, test_directory, name, script, NULL});
 }
 
 /* Each line of `expected` must occur in the output, in that order. */

@@ -77,7 +77,7 @@ static int port_of(struct torture *torture, const char *route)
 {
     char path[64];
     snprintf(path, sizeof(path), "/v1/routes/%s", route);
-    json_t *answer = torture_ask(torture, "GET", path, NULL);
+    json_t *answer = torture_request(torture, "GET", path, NULL);
     const char *listening = json_string_value(json_object_get(answer, "listening"));
     const char *colon = listening ? strrchr(listening, ':') : NULL;
     int port = colon ? (int)strtol(colon + 1, NULL, 10) : 0;
@@ -89,17 +89,17 @@ static void add_routes(struct torture *torture, const struct far *far)
 {
     char upstream[128], listen_at[128];
     snprintf(upstream, sizeof(upstream), "127.0.0.1:%d", far->tcp_port);
-    torture_tell(torture, "POST", "/v1/routes",
+    torture_send(torture, "POST", "/v1/routes",
                  json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", "tcp", "listen", "127.0.0.1:0",
                            "upstream", upstream, "from", "n1", "to", "n2"));
     snprintf(upstream, sizeof(upstream), "127.0.0.1:%d", far->udp_port);
-    torture_tell(torture, "POST", "/v1/routes",
+    torture_send(torture, "POST", "/v1/routes",
                  json_pack("{s:s, s:s, s:s, s:s, s:s, s:s}", "name", "udp", "protocol", "udp",
                            "listen", "127.0.0.1:0", "upstream", upstream, "from", "n1", "to",
                            "n2"));
     snprintf(listen_at, sizeof(listen_at), "unix:%s/route.sock", torture->directory);
     snprintf(upstream, sizeof(upstream), "unix:%s/far.sock", torture->directory);
-    torture_tell(torture, "POST", "/v1/routes",
+    torture_send(torture, "POST", "/v1/routes",
                  json_pack("{s:s, s:s, s:s, s:s, s:s}", "name", "unix", "listen", listen_at,
                            "upstream", upstream, "from", "n1", "to", "n2"));
 }
@@ -114,12 +114,12 @@ static void add_faults(struct torture *torture)
         "{\"type\":\"duplicate\",\"link\":\"n1->n2\",\"probability\":1,\"match\":\"udp\"}",
     };
     for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
-        torture_tell(torture, "POST", "/v1/faults", json_loads(faults[i], 0, NULL));
+        torture_send(torture, "POST", "/v1/faults", json_loads(faults[i], 0, NULL));
 }
 
 /* Sends a request on a new connection, and discards up to `enough` bytes of the response. */
-static void ask_raw(struct torture *torture, const char *method, const char *path, const char *body,
-                    size_t enough)
+static void request_raw(struct torture *torture, const char *method, const char *path,
+                        const char *body, size_t enough)
 {
     char request[512], answer[4096];
     if (!torture_is_running(torture))
@@ -134,7 +134,7 @@ static void ask_raw(struct torture *torture, const char *method, const char *pat
     ssize_t got = send(fd, request, strlen(request), MSG_NOSIGNAL);
     for (size_t total = 0; got > 0 && total < enough; total += (size_t)got) {
         struct pollfd poll_fd = {.fd = fd, .events = POLLIN};
-        if (poll(&poll_fd, 1, (int)(TORTURE_PATIENCE_NS / NS_PER_MS)) <= 0)
+        if (poll(&poll_fd, 1, (int)(TORTURE_TIMEOUT_NS / NS_PER_MS)) <= 0)
             fail_msg("%s %s: no answer", method, path);
         got = recv(fd, answer, sizeof(answer), 0);
     }
@@ -202,7 +202,7 @@ static bool relay_step(struct relay *relay, int listener)
     struct pollfd polled[2] = {
         {.fd = relay->near, .events = (short)(POLLIN | (relay->sent < BYTES ? POLLOUT : 0))},
         {.fd = relay->far >= 0 ? relay->far : listener, .events = POLLIN}};
-    if (poll(polled, 2, (int)(TORTURE_PATIENCE_NS / NS_PER_MS)) <= 0)
+    if (poll(polled, 2, (int)(TORTURE_TIMEOUT_NS / NS_PER_MS)) <= 0)
         fail_msg("a connection hangs after %zu of %zu bytes", relay->received, relay->sent);
     if (relay->far < 0 && polled[1].revents)
         relay->far = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
@@ -296,11 +296,11 @@ static void send_datagrams(struct torture *torture, const struct far *far, bool 
 
 static void cut_and_heal(struct torture *torture)
 {
-    torture_tell(torture, "POST", "/v1/partitions", json_pack("{s:s}", "isolate", "n1"));
-    torture_tell(torture, "GET", "/v1/status", NULL);
-    torture_tell(torture, "DELETE", "/v1/partitions", NULL);
+    torture_send(torture, "POST", "/v1/partitions", json_pack("{s:s}", "isolate", "n1"));
+    torture_send(torture, "GET", "/v1/status", NULL);
+    torture_send(torture, "DELETE", "/v1/partitions", NULL);
     if (torture->running) /* the cut stays when its removal has failed */
-        torture_tell(torture, "DELETE", "/v1/partitions", NULL);
+        torture_send(torture, "DELETE", "/v1/partitions", NULL);
 }
 
 static void speak_toxiproxy(struct torture *torture)
@@ -314,13 +314,13 @@ static void speak_toxiproxy(struct torture *torture)
         {"DELETE", "/proxies/p", ""},
     };
     for (size_t i = 0; i < sizeof(asked) / sizeof(asked[0]); i++)
-        ask_raw(torture, asked[i][0], asked[i][1], asked[i][2], SIZE_MAX);
+        request_raw(torture, asked[i][0], asked[i][1], asked[i][2], SIZE_MAX);
 }
 
 static void converse(struct torture *torture, const struct far *far)
 {
-    torture_tell(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n1"));
-    torture_tell(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n2"));
+    torture_send(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n1"));
+    torture_send(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n2"));
     add_routes(torture, far);
     relay(torture, far, WAY_TCP, cut_and_heal);
     relay(torture, far, WAY_UNIX, NULL);
@@ -329,13 +329,13 @@ static void converse(struct torture *torture, const struct far *far)
     relay(torture, far, WAY_TCP, NULL);
     relay(torture, far, WAY_UNIX, cut_and_heal);
     send_datagrams(torture, far, true);
-    torture_tell(torture, "PUT", "/v1/clocks/n1", json_pack("{s:i}", "offset_ns", 2000000));
-    torture_tell(torture, "POST", "/v1/tables",
+    torture_send(torture, "PUT", "/v1/clocks/n1", json_pack("{s:i}", "offset_ns", 2000000));
+    torture_send(torture, "POST", "/v1/tables",
                  json_pack("{s:s, s:[i,i]}", "name", "t", "values", 1, 2));
-    torture_tell(torture, "GET", "/v1/links", NULL);
-    torture_tell(torture, "GET", "/v1/faults", NULL);
-    ask_raw(torture, "GET", "/metrics", "", SIZE_MAX);
-    ask_raw(torture, "GET", "/v1/events", "", 1);
+    torture_send(torture, "GET", "/v1/links", NULL);
+    torture_send(torture, "GET", "/v1/faults", NULL);
+    request_raw(torture, "GET", "/metrics", "", SIZE_MAX);
+    request_raw(torture, "GET", "/v1/events", "", 1);
     speak_toxiproxy(torture);
 }
 
@@ -348,14 +348,14 @@ static json_t *empty_ruleset(void)
 static void check_health(struct torture *torture, const struct far *far)
 {
     unsigned refused = torture->refused, broken = torture->broken;
-    torture_tell(torture, "PUT", "/v1/ruleset", empty_ruleset());
-    torture_tell(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n1"));
-    torture_tell(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n2"));
+    torture_send(torture, "PUT", "/v1/ruleset", empty_ruleset());
+    torture_send(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n1"));
+    torture_send(torture, "POST", "/v1/nodes", json_pack("{s:s}", "name", "n2"));
     add_routes(torture, far);
     relay(torture, far, WAY_TCP, NULL);
     relay(torture, far, WAY_UNIX, NULL);
     send_datagrams(torture, far, false);
-    torture_tell(torture, "PUT", "/v1/ruleset", empty_ruleset());
+    torture_send(torture, "PUT", "/v1/ruleset", empty_ruleset());
     if (torture->running && (torture->refused > refused || torture->broken > broken))
         fail_msg("it does not serve after the failure");
 }
@@ -371,7 +371,7 @@ static void count_descriptors(void)
     static struct torture torture;
     torture_prepare(&torture, FAILING_malloc, 0);
     assert_true(torture_start(&torture));
-    torture_tell(&torture, "PUT", "/v1/ruleset", empty_ruleset());
+    torture_send(&torture, "PUT", "/v1/ruleset", empty_ruleset());
     descriptors = torture_list_descriptors(&torture, false);
     torture_stop(&torture);
     torture_clean(&torture);

@@ -83,7 +83,7 @@ static void expect_severctl(const struct wrapped *wrapped, const char *words, co
 /* Repeats the command until its output contains `expected`. */
 static void await_severctl(const struct wrapped *wrapped, const char *words, const char *expected)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t deadline_ns = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     struct text output = {0};
     do {
         text_clear(&output);
@@ -111,7 +111,7 @@ static bool answers(const char *host_and_port)
 
 static void await_answer(const char *host_and_port)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + PATIENCE_S * NS_PER_S;
+    uint64_t deadline_ns = monotonic_now_ns() + WAIT_LIMIT_S * NS_PER_S;
     while (!answers(host_and_port)) {
         if (monotonic_now_ns() > deadline_ns)
             fail_msg("%s does not answer", host_and_port);
@@ -418,7 +418,7 @@ static void mistakes_are_refused(void **state)
 {
     (void)state;
     static const struct {
-        const char *words[8], *told;
+        const char *words[8], *reported;
     } cases[] = {
         {{"--nodes", "3"}, "the command is missing"},
         {{"--nodes", "--", "true"}, "--nodes needs a value"},
@@ -447,8 +447,8 @@ static void mistakes_are_refused(void **state)
             words[4 + k] = cases[i].words[k];
         start_program(&child, words);
         expect_code(child_finish(&child, &output), CANNOT_RUN, &output);
-        if (!strstr(text_get(&output), cases[i].told))
-            fail_msg("'%s' is not told: %s", cases[i].told, text_get(&output));
+        if (!strstr(text_get(&output), cases[i].reported))
+            fail_msg("'%s' is not told: %s", cases[i].reported, text_get(&output));
         assert_int_not_equal(access(out, F_OK), 0);
         text_free(&output);
     }

@@ -3,12 +3,12 @@
 /* The run under way; NULL between runs. */
 static struct torture *torture_current;
 
-static void torture_say(const struct torture *torture)
+static void torture_print(const struct torture *torture)
 {
     print_error("%s #%llu failed at %s; severd said:\n%s",
                 torture_names[atomic_load(&torture->page->call)],
                 (unsigned long long)atomic_load(&torture->page->at), torture->page->where,
-                text_get(&torture->said));
+                text_get(&torture->printed));
 }
 
 int torture_end(void **state)
@@ -16,7 +16,7 @@ int torture_end(void **state)
     (void)state;
     if (!torture_current)
         return 0;
-    torture_say(torture_current);
+    torture_print(torture_current);
     child_kill(&torture_current->child);
     return 0;
 }
@@ -46,7 +46,7 @@ void torture_prepare(struct torture *torture, enum failing_call call, uint64_t a
     torture_current = torture;
 }
 
-size_t torture_list_descriptors(const struct torture *torture, bool say)
+size_t torture_list_descriptors(const struct torture *torture, bool print)
 {
     char path[64], link[64], target[64];
     size_t count = 0;
@@ -58,7 +58,7 @@ size_t torture_list_descriptors(const struct torture *torture, bool say)
         ssize_t length = readlink(link, target, sizeof(target) - 1);
         target[length > 0 ? length : 0] = '\0';
         count += length > 0 && !strstr(target, "bpf-prog") && !strstr(target, "pipe:");
-        if (say && length > 0)
+        if (print && length > 0)
             print_error("%s -> %s\n", link, target);
     }
     closedir(directory);
@@ -81,7 +81,7 @@ void torture_clean(struct torture *torture)
     torture_current = NULL;
     munmap(torture->page, sizeof(*torture->page));
     wire_client_destroy(torture->client);
-    text_free(&torture->said);
+    text_free(&torture->printed);
 }
 
 /* severd may exit by itself only if it could not start, or with the documented out-of-memory
@@ -89,13 +89,13 @@ void torture_clean(struct torture *torture)
 static void torture_check_end(struct torture *torture, bool started)
 {
     enum failing_call call = (enum failing_call)atomic_load(&torture->page->call);
-    int code = child_finish(&torture->child, &torture->said);
+    int code = child_finish(&torture->child, &torture->printed);
     bool memory = call == FAILING_malloc || call == FAILING_calloc || call == FAILING_realloc;
-    const char *said = text_get(&torture->said);
-    bool aborted = code == 128 + SIGABRT && memory && strstr(said, "out of memory");
+    const char *printed = text_get(&torture->printed);
+    bool aborted = code == 128 + SIGABRT && memory && strstr(printed, "out of memory");
     /* libpcap exits or crashes if an allocation fails while it compiles a filter. */
     aborted |= memory && strstr(torture->page->where, "libpcap");
-    bool refused = code == EXIT_FAILURE && !started && torture->said.length > 0;
+    bool refused = code == EXIT_FAILURE && !started && torture->printed.length > 0;
     torture->running = false;
     if (!torture_has_failed(torture) || (!aborted && !refused))
         fail_msg("severd ended with %d", code);
@@ -107,7 +107,7 @@ static bool torture_await_ready(struct torture *torture)
 {
     char line[2048];
     struct error error;
-    uint64_t deadline_ns = monotonic_now_ns() + TORTURE_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TORTURE_TIMEOUT_NS;
     assert_int_equal(wire_client_create(torture->url, "test", &torture->client, &error), 0);
     if (atomic_load(&torture->page->call) == FAILING_write) {
         while (wire_client_request(torture->client, "GET", "/v1/status", NULL, NULL, &error)) {
@@ -117,7 +117,7 @@ static bool torture_await_ready(struct torture *torture)
         return true;
     }
     while (child_read_line(&torture->child, line, sizeof(line))) {
-        text_append(&torture->said, "%s\n", line);
+        text_append(&torture->printed, "%s\n", line);
         if (strstr(line, "ready: control"))
             return true;
     }
@@ -169,7 +169,7 @@ static bool torture_listens(const struct torture *torture)
     return listens;
 }
 
-json_t *torture_ask(struct torture *torture, const char *method, const char *path, json_t *body)
+json_t *torture_request(struct torture *torture, const char *method, const char *path, json_t *body)
 {
     struct error error = {0};
     json_t *answer = NULL;
@@ -193,14 +193,14 @@ json_t *torture_ask(struct torture *torture, const char *method, const char *pat
     return answer;
 }
 
-void torture_tell(struct torture *torture, const char *method, const char *path, json_t *body)
+void torture_send(struct torture *torture, const char *method, const char *path, json_t *body)
 {
-    json_decref(torture_ask(torture, method, path, body));
+    json_decref(torture_request(torture, method, path, body));
 }
 
 void torture_check_descriptors(struct torture *torture, size_t wanted)
 {
-    uint64_t deadline_ns = monotonic_now_ns() + TORTURE_PATIENCE_NS;
+    uint64_t deadline_ns = monotonic_now_ns() + TORTURE_TIMEOUT_NS;
     size_t count;
     while ((count = torture_list_descriptors(torture, false)) > wanted) {
         if (monotonic_now_ns() > deadline_ns) {
@@ -214,7 +214,7 @@ void torture_check_descriptors(struct torture *torture, size_t wanted)
 void torture_stop(struct torture *torture)
 {
     assert_int_equal(kill(torture->child.pid, SIGTERM), 0);
-    int code = child_finish(&torture->child, &torture->said);
+    int code = child_finish(&torture->child, &torture->printed);
     torture->running = false;
     if (code != 0)
         fail_msg("severd ended with %d after SIGTERM", code);

@@ -14,7 +14,7 @@
 #include "tests/integration/preload/failing.h"
 #include "tests/lib/child.h"
 
-#define TORTURE_PATIENCE_NS (20 * NS_PER_S)
+#define TORTURE_TIMEOUT_NS (20 * NS_PER_S)
 
 static const char *const torture_names[] = {
 #define TORTURE_NAME(name, code) #name,
@@ -28,9 +28,9 @@ struct torture {
     char directory[64], url[96];
     struct wire_client *client;
     struct failing_page *page;
-    struct text said; /* what severd wrote */
-    unsigned refused; /* requests that failed */
-    unsigned broken;  /* connections that were refused or reset, datagrams that were lost */
+    struct text printed; /* what severd wrote */
+    unsigned refused;    /* requests that failed */
+    unsigned broken;     /* connections that were refused or reset, datagrams that were lost */
 };
 
 /* This is the test's teardown. */
@@ -43,7 +43,7 @@ void torture_prepare(struct torture *torture, enum failing_call call, uint64_t a
 
 /* Counts severd's descriptors, except its bounded cache of socket filters and pipes. It can also
  * print them. */
-size_t torture_list_descriptors(const struct torture *torture, bool say);
+size_t torture_list_descriptors(const struct torture *torture, bool print);
 
 /* Removes the run's files, including those that an aborted severd has left. */
 void torture_clean(struct torture *torture);
@@ -56,9 +56,10 @@ bool torture_is_running(struct torture *torture);
 
 /* Sends a request and frees `body`. The caller owns the response, which is NULL if it is empty or
  * an error. Retries once if the failure broke the connection. */
-json_t *torture_ask(struct torture *torture, const char *method, const char *path, json_t *body);
+json_t *torture_request(struct torture *torture, const char *method, const char *path,
+                        json_t *body);
 
-void torture_tell(struct torture *torture, const char *method, const char *path, json_t *body);
+void torture_send(struct torture *torture, const char *method, const char *path, json_t *body);
 
 /* Waits until severd has at most `wanted` descriptors. The ruleset must be empty. */
 void torture_check_descriptors(struct torture *torture, size_t wanted);

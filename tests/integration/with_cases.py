@@ -21,7 +21,7 @@ import threading
 import time
 import urllib.request
 
-PATIENCE_S = 60
+TIMEOUT_S = 60
 
 
 def also_as_nobody(case):
@@ -68,7 +68,7 @@ def has_ipv6():
 def echo(port, host='127.0.0.1'):
     """Returns the time that a connection with one exchange takes."""
     start = time.monotonic()
-    with socket.create_connection((host, int(port)), PATIENCE_S) as connection:
+    with socket.create_connection((host, int(port)), TIMEOUT_S) as connection:
         connection.sendall(b'x')
         assert connection.recv(1) == b'x'
     return time.monotonic() - start
@@ -78,7 +78,7 @@ def query(name_server):
     """Returns the time that an exchange of datagrams on port 53 takes."""
     start = time.monotonic()
     with socket.socket(type=socket.SOCK_DGRAM) as udp:
-        udp.settimeout(PATIENCE_S)
+        udp.settimeout(TIMEOUT_S)
         udp.connect((name_server, 53))
         udp.send(b'query')
         assert udp.recv(9) == b'QUERY'
@@ -116,7 +116,7 @@ def start(options, command, before=(), **settings):
 
 
 def finish(process, status, *parts, given=None):
-    output = process.communicate(given, PATIENCE_S)[0]
+    output = process.communicate(given, TIMEOUT_S)[0]
     assert process.returncode == status, f'status {process.returncode}, not {status}: {output}'
     for part in parts:
         assert part in output, f'{part!r} is missing from: {output}'
@@ -321,7 +321,7 @@ def test_nothing_is_left_behind():
             process.wait()
         finish(process, 0 if ending == 'exit' else -signal.SIGKILL, given='\n')
         for pidfd in processes:
-            assert select.select([pidfd], [], [], PATIENCE_S)[0], f'a process survived: {ending}'
+            assert select.select([pidfd], [], [], TIMEOUT_S)[0], f'a process survived: {ending}'
 
 
 def in_own_namespaces(case):

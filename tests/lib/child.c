@@ -14,7 +14,7 @@
 #include "proxy/base/monotonic.h"
 #include "tests/lib/child.h"
 
-enum { PATIENCE_S = 90, ENVIRONMENT_MAX = 16 };
+enum { WAIT_LIMIT_S = 90, ENVIRONMENT_MAX = 16 };
 
 static void __attribute__((noreturn))
 become(const char *const argv[], const char *const environment[], int input, int output)
@@ -44,14 +44,14 @@ become(const char *const argv[], const char *const environment[], int input, int
 
 void child_needs(const char *program)
 {
-    const char *folder = getenv("PATH");
-    while (folder && *folder) {
+    const char *directory = getenv("PATH");
+    while (directory && *directory) {
         char path[512];
-        size_t length = strcspn(folder, ":");
-        snprintf(path, sizeof(path), "%.*s/%s", (int)length, folder, program);
+        size_t length = strcspn(directory, ":");
+        snprintf(path, sizeof(path), "%.*s/%s", (int)length, directory, program);
         if (access(path, X_OK) == 0)
             return;
-        folder += length + (folder[length] == ':');
+        directory += length + (directory[length] == ':');
     }
     fail_msg("%s is missing: `make deps`, as root, installs what the tests need", program);
 }
@@ -95,8 +95,8 @@ void child_write(struct child *child, const char *text)
  * child passes as long as it keeps printing. */
 static size_t read_some(struct child *child, char *buffer, size_t size, const char *so_far)
 {
-    unsigned patience_s = getenv("SEVER_EMULATED") ? 10 * PATIENCE_S : PATIENCE_S;
-    uint64_t deadline_ns = monotonic_now_ns() + patience_s * NS_PER_S;
+    unsigned timeout_s = getenv("SEVER_EMULATED") ? 10 * WAIT_LIMIT_S : WAIT_LIMIT_S;
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_s * NS_PER_S;
     for (;;) {
         uint64_t now_ns = monotonic_now_ns();
         struct pollfd poll_fd = {.fd = child->output, .events = POLLIN};
@@ -106,7 +106,7 @@ static size_t read_some(struct child *child, char *buffer, size_t size, const ch
             continue;
         if (ready == 0) {
             fprintf(stderr, "%s\n", so_far); /* fail_msg would cut it */
-            fail_msg("the child was silent for %u s; what it had said is above", patience_s);
+            fail_msg("the child was silent for %u s; what it had said is above", timeout_s);
         }
         ssize_t got = read(child->output, buffer, size);
         if (got < 0 && errno == EINTR)

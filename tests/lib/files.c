@@ -10,7 +10,7 @@
 
 #include "tests/lib/files.h"
 
-enum { OPEN_FOLDERS = 16 }; /* the most that nftw keeps open */
+enum { OPEN_DIRECTORIES = 16 }; /* the most that nftw keeps open */
 
 void files_find_built(const char *name, char *path, size_t size)
 {
@@ -33,9 +33,9 @@ static int remove_entry(const char *path, const struct stat *status, int type, s
     return remove(path);
 }
 
-int files_remove_folder(const char *folder)
+int files_remove_directory(const char *directory)
 {
-    return nftw(folder, remove_entry, OPEN_FOLDERS, FTW_DEPTH | FTW_PHYS);
+    return nftw(directory, remove_entry, OPEN_DIRECTORIES, FTW_DEPTH | FTW_PHYS);
 }
 
 bool files_are_kept(void)
@@ -53,5 +53,5 @@ char *files_begin(char *path)
 
 int files_end(const char *path)
 {
-    return files_are_kept() ? 0 : files_remove_folder(path);
+    return files_are_kept() ? 0 : files_remove_directory(path);
 }

@@ -10,7 +10,7 @@
 void files_find_built(const char *name, char *path, size_t size);
 
 /* Removes a directory recursively. Returns 0 on success. */
-int files_remove_folder(const char *folder);
+int files_remove_directory(const char *directory);
 
 /* files_begin works like mkdtemp, and files_end removes the directory. With SEVER_KEEP=1, the
  * directory is kept and its path is printed. */

@@ -24,7 +24,7 @@ void seeds_run(void (*run)(uint64_t seed))
     }
 }
 
-int seeds_tell(void **state)
+int seeds_print_failure(void **state)
 {
     (void)state;
     if (seeds.running)

@@ -13,6 +13,6 @@ void seeds_read(int argc, char **argv, uint64_t count);
 void seeds_run(void (*run)(uint64_t seed));
 
 /* This teardown prints the seed that failed. */
-int seeds_tell(void **state);
+int seeds_print_failure(void **state);
 
 #endif

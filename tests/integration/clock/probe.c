@@ -71,7 +71,7 @@ static void read_in_handler(int number)
     handler_ms = ahead_ms();
 }
 
-static void tell_offset(void)
+static void print_offset(void)
 {
     struct timeval day;
     struct timespec resolution;
@@ -175,7 +175,7 @@ static void await_input(void)
 }
 
 /* Prints the environment, and finds the auxiliary vector after it, as Go does. */
-static void tell_environment(char **variable)
+static void print_environment(char **variable)
 {
     for (; *variable; variable++)
         printf("%s ", *variable);
@@ -183,7 +183,7 @@ static void tell_environment(char **variable)
     while (entry[0] != AT_NULL && entry[0] != AT_SYSINFO_EHDR)
         entry += 2;
     REQUIRE(entry[1] == getauxval(AT_SYSINFO_EHDR));
-    tell_offset();
+    print_offset();
 }
 
 static void wait_after_failed_execs(char **argv)
@@ -309,7 +309,7 @@ int main(int argc, char **argv)
     else if (strcmp(role, "input") == 0)
         await_input();
     else if (strcmp(role, "environment") == 0)
-        tell_environment(argv + argc + 1);
+        print_environment(argv + argc + 1);
     else if (strcmp(role, "crash") == 0)
         __builtin_trap();
     else if (strcmp(role, "fail") == 0)
@@ -322,6 +322,6 @@ int main(int argc, char **argv)
         while (getchar() != EOF)
             dprintf(STDOUT_FILENO, "%ld\n", ahead_ms());
     else
-        tell_offset();
+        print_offset();
     return 0;
 }

@@ -205,7 +205,7 @@ int open(const char *path, int flags, ...)
     return REAL(open)(path, flags, mode);
 }
 
-int openat(int folder, const char *path, int flags, ...)
+int openat(int directory, const char *path, int flags, ...)
 {
     va_list arguments;
     va_start(arguments, flags);
@@ -213,5 +213,5 @@ int openat(int folder, const char *path, int flags, ...)
     va_end(arguments);
     if (FAILS(openat))
         return -1;
-    return REAL(openat)(folder, path, flags, mode);
+    return REAL(openat)(directory, path, flags, mode);
 }

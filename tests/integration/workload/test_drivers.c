@@ -19,7 +19,7 @@
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 
-#define PATIENCE_NS (30 * NS_PER_S)
+#define WAIT_LIMIT_NS (30 * NS_PER_S)
 
 static char folder[] = "/tmp/sever-drivers-XXXXXX";
 
@@ -54,21 +54,21 @@ static void log_in(const char *user, const char *password)
 }
 
 /* Queries the server's status with a new client until it contains `wanted`. */
-static void expect_told(const struct driver *driver, const struct driver_endpoint *place,
-                        const char *wanted)
+static void expect_reported(const struct driver *driver, const struct driver_endpoint *place,
+                            const char *wanted)
 {
-    struct text told = {0};
-    uint64_t deadline_ns = within(PATIENCE_NS);
-    while (!strstr(text_get(&told), wanted)) {
+    struct text reported = {0};
+    uint64_t deadline_ns = within(WAIT_LIMIT_NS);
+    while (!strstr(text_get(&reported), wanted)) {
         if (monotonic_now_ns() >= deadline_ns)
-            fail_msg("it does not say '%s' but '%s'", wanted, text_get(&told));
-        text_clear(&told);
+            fail_msg("it does not say '%s' but '%s'", wanted, text_get(&reported));
+        text_clear(&reported);
         void *client = driver->open(place);
-        driver->read_status(client, within(NS_PER_S), &told);
+        driver->read_status(client, within(NS_PER_S), &reported);
         driver->close(client);
         poll(NULL, 0, 20);
     }
-    text_free(&told);
+    text_free(&reported);
 }
 
 static void expect_prepared(const struct driver *driver, const struct driver_endpoint *place,
@@ -103,8 +103,8 @@ static void expect_strings(const struct driver *driver, struct driver_endpoint p
                                          .key = "k1",
                                          .value = steps[i].value},
                                  get = {.function = HISTORY_GET, .key = "k1"};
-        assert_int_equal(driver->operate(client, &step, within(PATIENCE_NS)), 0);
-        assert_int_equal(driver->operate(client, &get, within(PATIENCE_NS)), 0);
+        assert_int_equal(driver->operate(client, &step, within(WAIT_LIMIT_NS)), 0);
+        assert_int_equal(driver->operate(client, &get, within(WAIT_LIMIT_NS)), 0);
         assert_string_equal(step.reason, "");
         assert_int_equal(step.outcome, HISTORY_OK);
         assert_int_equal(get.outcome, HISTORY_OK);
@@ -131,10 +131,11 @@ static void expect_removals(const struct driver *driver, const struct driver_end
             .function = steps[i].function, .key = HISTORY_SET_KEY, .value = 1000};
         int64_t *values;
         size_t count;
-        assert_int_equal(driver->operate(client, &step, within(PATIENCE_NS)), 0);
+        assert_int_equal(driver->operate(client, &step, within(WAIT_LIMIT_NS)), 0);
         assert_int_equal(step.outcome, steps[i].outcome);
         assert_int_equal(
-            driver->read_set(client, within(PATIENCE_NS), &values, &count, &(struct error){0}), 0);
+            driver->read_set(client, within(WAIT_LIMIT_NS), &values, &count, &(struct error){0}),
+            0);
         assert_int_equal(count, steps[i].left);
         free(values);
     }
@@ -157,16 +158,16 @@ static void the_redis_driver_authenticates(void **state)
                           folder,         "--requirepass", "secret", NULL};
     child_start(&server, argv, NULL);
     struct driver_endpoint place = place_at(&target, port);
-    expect_told(&driver_redis, &place,
-                "refused:NOAUTH Authentication required. (set SEVER_PASSWORD");
+    expect_reported(&driver_redis, &place,
+                    "refused:NOAUTH Authentication required. (set SEVER_PASSWORD");
     expect_prepared(&driver_redis, &place, 0, "n1 answers 'NOAUTH");
     log_in("", "wrong");
-    expect_told(&driver_redis, &place, "refused:WRONGPASS");
+    expect_reported(&driver_redis, &place, "refused:WRONGPASS");
     log_in("", "secret");
-    expect_told(&driver_redis, &place, "ready:1");
+    expect_reported(&driver_redis, &place, "ready:1");
     expect_prepared(&driver_redis, &place, 1, "");
     log_in("default", "secret");
-    expect_told(&driver_raftkv, &place, "redis_version");
+    expect_reported(&driver_raftkv, &place, "redis_version");
     expect_strings(&driver_redis, place);
     expect_removals(&driver_redis, &place);
     log_in("", "");
@@ -198,7 +199,7 @@ static void sentinels_are_asked_without_a_login(void **state)
     struct driver_endpoint place = place_at(&target, port);
     place.sentinel_port = (uint16_t)sentinel_port;
     log_in("app", "secret");
-    expect_told(&driver_redis, &place, "sentinel_master:127.0.0.1");
+    expect_reported(&driver_redis, &place, "sentinel_master:127.0.0.1");
     log_in("", "");
     child_kill(&sentinel);
     child_kill(&server);
@@ -239,7 +240,7 @@ static void the_etcd_driver_authenticates(void **state)
                           "error", NULL};
     child_start(&server, argv, NULL);
     struct driver_endpoint place = place_at(&target, port);
-    expect_told(&driver_etcd, &place, "ready:1");
+    expect_reported(&driver_etcd, &place, "ready:1");
     log_in("", "secret"); /* there is no authentication yet */
     expect_prepared(&driver_etcd, &place, 1, "");
     log_in("", "");
@@ -249,7 +250,7 @@ static void the_etcd_driver_authenticates(void **state)
                     "n1 answers 'etcdserver: user name is empty' (set SEVER_PASSWORD");
     log_in("", "wrong");
     void *client = driver_etcd.open(&place);
-    assert_true(driver_etcd.ping(client, within(PATIENCE_NS))); /* A ping needs no login. */
+    assert_true(driver_etcd.ping(client, within(WAIT_LIMIT_NS))); /* A ping needs no login. */
     expect_prepared(&driver_etcd, &place, 0, "authentication failed");
     log_in("root", "secret");
     expect_prepared(&driver_etcd, &place, 1, "");
@@ -257,7 +258,7 @@ static void the_etcd_driver_authenticates(void **state)
     /* The first round has no token, and the second has a revoked one. */
     for (int i = 0; i < 2; i++) {
         struct history_operation write = {.function = HISTORY_WRITE, .key = "k2", .value = 1};
-        assert_int_equal(driver_etcd.operate(client, &write, within(PATIENCE_NS)), 0);
+        assert_int_equal(driver_etcd.operate(client, &write, within(WAIT_LIMIT_NS)), 0);
         assert_string_equal(write.reason, "");
         ask_etcd(clients, (const char *const[]){"--user=root:secret", "auth", "disable"});
         ask_etcd(clients, (const char *const[]){"auth", "enable", NULL});
@@ -312,7 +313,7 @@ static const char *ask(PGconn *control, const char *statement)
 
 static void await_value(PGconn *control, const char *statement, const char *expected)
 {
-    uint64_t deadline_ns = within(PATIENCE_NS);
+    uint64_t deadline_ns = within(WAIT_LIMIT_NS);
     while (strcmp(ask(control, statement), expected) != 0) {
         if (monotonic_now_ns() >= deadline_ns)
             fail_msg("%s: not %s but %s", statement, expected, ask(control, statement));
@@ -349,7 +350,7 @@ static void start_postgres(struct postgres *self)
     postgres_words(argv, serve);
     child_start(&self->server, argv, NULL);
     self->place = place_at(&self->target, port);
-    expect_told(&driver_postgres, &self->place, "ready:1");
+    expect_reported(&driver_postgres, &self->place, "ready:1");
     self->control = connect_to(self, NULL);
     assert_int_equal(PQstatus(self->control), CONNECTION_OK);
 }
@@ -382,7 +383,7 @@ static void insert(struct insert *insert, int64_t value)
 /* If the wait is cancelled, the server reports success with a warning. */
 static void a_commit_that_no_standby_has_is_unknown(struct postgres *postgres)
 {
-    struct insert one = {.postgres = postgres, .timeout_ns = PATIENCE_NS};
+    struct insert one = {.postgres = postgres, .timeout_ns = WAIT_LIMIT_NS};
     one.client = driver_postgres.open(&postgres->place);
     insert(&one, 1);
     await_value(postgres->control, "SELECT count(*) " CLIENTS_WAITING, "1");
@@ -406,11 +407,11 @@ static void sessions_that_are_given_up_end(struct postgres *postgres)
         await_value(postgres->control, "SELECT count(*) " CLIENTS_WAITING, "1");
     }
     void *other = driver_postgres.open(&postgres->place);
-    assert_int_equal(driver_postgres.end_abandoned(other, within(PATIENCE_NS)), 0);
+    assert_int_equal(driver_postgres.end_abandoned(other, within(WAIT_LIMIT_NS)), 0);
     assert_string_equal(ask(postgres->control, "SELECT count(*) " CLIENTS_WAITING), "0");
     int64_t *values;
     size_t count;
-    assert_int_equal(driver_postgres.read_set(other, within(PATIENCE_NS), &values, &count, NULL),
+    assert_int_equal(driver_postgres.read_set(other, within(WAIT_LIMIT_NS), &values, &count, NULL),
                      0);
     assert_int_equal(count, 4); /* each was committed here */
     free(values);
@@ -425,12 +426,12 @@ static void an_absent_server_does_not_count_as_responding(void **state)
     struct address target;
     struct driver_endpoint place = place_at(&target, free_port());
     for (size_t i = 0; i < sizeof(drivers) / sizeof(drivers[0]); i++) {
-        struct text told = {0};
+        struct text reported = {0};
         void *client = drivers[i]->open(&place);
-        assert_compare(drivers[i]->read_status(client, within(PATIENCE_NS), &told), <, 0);
-        assert_string_equal(text_get(&told), "");
+        assert_compare(drivers[i]->read_status(client, within(WAIT_LIMIT_NS), &reported), <, 0);
+        assert_string_equal(text_get(&reported), "");
         drivers[i]->close(client);
-        text_free(&told);
+        text_free(&reported);
     }
 }
 

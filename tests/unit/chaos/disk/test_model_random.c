@@ -262,7 +262,7 @@ int main(int argc, char **argv)
 {
     seeds_read(argc, argv, 300);
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(the_model_agrees_with_the_reference, seeds_tell),
+        cmocka_unit_test_teardown(the_model_agrees_with_the_reference, seeds_print_failure),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

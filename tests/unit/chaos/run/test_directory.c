@@ -48,7 +48,7 @@ static int enter(void **state)
 static int leave(void **state)
 {
     (void)state;
-    return make("last") || chdir(work) || files_remove_folder("here");
+    return make("last") || chdir(work) || files_remove_directory("here");
 }
 
 static void a_given_directory_must_be_new_or_empty(void **state)

@@ -20,8 +20,8 @@ static void random_fault_chains_keep_the_pipeline_invariants(void **state)
 
 int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(random_fault_chains_keep_the_pipeline_invariants, seeds_tell)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test_teardown(
+        random_fault_chains_keep_the_pipeline_invariants, seeds_print_failure)};
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/fault/pipeline_property", tests, NULL, NULL);
 }

@@ -512,7 +512,7 @@ static void shared_directories_stay_visible_inside_a_private_one(void **state)
     }
     text_free(&shared);
     assert_int_equal(unlink(link), 0);
-    assert_int_equal(files_remove_folder(directory), 0);
+    assert_int_equal(files_remove_directory(directory), 0);
 }
 
 static void invalid_options_are_rejected_with_their_location(void **state)

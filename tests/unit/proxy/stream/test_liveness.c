@@ -375,7 +375,7 @@ static int remove_directory(void **state)
 {
     remove_sockets();
     rmdir(directory);
-    return seeds_tell(state);
+    return seeds_print_failure(state);
 }
 
 int main(int argc, char **argv)

@@ -361,7 +361,7 @@ static void every_byte_is_accounted_for(void **state)
 int main(int argc, char **argv)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(every_byte_is_accounted_for, seeds_tell)};
+        cmocka_unit_test_teardown(every_byte_is_accounted_for, seeds_print_failure)};
     seeds_read(argc, argv, SEEDS);
     return cmocka_run_group_tests_name("proxy/stream storm", tests, NULL, NULL);
 }

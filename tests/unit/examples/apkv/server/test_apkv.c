@@ -225,7 +225,7 @@ static void a_wiped_node_rejoins_as_a_new_replica(void **state)
     await_converged();
     kill_node(0);
     snprintf(directory, sizeof(directory), "%s/n1", cluster.directory);
-    assert_int_equal(files_remove_folder(directory), 0);
+    assert_int_equal(files_remove_directory(directory), 0);
     start_node(0);
     assert_int_equal(query(0, "INCR n")[0], ':'); /* The node may not have caught up yet. */
     assert_int_equal(query(0, "SADD s b")[0], ':');

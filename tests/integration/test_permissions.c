@@ -62,8 +62,8 @@ static void start_as(uid_t user, const char *const extra[], const char *const en
     start_in(user, false, extra, environment);
 }
 
-static int ask_as(uid_t user, const char *method, const char *path, const char *headers,
-                  const char *body)
+static int request_as(uid_t user, const char *method, const char *path, const char *headers,
+                      const char *body)
 {
     assert_int_equal(seteuid(user), 0);
     server_request(&server, method, path, headers, body, &answer);
@@ -111,7 +111,7 @@ static void any_user_can_make_toxiproxy_requests(void **state)
     for (size_t u = 0; u < 3; u++)
         for (size_t i = 0; i < sizeof(open_to_all) / sizeof(open_to_all[0]); i++) {
             const struct request *r = &open_to_all[i];
-            if (ask_as(users[u], r->method, r->path, "", r->body) >= 300)
+            if (request_as(users[u], r->method, r->path, "", r->body) >= 300)
                 fail_msg("%s %s as %u: %s", r->method, r->path, users[u], text_get(&answer.text));
         }
     server_stop(&server);
@@ -155,15 +155,15 @@ static void try_all(uid_t user, const char *headers, bool refused)
 {
     for (size_t i = 0; i < sizeof(with_rights) / sizeof(with_rights[0]); i++) {
         const struct request *r = &with_rights[i];
-        assert_int_equal(ask_as(ROOT, "PUT", "/v1/ruleset", headers,
-                                "{\"nodes\":[{\"name\":\"n\"}],\"routes\":[]}"),
+        assert_int_equal(request_as(ROOT, "PUT", "/v1/ruleset", headers,
+                                    "{\"nodes\":[{\"name\":\"n\"}],\"routes\":[]}"),
                          200);
-        int status = ask_as(user, r->method, r->path, headers, r->body);
-        bool told = strstr(answer.body, "SEVER_TOKEN") != NULL;
-        if ((status == 403) != refused || told != refused)
+        int status = request_as(user, r->method, r->path, headers, r->body);
+        bool reported = strstr(answer.body, "SEVER_TOKEN") != NULL;
+        if ((status == 403) != refused || reported != refused)
             fail_msg("%s %s %s as %u: %s", r->method, r->path, r->body, user,
                      text_get(&answer.text));
-        if (refused && (ask_as(ROOT, "GET", "/v1/ruleset", headers, NULL) != 200 ||
+        if (refused && (request_as(ROOT, "GET", "/v1/ruleset", headers, NULL) != 200 ||
                         !strstr(answer.body, "\"routes\":[]") || strstr(answer.body, "offset")))
             fail_msg("%s %s has changed %s", r->method, r->path, answer.body);
     }
@@ -188,8 +188,8 @@ static void the_token_permits_privileged_requests(void **state)
     static const char *const environment[] = {"SEVER_TOKEN=s3cret", NULL};
     start_as(ROOT, NULL, environment);
     try_all(OTHER, "Authorization: Bearer s3cret\r\n", false);
-    assert_int_equal(ask_as(OTHER, "GET", "/v1/status", "", NULL), 401);
-    assert_int_equal(ask_as(ROOT, "GET", "/v1/status", "", NULL), 401);
+    assert_int_equal(request_as(OTHER, "GET", "/v1/status", "", NULL), 401);
+    assert_int_equal(request_as(ROOT, "GET", "/v1/status", "", NULL), 401);
     server_stop(&server);
 }
 
@@ -206,26 +206,26 @@ static void any_user_can_toggle_a_route_but_not_redirect_it(void **state)
 {
     (void)state;
     start_as(OWNER, NULL, NULL);
-    assert_int_equal(ask_as(OWNER, "POST", "/v1/routes", "",
-                            ROUTE("tcp", "127.0.0.1:0", "unix:/run/x", ",\"enabled\":false")),
+    assert_int_equal(request_as(OWNER, "POST", "/v1/routes", "",
+                                ROUTE("tcp", "127.0.0.1:0", "unix:/run/x", ",\"enabled\":false")),
                      201);
-    assert_int_equal(ask_as(OTHER, "POST", "/reset", "", ""), 204);
-    assert_int_equal(ask_as(OTHER, "POST", "/proxies/r", "", "{\"enabled\":false}"), 200);
-    assert_int_equal(ask_as(OTHER, "PATCH", "/v1/routes/r", "", "{\"enabled\":true}"), 200);
-    assert_int_equal(ask_as(OTHER, "PATCH", "/v1/routes/r", "", "{\"upstream\":\"unix:/run/y\"}"),
-                     403);
-    assert_int_equal(ask_as(OTHER, "DELETE", "/v1/routes/r", "", NULL), 204);
+    assert_int_equal(request_as(OTHER, "POST", "/reset", "", ""), 204);
+    assert_int_equal(request_as(OTHER, "POST", "/proxies/r", "", "{\"enabled\":false}"), 200);
+    assert_int_equal(request_as(OTHER, "PATCH", "/v1/routes/r", "", "{\"enabled\":true}"), 200);
+    assert_int_equal(
+        request_as(OTHER, "PATCH", "/v1/routes/r", "", "{\"upstream\":\"unix:/run/y\"}"), 403);
+    assert_int_equal(request_as(OTHER, "DELETE", "/v1/routes/r", "", NULL), 204);
     server_stop(&server);
 }
 
 /* --- clients that only appear to be severd's user --- */
 
 /* Returns the port that severd has logged for this address. */
-static int told_port(const char *host)
+static int logged_port(const char *host)
 {
-    const char *told = strstr(text_get(&server.log), host);
-    assert_non_null(told);
-    return (int)strtol(told + strlen(host), NULL, 10);
+    const char *reported = strstr(text_get(&server.log), host);
+    assert_non_null(reported);
+    return (int)strtol(reported + strlen(host), NULL, 10);
 }
 
 /* The upstream connection of a route belongs to severd's user, even if it leads to an API. */
@@ -236,21 +236,21 @@ static void a_route_to_the_api_grants_no_permissions(void **state)
     static const char *const extra[] = {"--listen", "[::1]:0", NULL};
     char body[256];
     start_as(ROOT, extra, NULL);
-    int ports[] = {told_port("127.0.0.1:"), told_port("[::1]:")};
+    int ports[] = {logged_port("127.0.0.1:"), logged_port("[::1]:")};
     for (size_t i = 0; i < 2; i++) {
         server.port = ports[0];
         snprintf(body, sizeof(body),
                  "{\"name\":\"way\",\"listen\":\"127.0.0.1:0\",\"upstream\":\"%s:%d\"}", hosts[i],
                  ports[i]);
-        assert_int_equal(ask_as(OTHER, "POST", "/proxies", "", body), 201);
+        assert_int_equal(request_as(OTHER, "POST", "/proxies", "", body), 201);
         const char *listen = strstr(answer.body, "\"listen\":\"127.0.0.1:");
         assert_non_null(listen);
         server.port = (int)strtol(listen + strlen("\"listen\":\"127.0.0.1:"), NULL, 10);
-        assert_int_equal(ask_as(OTHER, "GET", "/v1/status", "", NULL), 200);
-        assert_int_equal(ask_as(OTHER, "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
-        assert_int_equal(ask_as(ROOT, "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
+        assert_int_equal(request_as(OTHER, "GET", "/v1/status", "", NULL), 200);
+        assert_int_equal(request_as(OTHER, "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
+        assert_int_equal(request_as(ROOT, "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
         server.port = ports[0];
-        assert_int_equal(ask_as(OTHER, "DELETE", "/proxies/way", "", NULL), 204);
+        assert_int_equal(request_as(OTHER, "DELETE", "/proxies/way", "", NULL), 204);
     }
     server_stop(&server);
 }
@@ -274,7 +274,7 @@ static void a_client_that_closes_early_is_unprivileged(void **state)
         close(fd);
         assert_int_equal(seteuid(0), 0);
     }
-    assert_int_equal(ask_as(ROOT, "GET", "/v1/ruleset", "", NULL), 200);
+    assert_int_equal(request_as(ROOT, "GET", "/v1/ruleset", "", NULL), 200);
     if (!strstr(answer.body, "\"version\":1,"))
         fail_msg("%s", answer.body);
     server_stop(&server);
@@ -292,7 +292,7 @@ static void an_unmapped_user_is_unprivileged(void **state)
         skip_because("no user namespaces for ordinary users here");
     start_in(OWNER, true, NULL, NULL);
     for (size_t i = 0; i < 2; i++) {
-        assert_int_equal(ask_as(users[i], "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
+        assert_int_equal(request_as(users[i], "PUT", "/v1/lab", "", "{\"nodes\":[]}"), 403);
         assert_non_null(strstr(answer.body, "cannot identify the caller"));
     }
     server_stop(&server);
@@ -369,11 +369,11 @@ static const struct request in_lab[] = {
 static int apply_edited(const char *from, const char *to)
 {
     struct text ruleset = {0};
-    assert_int_equal(ask_as(OTHER, "GET", "/v1/ruleset", "", NULL), 200);
+    assert_int_equal(request_as(OTHER, "GET", "/v1/ruleset", "", NULL), 200);
     const char *at = strstr(answer.body, from);
     assert_non_null(at);
     text_append(&ruleset, "%.*s%s%s", (int)(at - answer.body), answer.body, to, at + strlen(from));
-    int status = ask_as(OTHER, "PUT", "/v1/ruleset", "", text_get(&ruleset));
+    int status = request_as(OTHER, "PUT", "/v1/ruleset", "", text_get(&ruleset));
     text_free(&ruleset);
     return status;
 }
@@ -384,22 +384,22 @@ static void the_nodes_and_routes_of_a_lab_are_protected(void)
     static const char elsewhere[] = "{\"upstream\":\"127.0.0.1:2\"}";
     assert_int_equal(apply_edited("\"member\"", "\"client\""), 403);
     assert_non_null(strstr(answer.body, "changing a node of a lab"));
-    assert_int_equal(ask_as(ROOT, "POST", "/v1/routes", "",
-                            ROUTE("tcp", "127.0.0.1:0", "127.0.0.1:1", ",\"to\":\"n1\"")),
+    assert_int_equal(request_as(ROOT, "POST", "/v1/routes", "",
+                                ROUTE("tcp", "127.0.0.1:0", "127.0.0.1:1", ",\"to\":\"n1\"")),
                      201);
-    assert_int_equal(ask_as(OTHER, "PATCH", "/v1/routes/r", "", elsewhere), 403);
-    assert_int_equal(ask_as(OTHER, "POST", "/proxies/r", "", elsewhere), 403);
-    assert_int_equal(ask_as(OTHER, "POST", "/proxies/r", "", "{\"enabled\":false}"), 200);
-    assert_int_equal(ask_as(OTHER, "DELETE", "/proxies/r", "", NULL), 204);
+    assert_int_equal(request_as(OTHER, "PATCH", "/v1/routes/r", "", elsewhere), 403);
+    assert_int_equal(request_as(OTHER, "POST", "/proxies/r", "", elsewhere), 403);
+    assert_int_equal(request_as(OTHER, "POST", "/proxies/r", "", "{\"enabled\":false}"), 200);
+    assert_int_equal(request_as(OTHER, "DELETE", "/proxies/r", "", NULL), 204);
 }
 
 /* The table that a fault draws values from is protected like the fault itself. */
 static void other_values_are_refused_for_a_lab(void)
 {
     assert_int_equal(
-        ask_as(ROOT, "POST", "/v1/tables", "", "{\"name\":\"t\",\"values\":[101,102]}"), 201);
-    assert_int_equal(ask_as(ROOT, "POST", "/v1/faults", "",
-                            "{\"type\":\"trace\",\"link\":\"n1->n2\",\"table\":\"t\"}"),
+        request_as(ROOT, "POST", "/v1/tables", "", "{\"name\":\"t\",\"values\":[101,102]}"), 201);
+    assert_int_equal(request_as(ROOT, "POST", "/v1/faults", "",
+                                "{\"type\":\"trace\",\"link\":\"n1->n2\",\"table\":\"t\"}"),
                      201);
     assert_int_equal(apply_edited("[101,102]", "[100,102]"), 403);
     assert_int_equal(apply_edited("[101,102]", "[101,102]"), 200);
@@ -431,16 +431,16 @@ static void a_node_does_not_lift_its_own_cut(void **state)
     if (!strstr(text_get(&output), "a node of the lab cannot control severd"))
         fail_msg("%s", text_get(&output));
     assert_int_not_equal(severctl(deeper, &output), 0);
-    assert_int_equal(ask_as(ROOT, "GET", "/v1/partitions", "", NULL), 200);
+    assert_int_equal(request_as(ROOT, "GET", "/v1/partitions", "", NULL), 200);
     assert_non_null(strstr(answer.body, "n1->n2"));
     for (size_t i = 0; i < sizeof(in_lab) / sizeof(in_lab[0]); i++) {
         const struct request *r = &in_lab[i];
-        if (ask_as(OTHER, r->method, r->path, "", r->body) != 403)
+        if (request_as(OTHER, r->method, r->path, "", r->body) != 403)
             fail_msg("%s: %s", r->body, text_get(&answer.text));
     }
-    assert_int_equal(ask_as(OTHER, "POST", "/v1/nodes", "", "{\"name\":\"x\"}"), 201);
-    assert_int_equal(ask_as(OTHER, "POST", "/v1/faults", "",
-                            "{\"type\":\"latency\",\"link\":\"*->x\",\"delay_ns\":5}"),
+    assert_int_equal(request_as(OTHER, "POST", "/v1/nodes", "", "{\"name\":\"x\"}"), 201);
+    assert_int_equal(request_as(OTHER, "POST", "/v1/faults", "",
+                                "{\"type\":\"latency\",\"link\":\"*->x\",\"delay_ns\":5}"),
                      201);
     other_values_are_refused_for_a_lab();
     the_nodes_and_routes_of_a_lab_are_protected();
@@ -623,5 +623,5 @@ int main(void)
         RIGHTS_TEST(the_token_is_not_exposed_to_other_processes),
         RIGHTS_TEST(root_does_not_trust_another_users_severd),
     };
-    return cmocka_run_group_tests_name("rights", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("permissions", tests, NULL, NULL);
 }
