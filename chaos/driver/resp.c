@@ -143,6 +143,8 @@ int resp_send(struct resp_connection *connection, const struct text *command, ui
         return 0;
     case -ETIMEDOUT:
         return error_set(error, code, HISTORY_TIMED_OUT);
+    case -EMSGSIZE:
+        return error_set(error, code, RESP_TOO_LARGE);
     case -EPROTO:
         return error_set(error, code, "malformed reply");
     case -ECONNRESET:

@@ -71,7 +71,7 @@ void txn_copy(struct txn_history *history, const struct txn_history *from, size_
     for (uint32_t i = 0; i < txn->count; i++) {
         struct txn_operation operation = from->operations[txn->operation + i];
         operation.key = txn_key(history, txn_key_name(from, operation.key));
-        if (operation.length != TXN_WRITES && from->lists)
+        if (operation.length != TXN_WRITES && from->lists && from->elements)
             operation.first =
                 txn_add_elements(history, from->elements + operation.first, operation.length);
         txn_add(history, &operation);

@@ -79,7 +79,9 @@ static void on_response(void *object, uint64_t number)
     if (session->request != number || is_held(session, on_response))
         return;
     long used = resp_parse_reply(text_get(&session->answer), session->answer.length, &reply);
-    if (used <= 0)
+    if (used == -EMSGSIZE)
+        fail(session, -EMSGSIZE, RESP_TOO_LARGE);
+    else if (used <= 0)
         fail(session, -EPROTO, "malformed reply");
     else
         take(session, &(struct exchange_response){.sent = true, .reply = &reply, .message = ""});

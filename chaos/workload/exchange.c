@@ -229,6 +229,8 @@ bool exchange_take(struct exchange *exchange, const struct exchange_response *re
     exchange->operation->timed_out = response->code == -ETIMEDOUT;
     if (exchange->take(exchange, response) || exchange_adds_again(exchange))
         return true;
+    if (exchange->txns)
+        workload_take_garbage(exchange->operation, exchange->txns);
     if (exchange->code == -EPROTO)
         outcome_set_garbage_reply(exchange->operation, response->reply);
     return false;

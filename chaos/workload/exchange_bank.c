@@ -26,17 +26,20 @@ static bool give_up(struct exchange *exchange, const struct exchange_response *r
     exchange->operation->outcome = exchange->changed ? HISTORY_UNKNOWN : HISTORY_FAIL;
     outcome_set_reason(exchange->operation, why,
                        response->code < 0 ? strlen(why) : response->reply->length);
+    if (!is_error(response))
+        outcome_set_garbage_reply(exchange->operation, response->reply);
     return false;
 }
 
 /* Converts a field of the hash into a balance. Returns false if it is malformed. */
 static bool take_balance(const struct resp_reply *reply, int64_t *value)
 {
-    char digits[24] = "0";
-    if (reply->kind == RESP_BULK && reply->length < sizeof(digits))
-        snprintf(digits, sizeof(digits), "%.*s", (int)reply->length, reply->text);
-    *value = TXN_BALANCE + strtoll(digits, NULL, 10);
-    return reply->kind == RESP_BULK || reply->kind == RESP_NIL;
+    int64_t change = 0;
+    bool is_valid =
+        reply->kind == RESP_NIL ||
+        (reply->kind == RESP_BULK && resp_parse_integer(reply->text, reply->length, &change));
+    *value = is_valid ? TXN_BALANCE + change : HISTORY_GARBAGE;
+    return is_valid;
 }
 
 /* Processes the reply to HGETALL, which has all accounts. */
@@ -56,8 +59,9 @@ static bool take_accounts(struct exchange *exchange, const struct exchange_respo
         at += resp_parse_reply(at, (size_t)(end - at), &field);
         at += resp_parse_reply(at, (size_t)(end - at), &value);
         for (uint32_t i = 0; i < count; i++)
-            if (resp_reply_is(&field, txn_key_name(exchange->txns, steps[i].key)))
-                take_balance(&value, &steps[i].value);
+            if (resp_reply_is(&field, txn_key_name(exchange->txns, steps[i].key)) &&
+                !take_balance(&value, &steps[i].value))
+                outcome_set_garbage_reply(exchange->operation, &value);
     }
     exchange->operation->outcome = HISTORY_OK;
     return false;
@@ -79,7 +83,7 @@ static bool take_change(struct exchange *exchange, const struct exchange_respons
     uint32_t count;
     steps_of(exchange, &count);
     exchange->changed |= response->sent;
-    if (is_error(response))
+    if (is_error(response) || response->reply->kind != RESP_INTEGER)
         return give_up(exchange, response);
     exchange->operation->outcome = HISTORY_OK;
     if (exchange->step == count)

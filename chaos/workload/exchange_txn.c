@@ -155,8 +155,9 @@ static bool take_value(struct exchange *exchange, const struct exchange_response
 
 static bool take_watch(struct exchange *exchange, const struct exchange_response *response)
 {
-    if (response->code < 0 || response->reply->kind != RESP_STATUS)
-        return give_up(exchange, response);
+    struct exchange_response checked;
+    if (is_wrong(response, RESP_STATUS, RESP_STATUS, &checked))
+        return give_up(exchange, &checked);
     exchange->bound = true;
     exchange->take = take_value;
     return read_next(exchange);

@@ -6,8 +6,7 @@
 
 enum { LINE_MAX_BYTES = 64 * 1024 };
 
-/* Parses a decimal number that fills the whole text. */
-static bool parse_integer(const char *text, size_t length, int64_t *value)
+bool resp_parse_integer(const char *text, size_t length, int64_t *value)
 {
     bool negative = length > 0 && text[0] == '-';
     size_t i = negative ? 1 : 0;
@@ -31,7 +30,7 @@ static long parse_bulk(const char *data, size_t length, size_t header, int64_t s
         return (long)header;
     }
     if (size < 0 || size > RESP_REPLY_MAX)
-        return -EPROTO;
+        return size < 0 ? -EPROTO : -EMSGSIZE;
     size_t total = header + (size_t)size + 2;
     if (length < total)
         return 0;
@@ -53,14 +52,14 @@ static long parse_array(const char *data, size_t length, size_t header, int64_t 
         return (long)header;
     }
     if (count < 0 || count > RESP_ARRAY_MAX)
-        return -EPROTO;
+        return count < 0 ? -EPROTO : -EMSGSIZE;
     for (int64_t i = 0; i < count; i++) {
         struct resp_reply element;
         long used = at < length && data[at] == '*'
                         ? -EPROTO
                         : resp_parse_reply(data + at, length - at, &element);
         if (used <= 0)
-            return used == 0 && length > RESP_ARRAY_MAX ? -EPROTO : used;
+            return used == 0 && length > RESP_ARRAY_MAX ? -EMSGSIZE : used;
         at += (size_t)used;
     }
     reply->kind = RESP_ARRAY;
@@ -79,7 +78,7 @@ long resp_parse_reply(const char *data, size_t length, struct resp_reply *reply)
         return -EPROTO;
     const char *end = memchr(data, '\n', length < LINE_MAX_BYTES ? length : LINE_MAX_BYTES);
     if (!end)
-        return length >= LINE_MAX_BYTES ? -EPROTO : 0;
+        return length >= LINE_MAX_BYTES ? -EMSGSIZE : 0;
     if (end[-1] != '\r' || end - data < 2)
         return -EPROTO;
     const char *text = data + 1;
@@ -94,13 +93,13 @@ long resp_parse_reply(const char *data, size_t length, struct resp_reply *reply)
         reply->length = text_length;
         return (long)header;
     case ':':
-        if (!parse_integer(text, text_length, &number))
+        if (!resp_parse_integer(text, text_length, &number))
             return -EPROTO;
         reply->kind = RESP_INTEGER;
         reply->integer = number;
         return (long)header;
     default:
-        if (!parse_integer(text, text_length, &number))
+        if (!resp_parse_integer(text, text_length, &number))
             return -EPROTO;
         return data[0] == '*' ? parse_array(data, length, header, number, reply)
                               : parse_bulk(data, length, header, number, reply);

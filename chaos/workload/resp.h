@@ -16,6 +16,9 @@ enum {
     RESP_ARRAY_MAX = 64 * 1024 * 1024, /* the limit for an array, in bytes */
 };
 
+#define RESP_TOO_LARGE                                                                             \
+    "the reply exceeds Sever's limit of 1 MiB per string, 64 MiB per array or 64 KiB per line"
+
 enum resp_kind { RESP_STATUS, RESP_ERROR, RESP_INTEGER, RESP_BULK, RESP_NIL, RESP_ARRAY };
 
 struct resp_reply {
@@ -30,6 +33,9 @@ struct resp_reply {
 /* Parses the reply at the start of `data`, into which reply->text then points. Returns its length,
  * 0 if it is incomplete, -EPROTO if it is malformed, or -EMSGSIZE if it exceeds a limit. */
 long resp_parse_reply(const char *data, size_t length, struct resp_reply *reply);
+
+/* Parses an integer of at most 18 digits that fills the whole text. */
+bool resp_parse_integer(const char *text, size_t length, int64_t *value);
 
 /* Appends one command: an array of bulk strings. */
 void resp_append_command(struct text *out, const char *const *words, size_t count);

@@ -16,7 +16,7 @@
 #include "proxy/base/monotonic.h"
 
 enum { CONNECTIONS_MAX = 64, KEYS = 4 };
-enum mode { SERVE, REFUSE, SILENT, HANG_UP };
+enum mode { SERVE, REFUSE, SILENT, HANG_UP, OVERSIZED };
 
 static struct server {
     int listener, stop_fd;
@@ -35,6 +35,8 @@ static void answer(int fd, const char *request)
     char command[8] = "", key[8] = "", first[24] = "", second[24] = "", reply[64];
     if (atomic_load(&server.mode) == REFUSE) {
         snprintf(reply, sizeof(reply), "-%s\r\n", server.refusal);
+    } else if (atomic_load(&server.mode) == OVERSIZED) {
+        snprintf(reply, sizeof(reply), "$%d\r\n", RESP_REPLY_MAX + 1);
     } else {
         sscanf(request, "*%*d\r\n$%*d\r\n%7s\r\n$%*d\r\n%7s\r\n$%*d\r\n%23s\r\n$%*d\r\n%23s",
                command, key, first, second);
@@ -203,6 +205,18 @@ static void refusals_are_failures_and_keep_the_process(void **state)
     history_free(&history);
 }
 
+static void an_oversized_reply_names_the_limit_and_is_not_garbage(void **state)
+{
+    (void)state;
+    struct history history = run(OVERSIZED, 10);
+    for (size_t i = 0; i < history.count; i++) {
+        assert_false(history.operations[i].is_garbage);
+        if (!is_watchdog(&history.operations[i]))
+            assert_string_equal(history.operations[i].reason, RESP_TOO_LARGE);
+    }
+    history_free(&history);
+}
+
 static void refused_operations_are_retried(void **state)
 {
     (void)state;
@@ -359,6 +373,8 @@ static void preparation_requires_an_empty_cluster(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(an_oversized_reply_names_the_limit_and_is_not_garbage,
+                                        start_server, stop_server),
         cmocka_unit_test_setup_teardown(a_good_server_gives_a_good_history, start_server,
                                         stop_server),
         cmocka_unit_test_setup_teardown(refusals_are_failures_and_keep_the_process, start_server,

@@ -228,6 +228,24 @@ static void an_apkv_transfer_updates_one_account_at_a_time(void **state)
     txn_history_free(&txns);
 }
 
+static void garbage_ends_a_transaction_before_it_writes(void **state)
+{
+    (void)state;
+    struct txn_history txns;
+    struct history_operation operation;
+    struct exchange exchange;
+    begin_txn(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"WATCH a b ", "*0\r\n"});
+    assert_int_equal(operation.outcome, HISTORY_FAIL);
+    assert_true(operation.is_garbage);
+    txn_history_free(&txns);
+    begin_transfer(&txns, &exchange, &operation);
+    CONVERSE(&exchange, {"HGET bank k1 ", "$1\r\nx\r\n"});
+    assert_int_equal(operation.outcome, HISTORY_FAIL);
+    assert_string_equal(operation.reason, "unexpected reply 'x'");
+    txn_history_free(&txns);
+}
+
 /* ---- resending ------------------------------------------------------------------------------- */
 
 struct resender {
@@ -320,6 +338,7 @@ static void a_write_fails_if_it_has_no_session_and_the_next_one_opens_one(void *
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(garbage_ends_a_transaction_before_it_writes),
         cmocka_unit_test(simple_operations_take_one_request),
         cmocka_unit_test(a_set_read_returns_all_elements),
         cmocka_unit_test(a_transaction_watches_reads_and_commits),

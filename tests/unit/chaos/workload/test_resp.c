@@ -58,10 +58,19 @@ static void the_next_reply_is_left_alone(void **state)
 static void malformed_replies_are_rejected(void **state)
 {
     (void)state;
-    static const char *const bad[] = {
-        "hello\r\n", "*-2\r\n", "*1\r\n*0\r\n", "*99999999\r\n", ":\r\n",
-        ":1x\r\n",   "$x\r\n",  "$-2\r\n",      "$1048577\r\n",  "$1\r\n7xx",
-        "+OK\n",     "\r\n",    ":--1\r\n",     "$\r\n",         ":9999999999999999999\r\n"};
+    static const char *const bad[] = {"hello\r\n",
+                                      "*-2\r\n",
+                                      "*1\r\n*0\r\n",
+                                      ":\r\n",
+                                      ":1x\r\n",
+                                      "$x\r\n",
+                                      "$-2\r\n",
+                                      "$1\r\n7xx",
+                                      "+OK\n",
+                                      "\r\n",
+                                      ":--1\r\n",
+                                      "$\r\n",
+                                      ":9999999999999999999\r\n"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
         struct resp_reply reply;
         assert_int_equal(parse(bad[i], &reply), -EPROTO);
@@ -90,7 +99,7 @@ static void an_array_is_parsed_only_when_complete(void **state)
     assert_int_equal(reply.kind, RESP_NIL);
 }
 
-static void a_line_without_end_is_refused(void **state)
+static void an_oversized_reply_is_not_malformed(void **state)
 {
     (void)state;
     static char line[70000];
@@ -98,7 +107,9 @@ static void a_line_without_end_is_refused(void **state)
     memset(line, 'a', sizeof(line));
     line[0] = '+';
     assert_int_equal(resp_parse_reply(line, 1000, &reply), 0);
-    assert_int_equal(resp_parse_reply(line, sizeof(line), &reply), -EPROTO);
+    assert_int_equal(resp_parse_reply(line, sizeof(line), &reply), -EMSGSIZE);
+    assert_int_equal(parse("$1048577\r\n", &reply), -EMSGSIZE);
+    assert_int_equal(parse("*99999999\r\n", &reply), -EMSGSIZE);
 }
 
 static void commands_are_encoded_as_arrays(void **state)
@@ -140,7 +151,7 @@ int main(void)
         cmocka_unit_test(the_next_reply_is_left_alone),
         cmocka_unit_test(malformed_replies_are_rejected),
         cmocka_unit_test(an_array_is_parsed_only_when_complete),
-        cmocka_unit_test(a_line_without_end_is_refused),
+        cmocka_unit_test(an_oversized_reply_is_not_malformed),
         cmocka_unit_test(commands_are_encoded_as_arrays),
         cmocka_unit_test(info_fields_are_found_by_exact_name),
     };
