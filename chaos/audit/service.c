@@ -85,7 +85,7 @@ void audit_writes(struct audit *audit, bool has_read_data)
         if (is_recent(audit, operation))
             return;
         if (!model || operation_takes(model->function, OPERATION_TAKES_PAIR) ||
-            model->function == HISTORY_DEQUEUE)
+            operation_returns(model->function, OPERATION_RETURNS_NUMBER))
             model = operation;
     }
     bool is_optional = has_read_data && may_serve_in_part(audit);

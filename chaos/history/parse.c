@@ -41,7 +41,7 @@ static int read_count(const struct parser *parser, const json_t *line, const cha
     if (!json_is_integer(member) || json_integer_value(member) < 0 ||
         (uint64_t)json_integer_value(member) > maximum)
         return refuse(parser, "\"%s\" must be a whole number, 0 or more%s", name,
-                      member ? "" : ", and isn't there");
+                      member ? "" : ", but it is missing");
     *value = (uint64_t)json_integer_value(member);
     return 0;
 }
@@ -54,7 +54,8 @@ static int read_string(const struct parser *parser, const json_t *line, const ch
     const json_t *member = json_object_get(line, name);
     const char *text = member ? json_string_value(member) : missing;
     if (!text)
-        return refuse(parser, "\"%s\" must be a text%s", name, member ? "" : ", and isn't there");
+        return refuse(parser, "\"%s\" must be a string%s", name,
+                      member ? "" : ", but it is missing");
     if (strlen(text) >= size)
         return refuse(parser, "\"%s\" is longer than %zu bytes", name, size - 1);
     snprintf(value, size, "%s", text);
@@ -211,9 +212,8 @@ static int read_function(const struct parser *parser, const json_t *line,
         *function = (enum history_function)i;
         return 0;
     }
-    return refuse(
-        parser, "\"f\" must be read, write, cas, add or remove; of a queue enqueue or dequeue, of "
-                "a log send or poll; or generate or echo");
+    return refuse(parser, "\"f\" must be read, write, cas, add, remove, enqueue, dequeue, send, "
+                          "poll, generate or echo");
 }
 
 /* Identifiers and echoes need no key. */
@@ -258,7 +258,7 @@ static int on_invoke(struct parser *parser, const json_t *line, uint64_t process
     operation.client = (uint32_t)client;
     if (!result && parser->history->count > 0 &&
         kind_of(parser->history->operations[0].function) != kind_of(operation.function))
-        return refuse(parser, "a history is of one kind: '%s' doesn't go with '%s'",
+        return refuse(parser, "the history mixes workloads: '%s' doesn't go with '%s'",
                       history_function_name(operation.function),
                       history_function_name(parser->history->operations[0].function));
     if (!result)
@@ -310,7 +310,7 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
         result = json_object_get(line, "difference") ? read_difference(parser, line, operation)
                                                      : read_response(parser, value, operation);
     if (!result && reason && !json_is_string(reason))
-        return refuse(parser, "\"error\" must be a text");
+        return refuse(parser, "\"error\" must be a string");
     if (result)
         return result;
     if (ok)

@@ -88,7 +88,7 @@ static void parse_errors_name_the_line(void **state)
     } cases[] = {
         {"x", "h.jsonl:1: not JSON: '[' or '{' expected near 'x' (column 1)"},
         {"\n\n[]", "h.jsonl:3: not a JSON object"},
-        {"{}", "h.jsonl:1: \"time_ns\" must be a whole number, 0 or more, and isn't there"},
+        {"{}", "h.jsonl:1: \"time_ns\" must be a whole number, 0 or more, but it is missing"},
         {"{\"time_ns\":-1}", "h.jsonl:1: \"time_ns\" must be a whole number, 0 or more"},
         {"{\"time_ns\":1.5}", "h.jsonl:1: \"time_ns\" must be a whole number, 0 or more"},
         {"{\"time_ns\":1,\"time_ns\":2}",
@@ -100,16 +100,14 @@ static void parse_errors_name_the_line(void **state)
         {"{\"time_ns\":1,\"process\":1,\"type\":\"ok\"}",
          "h.jsonl:1: process 1 has no operation in flight"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"append\"}",
-         "h.jsonl:1: \"f\" must be read, write, cas, add or remove; of a queue enqueue or dequeue, "
-         "of a "
-         "log "
-         "send or poll; or generate or echo"},
+         "h.jsonl:1: \"f\" must be read, write, cas, add, remove, enqueue, dequeue, send, poll, "
+         "generate or echo"},
         {CALL "{\"time_ns\":6,\"process\":2,\"type\":\"invoke\",\"f\":\"dequeue\",\"key\":\"k\"}",
-         "h.jsonl:2: a history is of one kind: 'dequeue' doesn't go with 'write'"},
+         "h.jsonl:2: the history mixes workloads: 'dequeue' doesn't go with 'write'"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\"}",
-         "h.jsonl:1: \"key\" must be a text, and isn't there"},
+         "h.jsonl:1: \"key\" must be a string, but it is missing"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\",\"key\":1}",
-         "h.jsonl:1: \"key\" must be a text"},
+         "h.jsonl:1: \"key\" must be a string"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\",\"key\":"
          "\"123456789012345678901234567890123456789012345678\"}",
          "h.jsonl:1: \"key\" is longer than 47 bytes"},
@@ -140,7 +138,7 @@ static void parse_errors_name_the_line(void **state)
          "h.jsonl:3: process 1 can't go on after an \"info\": its operation may still happen"},
         {CALL "{\"time_ns\":5,\"process\":1,\"type\":\"info\",\"f\":\"write\",\"key\":\"k\","
               "\"error\":1}",
-         "h.jsonl:2: \"error\" must be a text"},
+         "h.jsonl:2: \"error\" must be a string"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\",\"key\":\"k\"}\n"
          "{\"time_ns\":1,\"process\":1,\"type\":\"ok\",\"f\":\"read\",\"key\":\"k\"}",
          "h.jsonl:2: the \"value\" of an ok read must be a whole number or null"},
