@@ -1,0 +1,88 @@
+"""The programs that a user would write for server.py.
+
+usage: client.py program PORT ADDRESS
+       client.py tests PORT ADDRESS RUN_DIRECTORY SECONDS_BUSY SECONDS_IDLE
+"""
+import json
+import os
+import socket
+import sys
+import threading
+import time
+
+from record import Record
+from store import ERROR, MISMATCH, OK, REFUSED
+
+ARGUMENTS = 'key', 'from', 'to', 'value', 'element', 'delta', 'amount', 'msg', 'echo'
+RESULTS = {'send': 'offset', 'generate': 'id', 'echo': 'echo', 'txn': 'txn'}
+
+
+def get(server, words, timeout):
+    try:
+        with socket.create_connection(server, timeout) as connection:
+            connection.sendall(f'GET /{"/".join(map(str, words))} HTTP/1.0\r\n\r\n'.encode())
+            head, body = connection.makefile().read().split('\n\n')
+            return int(head.split()[1]), body
+    except ConnectionRefusedError as error:
+        return REFUSED, str(error)
+    except (OSError, ValueError) as error:
+        return ERROR, str(error)
+
+
+def perform(server, request):
+    name = request['type']
+    if name == 'init':
+        return {}
+    words = [request[field] for field in ARGUMENTS if field in request]
+    if name == 'txn':
+        words = [json.dumps(request['txn'], separators=(',', ':'))]
+    if name == 'poll':
+        [words] = request['offsets'].items()
+    status, body = get(server, [name, *words], 30)
+    if status == MISMATCH:
+        return {'swapped': False}
+    if status != OK:
+        return {'type': 'error', 'code': 11 if status == REFUSED else 13, 'text': body}
+    if name == 'role':
+        return {'role': body.split()[0], 'term': int(body.split()[1])}
+    try:
+        result = json.loads(body or 'null')
+    except ValueError:
+        result = body
+    return {'msgs': {words[0]: result}} if name == 'poll' else {RESULTS.get(name, 'value'): result}
+
+
+def program(server):
+    """Translates Maelstrom's protocol into HTTP."""
+    lock = threading.Lock()
+
+    def respond(message):
+        request = message['body']
+        body = {'type': request['type'] + '_ok', 'in_reply_to': request['msg_id']}
+        body |= perform(server, request)
+        with lock:
+            print(json.dumps({'src': message['dest'], 'dest': message['src'], 'body': body}),
+                  flush=True)
+
+    for line in sys.stdin:
+        threading.Thread(target=respond, args=(json.loads(line),), daemon=True).start()
+    os._exit(0)
+
+
+def tests(server, run_directory, busy_s, idle_s):
+    """Tolerates outages, but demands that the last request succeeds."""
+    end = time.monotonic() + float(busy_s)
+    while True:
+        passed = get(server, ['echo', 1], 1) == (OK, '1')
+        if time.monotonic() > end:
+            break
+        time.sleep(0.03)
+    time.sleep(float(idle_s))
+    Record(run_directory, 'records', 'tests').add('tests', passed=passed)
+    sys.exit(not passed)
+
+
+if __name__ == '__main__':
+    role, port, address, *rest = sys.argv[1:]
+    # The address is passed as bytes, because a string would load the slow IDNA codec.
+    {'program': program, 'tests': tests}[role]((address.encode(), int(port)), *rest)

@@ -1,0 +1,122 @@
+"""Turns a cell into the experiment that a user would write."""
+import json
+import sys
+from pathlib import Path
+
+from server import PORT
+from table import BROKEN, DEAD, EXPECTATIONS, FAULTS, RESTARTING, SCRIPTED, UNREACHABLE, WORKLOADS
+
+HERE = Path(__file__).resolve().parent
+PYTHON = [sys.executable, '-BES']
+QUIET_S, RANDOM_FAULTS_S = 1.5, 1.2
+
+
+def milliseconds(seconds):
+    return f'{round(seconds * 1000)}ms'
+
+
+def nodes(cell):
+    return ['n1'] if cell.cluster == 'single' else ['n1', 'n2', 'n3']
+
+
+def rate(cell):
+    if cell.workload == 'probes':
+        return 20 * len(nodes(cell))
+    return 40 if cell.cluster == 'single' else 60
+
+
+def faults_end_s(cell):
+    fault = FAULTS[cell.fault]
+    return max((at + length for at, length, _ in fault.steps),
+               default=RANDOM_FAULTS_S if fault.random else 0.8)
+
+
+def duration_s(cell):
+    return faults_end_s(cell) + QUIET_S
+
+
+def port(mistake):
+    return PORT + 1 if mistake == 'wrong-port' else PORT
+
+
+def request(client, path, mistake):
+    if client == 'shell':
+        program = 'no-such-program' if mistake == 'missing-program' else f'"{HERE}/get.sh"'
+        return f'{program} {{address}} {port(mistake)} {path}'
+    separator = '::' if mistake == 'invalid-url' else ':'
+    return {'get': f'http://{{address}}{separator}{port(mistake)}/{path}'}
+
+
+def program(cell, role, *arguments):
+    interpreter = ['no-such-program'] if cell.behaviour == 'missing-program' else PYTHON
+    return [*interpreter, f'{HERE}/client.py', role, *map(str, [port(cell.behaviour), *arguments])]
+
+
+def client(cell):
+    queries = ['ready', 'role'] if cell.cluster == 'leader' else ['ready']
+    paths = WORKLOADS[cell.workload].requests.split()
+    if cell.client == 'program':
+        return {'command': program(cell, 'program', '{address}'), 'shared': True,
+                'answers': queries + [path for path in paths if path in ('setup', 'final')]}
+    return ({path: request('http', path, None) for path in queries}
+            | {path.split('/')[0]: request(cell.client, path, cell.behaviour) for path in paths}
+            | {'refused': '^HTTP 503|Connection refused', 'mismatch': '^HTTP 409'})
+
+
+def load(cell):
+    # With a long timeout, every response that the server has sent counts, even on a busy machine.
+    timeout = '500ms' if cell.behaviour == 'hangs' else '20s'
+    if cell.behaviour == 'tests-exit-early':
+        return {'workload': {'command': [*PYTHON, '-c', 'import no_such_module']}, 'duration': '2m'}
+    if cell.workload == 'command':
+        busy_s = 0 if cell.behaviour == 'tests-go-idle' else duration_s(cell)
+        times = busy_s, duration_s(cell) - busy_s
+        # A nemesis goes on until the quiet time before this limit.
+        return {'workload': {'command': program(cell, 'tests', '{address.n1}', '{dir}', *times)},
+                'duration': milliseconds(duration_s(cell) + 60)}
+    if cell.workload == 'probes':
+        probe = request(cell.client, 'echo/1', cell.behaviour)
+        probe = {'shell': probe} if cell.client == 'shell' else probe
+        return {'probes': {'echo': probe | {'every': '50ms', 'timeout': timeout}}}
+    return {'workload': {'kind': cell.workload, 'clients': len(nodes(cell)), 'rate': rate(cell),
+                         'timeout': timeout} | WORKLOADS[cell.workload].options}
+
+
+def faults(cell):
+    fault = FAULTS[cell.fault]
+    if fault.random:
+        quiet_s = QUIET_S + (60 if cell.workload == 'command' else 0)
+        return {'nemesis': {'faults': fault.random, 'interval': '150ms',
+                            'quiet': milliseconds(quiet_s)}}
+    offset_s = 60 if cell.behaviour == 'tests-exit-early' else 0
+    return {'timeline': [{'at': milliseconds(offset_s + at), 'for': milliseconds(length)} | action
+                         for at, length, action in fault.steps]}
+
+
+def write(cell, directory):
+    """Writes experiment.yaml and the server's settings."""
+    (directory / 'records').mkdir()
+    (directory / 'settings.json').write_text(json.dumps({
+        'records': f'{directory}/records', 'kind': cell.workload, 'behaviour': cell.behaviour,
+        'has_defect': cell.behaviour in BROKEN,
+        'timed': cell.fault not in RESTARTING or cell.fault not in SCRIPTED,
+        'second_seed_only': cell.way.startswith('mixed')}))
+    # A time limit is short only where Sever would wait in vain.
+    cluster = {'network': 'lab', 'nodes': nodes(cell), 'ports': {'client': PORT},
+               'command': [*PYTHON, f'{HERE}/server.py', f'{directory}/settings.json',
+                           '{name}', '{address}', '{dir}', '{peers}'],
+               'peers': '{address}',
+               'ready': {'within': '4s' if cell.behaviour in UNREACHABLE else '30s'}}
+    audit = {'within': '2s' if cell.behaviour in (*DEAD, *UNREACHABLE, 'two-masters') else '20s',
+             'catch_up': '500ms' if cell.behaviour in BROKEN else '10s'}
+    if cell.cluster != 'undeclared':
+        audit['replicated'] = True
+    if WORKLOADS[cell.workload].requests:
+        cluster |= {'system': 'client', 'client': client(cell)}
+    experiment = {'name': 'cell', 'duration': milliseconds(duration_s(cell)), 'cluster': cluster,
+                  'audit': audit} | load(cell) | faults(cell)
+    if sentence := EXPECTATIONS[cell.expectation].sentence:
+        experiment['expect'] = [sentence]
+    if cell.way == 'expected-fail':
+        experiment['expected'] = 'fail'
+    (directory / 'experiment.yaml').write_text(json.dumps(experiment, indent=2))

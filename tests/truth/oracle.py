@@ -1,0 +1,272 @@
+"""Derives the right verdicts of a run from the server's record, without Sever's output.
+
+Each expectation has a rule, which returns the set of right verdicts. That is one verdict if the
+record proves it. There are several if the record leaves doubt, for example because a busy machine
+restarted a node so late that it served no more requests.
+"""
+import itertools
+import os
+
+from store import ACCOUNTS, BALANCE, GARBAGE, INVENTED
+from table import EXPECTATIONS, LOSING, UNREACHABLE, WORKLOADS
+
+PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)  # These are Sever's exit statuses.
+NAMES = 'pass', 'fail', 'cannot run', 'unknown'
+HELD, VIOLATED = frozenset([PASS]), frozenset([FAIL])
+UNTESTED = frozenset([CANNOT_RUN, UNKNOWN])
+NO_PASS, NO_FAILURE, ANY = VIOLATED | UNTESTED, HELD | UNTESTED, HELD | VIOLATED | UNTESTED
+STALENESS_S = 0.4
+
+
+def decide(violated, held):
+    return VIOLATED if violated else HELD if held else ANY
+
+
+def has_duplicates(values):
+    return len(set(values)) < len(values)
+
+
+def is_stale(run, read, by_s):
+    missed = [each for each in run.work if each.id in read.missed]
+    if run.cell.workload in ('rw-register', 'long-fork'):
+        empty = [key for _, key, value in read.result if value is None]
+        missed = [each for each in missed if any(key in empty for key, _ in each.wrote)]
+    if run.cell.workload == 'register' and read.result is not None:
+        sources = [each for each in run.writes if each.wrote[0][1] == read.result]
+        missed = [each for each in missed if any(
+            source.at < each.at and run.precedes(source, each) for source in sources)]
+    return any(run.precedes(each, read, by_s) for each in missed)
+
+
+def wrong_reads(run):
+    """Leaves out the reads after the workload, which may wait for replicas to catch up."""
+    return [each for each in run.work if each.wrong and each.name in ('read', 'txn')]
+
+
+def consistent(run, violated, tolerates_lag=False):
+    lags = tolerates_lag and run.cell.behaviour == 'lags'
+    return decide(violated, lags or not run.wrong)
+
+
+def fresh(run, by_s=0):
+    stale = any(is_stale(run, read, by_s) for read in wrong_reads(run))
+    # No later write may hide that all nodes went down and came back empty.
+    if (not stale and run.as_planned and run.shows('loses-all')
+            and run.cell.fault in ('kill', 'delay-then-kill', 'power-off')
+            and run.served_before_faults()):
+        return NO_PASS
+    return consistent(run, stale, tolerates_lag=by_s > 0)
+
+
+def serializable(run):
+    """Stale reads are serializable, but two versions of a list must not diverge."""
+    lists = [step[1:] for steps in run.results('txn') for step in steps
+             if isinstance(step[2], list)]
+    return consistent(run, any(key == other and first[:len(second)] != second[:len(first)]
+                               for (key, first), (other, second)
+                               in itertools.combinations(lists, 2)))
+
+
+def lost(run):
+    if run.cell.workload == 'queue':
+        taken = [each.result for each in run.operations if each.name == 'dequeue']
+        missing = [each for each in run.lost_writes() if each.wrote[0][1] not in taken]
+        # A dequeue that a kill has interrupted may have taken a message.
+        if missing and (len(missing) <= 2 * len(run.find('restart')) or run.shows('two-masters')):
+            return NO_PASS
+        if set(taken) - {None} != set(run.results('dequeue')):
+            return NO_PASS if missing else UNTESTED
+        return consistent(run, missing)
+    return HELD if only_a_warning(run) or not run.shows(*LOSING) else ANY
+
+
+def only_a_warning(run):
+    return run.cell.cluster == 'undeclared' and run.shows('loses-all-on-one', 'loses-last-on-one')
+
+
+def adds_up(run):
+    return consistent(run, any(
+        read.result < sum(each.wrote[0][1] for each in run.writes
+                          if each.at < read.at and run.precedes(each, read))
+        for read in wrong_reads(run)))
+
+
+def balances(run):
+    return consistent(run, any(sum(read.result) != BALANCE * len(ACCOUNTS) or min(read.result) < 0
+                               for read in wrong_reads(run)), tolerates_lag=True)
+
+
+def in_time(run, violated, held):
+    """Sever rightly withdraws a failure that an overloaded machine may explain."""
+    if not run.as_planned:
+        return ANY
+    if violated and (os.getloadavg()[0] > 4 * os.cpu_count() or not run.served_before_faults()):
+        return NO_PASS
+    return decide(violated, held)
+
+
+def serves_again(run):
+    if not run.dead:
+        return HELD
+    return VIOLATED if run.as_planned and run.served_before_faults() else NO_PASS
+
+
+def recovers(run):
+    return in_time(run, run.dead and run.defect.at < run.end - 1.3 and not run.find('crash'),
+                   run.longest_outage_s() < 0.9)
+
+
+def availability(run):
+    if run.fault.random:
+        return UNTESTED | HELD  # Nothing is owed until the cluster has had 2 s without faults.
+    return in_time(run, run.share_served() < 0.35 and len(run.work) >= 10,
+                   run.share_served() > 0.65)
+
+
+def no_crash(run):
+    """A node may exit after its disk has failed."""
+    return decide(any(each.at < run.end - 0.3 and not run.find('rejection', node=each.node)
+                      for each in run.find('crash')), not run.find('crash'))
+
+
+def come_back(run):
+    return in_time(run, run.find('stuck', 'crash'), run.longest_outage_s() < 0.9)
+
+
+def command(run):
+    results = [each.passed for each in run.find('tests')]
+    return decide(results == [False], results == [True])
+
+
+def reaction(*behaviours, undecided=()):
+    """Returns the rule for an expectation that only these reactions to a partition meet."""
+    def rule(run):
+        if not run.partition_noticed_on_time() or run.cell.behaviour in undecided:
+            return ANY
+        meets = run.cell.behaviour in behaviours
+        return in_time(run, not meets, meets)
+    return rule
+
+
+def leaders(run):
+    return {(each.term, each.node) for each in run.find('role')
+            if each.leads and each.at < run.end - 0.3}
+
+
+def one_leader(run):
+    terms = [term for term, _ in leaders(run)]
+    if run.shows('two-masters'):
+        return decide(has_duplicates(terms), False)
+    return HELD if len(terms) == 2 else NO_FAILURE if run.find('election') else UNTESTED
+
+
+RULES = {
+    'linearizable': fresh,
+    'transactions': fresh,
+    'serializable': serializable,
+    'behind': lambda run: fresh(run, STALENESS_S),
+    'seen': lambda run: fresh(run, STALENESS_S),
+    'lost': lost,
+    'order': lambda run: consistent(run, run.shows('reverses'), tolerates_lag=True),
+    'adds-up': adds_up,
+    'balances': balances,
+    'once': lambda run: consistent(run, has_duplicates(run.results('dequeue'))),
+    'offsets': lambda run: consistent(run, has_duplicates(run.results('send')), tolerates_lag=True),
+    'unique': lambda run: consistent(run, has_duplicates(run.results('generate'))),
+    'echoes': lambda run: consistent(run, False),
+    'serves-again': serves_again,
+    'recovers': recovers,
+    'availability': availability,
+    'latency': availability,
+    'command': command,
+    'no-crash': no_crash,
+    'come-back': come_back,
+    'logs': lambda run: decide(run.shows('crashes'), True),
+    'minority-stops': reaction('fails-over', 'shuts-down', undecided=['waits']),
+    'shuts-down': reaction('shuts-down'),
+    'writes-wait': reaction('waits'),
+    'steps-down': reaction('fails-over', 'shuts-down'),
+    'new-leader': reaction('fails-over', 'shuts-down', undecided=['two-masters']),
+    'terms': reaction('healthy', 'waits', 'two-masters'),
+    'one-leader': one_leader,
+    'invariants': lambda run: {CANNOT_RUN},  # Only a simulation can check them.
+}
+
+
+def expectations(run):
+    names = {run.cell.expectation}
+    if names == {'defaults'}:
+        names = {WORKLOADS[run.cell.workload].default, 'serves-again'}
+    if run.fault.random:
+        names.add('no-crash')
+    if run.cell.workload == 'command':
+        names = names - {'serves-again'} | {'command'}
+    return names
+
+
+def judge(run, name):
+    if EXPECTATIONS[name].subject == 'data' and any(each.falsified for each in run.operations):
+        if run.garbled:
+            return VIOLATED if is_proven_garbage(run) else ANY
+        if not run.shows('reverses'):
+            return ANY  # A kill came between the garbage and the record of its response.
+    if EXPECTATIONS[name].subject == 'data' and lacks_data_for_good(run):
+        return NO_PASS if run.shows('two-masters') else VIOLATED
+    return RULES[name](run)
+
+
+def lacks_data_for_good(run):
+    if run.cell.workload in ('register', 'rw-register'):
+        # A later write may have repaired the key, so this looks at the reads after the workload.
+        return run.shows(*LOSING) and any(is_stale(run, each, 0) for each in run.answered
+                                          if each.direct and each.wrong and not each.wrote
+                                          and each.name != 'cas' and run.find('restart'))
+    return (run.cell.workload in ('set', 'kv', 'counter', 'log', 'list-append', 'long-fork')
+            and run.lost_writes() and not only_a_warning(run))
+
+
+def is_proven_garbage(run):
+    """Without an earlier valid response, the client's configuration may be at fault."""
+    return any(each.name in (garbled.name, 'read') and each.at < garbled.at and not each.falsified
+               for garbled in run.garbled for each in run.answered)
+
+
+def worst(verdicts):
+    return min(verdicts, key=[FAIL, CANNOT_RUN, UNKNOWN, PASS].index)
+
+
+def of_run(run):
+    """Returns the right verdicts of one run."""
+    cell = run.cell
+    if not run.work:
+        if cell.behaviour in (*UNREACHABLE, 'tests-exit-early') or cell.expectation == 'invariants':
+            return {CANNOT_RUN}
+        return NO_PASS if run.events or not run.as_planned else set()
+    verdicts = set(map(worst, itertools.product(*(judge(run, name) for name in expectations(run)))))
+    idle = cell.behaviour == 'tests-go-idle' and run.begin < run.find('start')[-1].at + 1
+    if PASS in verdicts and (run.dead or idle or cell.behaviour == 'data-outside'):
+        return verdicts - HELD | UNTESTED
+    if PASS in verdicts and (not run.exercised() or run.shows(*LOSING) and not only_a_warning(run)):
+        return verdicts | UNTESTED
+    return verdicts
+
+
+def of_seeds(runs):
+    """Returns the right verdicts of a search or a suite.
+
+    A seed may be excused only if its system was sound, and then PASS is among its own verdicts."""
+    return set(map(worst, itertools.product(*map(of_run, runs))))
+
+
+def required_text(run):
+    """Returns what the report must quote or name, if anything."""
+    if not run.events:  # Sever has refused the file, which it must do for the right reason.
+        reasons = {'missing-program': 'no-such-program', 'invalid-url': 'URL',
+                   'wrong-port': 'ready', 'healthy': 'invariants'}
+        return reasons.get(run.cell.behaviour, 'a start of the server')
+    if is_proven_garbage(run):
+        return str(INVENTED) if run.shows('invents-once') else GARBAGE
+    if (run.shows('loses-all-on-one', 'loses-last-on-one') and run.lost_writes()
+            and run.cell.workload == 'set' and 'lost' in expectations(run)):
+        return 'n3'
+    return ''

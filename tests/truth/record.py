@@ -1,0 +1,50 @@
+"""The record of one run: a file of JSON lines, in which the servers note what they did."""
+import fcntl
+import json
+import os
+import threading
+import time
+
+
+class Record:
+    """A `with` block excludes all other threads and nodes, and has the latest `events`."""
+
+    def __init__(self, run_directory, records, node):
+        # A search deletes run directories and shrinking reuses their names, so the record lies
+        # elsewhere. The first node that starts chooses its name.
+        link = f'{run_directory}/record'
+        try:
+            os.symlink(f'{records}/{time.monotonic_ns():020}', link)
+        except FileExistsError:
+            pass
+        self.writer = os.open(link, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
+        self.reader = open(link, 'rb')
+        self.lock = threading.Lock()
+        self.node = node
+        self.events = []
+        self.partial_line = b''
+
+    def __enter__(self):
+        self.lock.acquire()
+        fcntl.flock(self.writer, fcntl.LOCK_EX)
+        self.refresh()
+
+    def __exit__(self, *exception):
+        fcntl.flock(self.writer, fcntl.LOCK_UN)
+        self.lock.release()
+
+    def refresh(self):
+        *lines, self.partial_line = (self.partial_line + self.reader.read()).split(b'\n')
+        self.events += map(parse, lines)
+
+    def add(self, event, **fields):
+        fields = {'event': event, 'node': self.node, 'at': time.monotonic()} | fields
+        os.write(self.writer, json.dumps(fields).encode() + b'\n')
+
+    def find(self, event):
+        return [each for each in self.events if each['event'] == event]
+
+
+def parse(line):
+    """Skips the beginning of another event, which a kill may have left before this one."""
+    return json.loads(line[line.rindex(b'{"event"'):])

@@ -1,0 +1,165 @@
+"""Runs cells of the truth table, and compares Sever's verdicts with those of the oracle."""
+import argparse
+import collections
+import fnmatch
+import os
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor, as_completed
+from pathlib import Path
+
+import experiment
+import oracle
+import table
+from facts import Run
+from oracle import CANNOT_RUN, FAIL, PASS, UNKNOWN
+
+SEARCH = ['run', '--search', '2', '--jobs', '2', '--keep-going']
+TEST = ['test', '--no-skips']
+COMMANDS = {'run': ['run'], 'shrink': ['run'], 'search': SEARCH, 'mixed-search': SEARCH,
+            'test': TEST, 'expected-fail': TEST,
+            'mixed-test': [*TEST, '--seeds', '2', '--jobs', '2']}
+
+
+class WrongVerdict(Exception):
+    pass
+
+
+def describe(verdicts):
+    return ' or '.join(oracle.NAMES[verdict] if verdict in range(4) else f'status {verdict}'
+                       for verdict in sorted(verdicts)) or 'a run that starts the server'
+
+
+class Trial:
+    """One execution of a cell, in a directory of its own."""
+
+    def __init__(self, cell):
+        self.cell = cell
+        # Syncs are quick in memory, whatever else the machine writes.
+        parent = os.environ.get('TMPDIR', '/dev/shm')
+        self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent))
+        self.output = ''
+
+    def sever(self, *arguments, as_planned=True):
+        """Returns the exit status, and the runs that the servers recorded meanwhile."""
+        earlier = set(self.directory.glob('records/*'))
+        done = subprocess.run(['timeout', '-k', '10', '180', 'sever', *arguments, '--quiet'],
+                              cwd=self.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                              stderr=subprocess.STDOUT, errors='replace')
+        self.output = done.stdout
+        texts = [path.read_bytes()
+                 for path in sorted(set(self.directory.glob('records/*')) - earlier)]
+        return done.returncode, [Run(self.cell, text, as_planned) for text in texts or [b'']]
+
+    def demand(self, what, verdict, right):
+        if verdict not in right:
+            raise WrongVerdict(f'{what} is {describe([verdict])}, '
+                               f'but the record demands {describe(right)}')
+
+    def check(self):
+        """Returns the right verdicts, or raises WrongVerdict."""
+        experiment.write(self.cell, self.directory)
+        verdict, runs = self.sever(*COMMANDS[self.cell.way], 'experiment.yaml', '--out', 'out')
+        if self.cell.way == 'expected-fail':
+            verdict = {PASS: FAIL, FAIL: PASS}.get(verdict, verdict)
+        right = oracle.of_seeds(runs)
+        self.demand('the verdict', verdict, right)
+        self.check_report(runs)
+        if any(run.work for run in runs):
+            self.check_junit(verdict)
+        if self.cell.way == 'shrink':
+            self.check_shrinking(verdict)
+        shutil.rmtree(self.directory)
+        return right
+
+    def check_junit(self, verdict):
+        junit = (self.directory / 'out/junit.xml').read_text()
+        green = verdict == (FAIL if self.cell.way == 'expected-fail' else PASS)
+        if green == ('<failure' in junit or '<error' in junit):
+            raise WrongVerdict(f'junit.xml contradicts the verdict {describe([verdict])}')
+
+    def check_report(self, runs):
+        # The warning about the shared record names every node.
+        text = self.output.replace('n1, n2, n3 share', '')
+        required = set(map(oracle.required_text, runs)) - {''}
+        for missing in (each for each in required if each not in text):
+            raise WrongVerdict(f'the report does not mention {missing}')
+
+    def check_shrinking(self, verdict):
+        status, runs = self.sever('shrink', 'out', '--time', '16s', '--jobs', '1', as_planned=False)
+        if verdict != FAIL:
+            return self.demand('shrinking a run that did not fail', status, {CANNOT_RUN})
+        # Shrinking succeeds only if the failure recurs. The time limit may end it before that.
+        recurred = any(FAIL in oracle.of_run(run) for run in runs)
+        self.demand('the result of shrinking', status, {PASS, UNKNOWN} if recurred else {UNKNOWN})
+        if status == PASS:
+            verdict, runs = self.sever('run', 'out/shrunk.yaml', '--out', 'again', as_planned=False)
+            self.demand('the verdict of shrunk.yaml', verdict, oracle.of_seeds(runs))
+
+
+def run_cell(cell):
+    """Returns the right verdicts or None, and a description of the result."""
+    trial, name = Trial(cell), '.'.join(cell)
+    try:
+        right = trial.check()
+        return describe(right), f'ok    {name}: {describe(right)}'
+    except (WrongVerdict, FileNotFoundError) as error:
+        lines = [f'WRONG {name}: {error}', *trial.output.splitlines()[:25],
+                 f'The files are in {trial.directory}. To repeat: make truth CELLS={name}']
+        return None, '\n    | '.join(lines)
+
+
+def run_cells(cells, jobs):
+    """Returns how often each set of verdicts was demanded and given. None counts wrong cells."""
+    totals, begin = collections.Counter(), time.monotonic()
+    pool = ThreadPoolExecutor(jobs)
+    try:
+        futures = [pool.submit(run_cell, cell) for cell in cells]
+        for count, future in enumerate(as_completed(futures), 1):
+            right, text = future.result()
+            totals[right] += 1
+            print(f'{count}/{len(cells)} {text}', flush=True)
+    finally:
+        pool.shutdown(cancel_futures=True)
+    for right, count in totals.most_common():
+        if right:
+            print(f'{count:5} demanded {right}')
+    print(f'truth: {len(cells)} cells in {time.monotonic() - begin:.0f} s, {totals[None]} wrong')
+    return totals
+
+
+def select(word):
+    if word == 'sample':
+        return [table.cell_named(name) for name in table.SAMPLE]
+    if '*' not in word:
+        return [table.cell_named(word)]
+    cells = [cell for cell in table.all_pairs() if fnmatch.fnmatch('.'.join(cell), word)]
+    if not cells:
+        raise ValueError(f'no cell matches {word}')
+    return cells
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('cells', nargs='*', default=['*'],
+                        help='"sample", names, or patterns with * (default: all pairs)')
+    parser.add_argument('--jobs', type=int, default=5 * len(os.sched_getaffinity(0)))
+    parser.add_argument('--list', action='store_true', help='only print the names of the cells')
+    options = parser.parse_args()
+    try:
+        cells = [cell for word in options.cells for cell in select(word)]
+    except ValueError as error:
+        parser.error(str(error))
+    if options.list:
+        return print('\n'.join(map('.'.join, cells)))
+    totals = run_cells(cells, options.jobs)
+    if options.cells in (['*'], ['sample']) and not (totals['pass'] and totals['fail']):
+        return 'The table proved too little: it must demand both a pass and a failure.'
+    return 1 if totals[None] else 0
+
+
+if __name__ == '__main__':
+    sys.exit(main())

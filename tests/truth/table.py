@@ -1,0 +1,255 @@
+"""The dimensions of the truth table, and the choice of cells that covers all pairs of values."""
+import functools
+import itertools
+import random
+from collections import namedtuple
+
+# The last three react to a partition, which the other servers ignore.
+HEALTHY = ('healthy', 'slow', 'slow-restart', 'very-slow-restart', 'loads-on-demand', 'lags',
+           'fails-over', 'shuts-down', 'waits')
+REACTING = HEALTHY[-3:]
+LOSING = 'loses-all', 'loses-last', 'loses-all-on-one', 'loses-last-on-one', 'two-masters'
+DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes'
+GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
+BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once'
+# In the remaining behaviours, the server is healthy and the experiment has a mistake.
+UNREACHABLE = 'wrong-port', 'missing-program', 'invalid-url'
+MISTAKES = *UNREACHABLE, 'tests-exit-early', 'tests-go-idle', 'data-outside'
+
+Workload = namedtuple('Workload', 'requests default options', defaults=[{}])
+WORKLOADS = {
+    'register': Workload('read/{key} write/{key}/{value} cas/{key}/{from}/{to}', 'linearizable',
+                         {'mix': {'read': 30, 'write': 60, 'cas': 10}}),
+    'kv': Workload('read/{key} append/{key}/{value}', 'linearizable',
+                   {'mix': {'read': 50, 'append': 50}}),
+    'set': Workload('add/{value} read final', 'lost', {'mix': {'add': 60, 'read': 40}}),
+    'counter': Workload('add/{value} read', 'adds-up'),
+    'bank': Workload('setup transfer/{from}/{to}/{value} read', 'balances'),
+    'queue': Workload('enqueue/{value} dequeue', 'lost', {'mix': {'enqueue': 65, 'dequeue': 35}}),
+    'log': Workload('send/{key}/{value} poll/{key}/{offset}', 'offsets'),
+    'unique-ids': Workload('generate', 'unique'),
+    'echo': Workload('echo/{value}', 'echoes'),
+    'list-append': Workload('txn', 'serializable'),
+    'rw-register': Workload('txn', 'serializable'),
+    'long-fork': Workload('txn', 'serializable'),
+    'probes': Workload('', 'recovers'),
+    'command': Workload('', 'command'),
+}
+TRANSACTIONAL = 'list-append', 'rw-register', 'long-fork'
+WITH_CLIENTS = tuple(name for name in WORKLOADS if WORKLOADS[name].requests)
+WITH_HISTORY = *WITH_CLIENTS, 'probes'
+
+# The names are those of EXPERIMENT_EXPECTATION_LIST, and of the rules in oracle.py.
+Expectation = namedtuple('Expectation', 'sentence subject workloads', defaults=[tuple(WORKLOADS)])
+EXPECTATIONS = {
+    'defaults': Expectation(None, 'data'),
+    'linearizable': Expectation('linearizable', 'data', ['register', 'kv']),
+    'transactions': Expectation('transactions fit strict-serializable', 'data', TRANSACTIONAL),
+    'serializable': Expectation('transactions fit serializable', 'data', TRANSACTIONAL),
+    'behind': Expectation('reads at most 400ms behind', 'data', ['register']),
+    'lost': Expectation('no acknowledged write lost', 'data', ['set', 'queue']),
+    'seen': Expectation('elements seen within 400ms', 'data', ['set']),
+    'order': Expectation('additions stand in order', 'data', ['set']),
+    'adds-up': Expectation('counter adds up', 'data', ['counter']),
+    'balances': Expectation('balances add up', 'data', ['bank']),
+    'once': Expectation('messages arrive once', 'data', ['queue']),
+    'offsets': Expectation('offsets agree', 'data', ['log']),
+    'unique': Expectation('ids are unique', 'data', ['unique-ids']),
+    'echoes': Expectation('echoes match', 'data', ['echo']),
+    'serves-again': Expectation('serves again', 'service', WITH_HISTORY),
+    'recovers': Expectation('recovers within 1s', 'service', WITH_HISTORY),
+    'availability': Expectation('availability at least 50%', 'service', WITH_HISTORY),
+    'latency': Expectation('50% of operations within 2s', 'service', WITH_HISTORY),
+    'command': Expectation('command succeeds', 'service', ['command']),
+    'no-crash': Expectation('no node crashes', 'service'),
+    'come-back': Expectation('all nodes come back within 1s', 'service'),
+    'logs': Expectation('logs never match "panic"', 'service'),
+    'minority-stops': Expectation('minority stops within 800ms', 'partition', ['register']),
+    'shuts-down': Expectation('minority shuts down within 800ms', 'partition', ['register']),
+    'writes-wait': Expectation('writes wait within 800ms', 'partition', ['unique-ids']),
+    'steps-down': Expectation('leader steps down within 800ms', 'partition', ['register']),
+    'new-leader': Expectation('new leader within 800ms', 'partition', ['register']),
+    'terms': Expectation('terms rise by at most 0', 'partition', ['register']),
+    'one-leader': Expectation('one leader per term', 'partition', ['register']),
+    'invariants': Expectation('invariants hold', 'simulation', ['register']),
+}
+
+# A step is its start and its length in seconds, and its action. `random` lists kinds of faults.
+Fault = namedtuple('Fault', 'steps restarts random', defaults=[(), False, ()])
+DELAY = {'delay': {'link': 'n1<->*', 'by': '5ms'}}
+FAULTS = {
+    'pause': Fault([(0.6, 0.3, {'pause': 'all'})]),
+    'none': Fault(),
+    'delay': Fault([(0.6, 0.4, DELAY)]),
+    'partition': Fault([(0.6, 0.4, {'isolate': 'n1'})]),
+    'long-partition': Fault([(0.6, 1.8, {'isolate': 'n1'})]),
+    'clock': Fault([(0.6, 0.3, {'clock': {'node': 'all', 'offset': '+1h'}})]),
+    'disk-full': Fault([(0.6, 0.3, {'disk': {'node': 'all', 'fault': 'full'}})]),
+    'kill': Fault([(0.6, 0.2, {'kill': 'all'})], True),
+    'stop-one': Fault([(0.6, 0.2, {'stop': 'n1'})], True),
+    'delay-then-kill': Fault([(0, 0.8, DELAY), (1.2, 0.2, {'kill': 'all'})], True),
+    'power-off': Fault([(0.6, 0.2, {'power-off': 'all'})], True),
+    'power-off-twice': Fault([(at, 0.1, {'power-off': 'all'}) for at in (0.6, 1.4)], True),
+    'random-pause': Fault(random=['pause']),
+    'random-kill': Fault(restarts=True, random=['kill']),
+    'random-power-off': Fault(restarts=True, random=['power-off']),
+}
+
+# Where the choice is free, earlier values are preferred in the last three, because they cost less.
+DIMENSIONS = {
+    'behaviour': HEALTHY + BROKEN + MISTAKES,
+    'workload': tuple(WORKLOADS),
+    'expectation': tuple(EXPECTATIONS),
+    'fault': tuple(FAULTS),
+    # With "mixed", the server is healthy in the first of the two seeds.
+    'way': ('run', 'test', 'expected-fail', 'search', 'mixed-search', 'mixed-test', 'shrink'),
+    # The last three have three nodes. "undeclared" does not say that each of them has all data.
+    'cluster': ('single', 'replicas', 'leader', 'undeclared'),
+    'client': ('http', 'program', 'shell'),
+}
+Cell = namedtuple('Cell', DIMENSIONS)
+
+
+def about(*subjects):
+    return [name for name in EXPECTATIONS if EXPECTATIONS[name].subject in subjects]
+
+
+def other_than(dimension, *values):
+    return [value for value in DIMENSIONS[dimension] if value not in values]
+
+
+RESTARTING = [name for name in FAULTS if FAULTS[name].restarts]
+SCRIPTED = [name for name in FAULTS if FAULTS[name].steps]
+THREE_NODES = other_than('cluster', 'single')
+STATEFUL = other_than('workload', 'echo', 'probes', 'command')
+
+# Each entry says that some values of a dimension need certain values in other dimensions.
+NEEDS = [
+    *(('expectation', [name], {'workload': row.workloads}) for name, row in EXPECTATIONS.items()),
+    ('expectation', ['defaults'], {'fault': [name for name in FAULTS if FAULTS[name].random]}),
+    ('expectation', ['order'], {'cluster': THREE_NODES}),
+    ('expectation', ['come-back'], {'fault': RESTARTING}),
+    ('expectation', ['recovers', 'serves-again', 'command', 'lost'],
+     {'fault': other_than('fault', 'none')}),
+    ('expectation', about('partition'), {'fault': ['long-partition'], 'cluster': ['leader'],
+                                         'behaviour': ['healthy', 'two-masters', *REACTING]}),
+    ('expectation', ['invariants'], {'behaviour': ['healthy'], 'fault': ['none']}),
+    ('fault', ['long-partition'], {'expectation': about('partition')}),
+    ('fault', ['partition'], {'cluster': THREE_NODES}),
+    ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
+    ('workload', ['probes'], {'client': ['http', 'shell']}),
+    ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas']}),
+    ('cluster', ['undeclared'], {'workload': ['set'], 'expectation': ['lost', 'defaults']}),
+    ('way', ['mixed-search', 'mixed-test'], {'behaviour': BROKEN}),
+    ('behaviour', REACTING, {'expectation': about('partition')}),
+    ('behaviour', ['slow-restart', 'very-slow-restart', 'loads-on-demand', 'stays-down'],
+     {'fault': RESTARTING}),
+    ('behaviour', ['lags', *LOSING],
+     {'workload': STATEFUL, 'expectation': about('data', 'partition')}),
+    ('behaviour', ['lags', 'loses-all-on-one', 'loses-last-on-one'], {'cluster': THREE_NODES}),
+    ('behaviour', ['two-masters'], {'cluster': ['leader']}),
+    ('behaviour', GARBLING, {'workload': other_than('workload', 'unique-ids', 'probes', 'command'),
+                             'expectation': about('data')}),
+    ('behaviour', ['garbage-at-the-end'], {'workload': ['set']}),
+    ('behaviour', ['reverses'], {'expectation': ['order', 'lost'], 'workload': ['set']}),
+    ('behaviour', ['missing-program'], {'client': ['program', 'shell']}),
+    ('behaviour', ['invalid-url'], {'client': ['http']}),
+    ('behaviour', ['wrong-port'], {'workload': WITH_HISTORY}),
+    ('behaviour', ['tests-exit-early'],
+     {'workload': ['command'], 'fault': [name for name in SCRIPTED if FAULTS[name].steps[0][0]]}),
+    ('behaviour', ['tests-go-idle'], {'workload': ['command'], 'fault': ['delay-then-kill']}),
+    ('behaviour', ['data-outside'], {'fault': ['power-off', 'power-off-twice'],
+                                     'workload': STATEFUL, 'expectation': about('data')}),
+]
+CONFLICTS = {frozenset([(dimension, value), (other, excluded)])
+             for dimension, values, needs in NEEDS for value in values
+             for other in needs for excluded in other_than(other, *needs[other])}
+
+# `make test` runs these cells. Most of them need more than two values to show a wrong verdict.
+SAMPLE = '''
+    errors.set.lost.random-power-off.mixed-search.single.http
+    two-masters.set.lost.random-pause.mixed-search.leader.http
+    refuses.register.defaults.random-pause.run.single.http
+    hangs.kv.linearizable.kill.mixed-test.single.http
+    stays-down.counter.serves-again.kill.run.single.http
+    loses-all.register.linearizable.power-off.run.single.http
+    loses-all.register.linearizable.kill.mixed-search.single.http
+    loses-last-on-one.set.lost.kill.run.replicas.http
+    loses-all-on-one.set.lost.pause.run.undeclared.http
+    loses-all.list-append.transactions.kill.expected-fail.single.program
+    loses-all.unique-ids.unique.kill.shrink.single.http
+    garbage-at-the-end.set.lost.pause.run.single.http
+    garbage-once.set.seen.delay.run.single.shell
+    garbage-once.log.offsets.pause.test.single.http
+    invents-once.set.order.delay.run.replicas.http
+    invents-once.queue.once.clock.test.single.http
+    invents-once.kv.linearizable.pause.test.single.http
+    loses-all.set.order.pause.run.replicas.http
+    loses-last-on-one.set.lost.pause.mixed-search.undeclared.http
+    loses-last-on-one.set.lost.pause.mixed-test.undeclared.http
+    crashes.bank.serves-again.pause.run.single.http
+    errors.probes.defaults.random-pause.run.single.http
+    slow.probes.availability.delay.run.single.http
+    lags.set.lost.partition.run.replicas.http
+    loads-on-demand.set.lost.power-off-twice.run.single.http
+    very-slow-restart.queue.serves-again.kill.run.single.http
+    healthy.bank.defaults.random-kill.search.single.http
+    healthy.echo.echoes.none.expected-fail.single.http
+    healthy.command.command.pause.test.single.program
+    fails-over.register.new-leader.long-partition.run.leader.http
+    wrong-port.probes.availability.pause.expected-fail.single.http
+    missing-program.probes.availability.kill.expected-fail.single.shell
+    invalid-url.probes.latency.pause.run.single.http
+    tests-exit-early.command.command.kill.expected-fail.single.program
+    tests-go-idle.command.command.delay-then-kill.run.single.program
+    data-outside.register.behind.power-off.run.single.http
+'''.split()
+
+
+def pairs_of(choices):
+    return {frozenset(pair) for pair in itertools.combinations(choices, 2)}
+
+
+def cell_named(name):
+    values = name.split('.')
+    choices = list(zip(DIMENSIONS, values))
+    if (len(values) != len(DIMENSIONS) or pairs_of(choices) & CONFLICTS
+            or any(value not in DIMENSIONS[dimension] for dimension, value in choices)):
+        raise ValueError(f'the table has no cell {name}')
+    return Cell(*values)
+
+
+def complete(chosen, covered, chance):
+    """Extends the choices to a cell with many new pairs. Returns None if no cell has them."""
+    options = [{(dimension, value): pairs for value in values
+                for pairs in [{frozenset([(dimension, value), choice]) for choice in chosen}]
+                if not pairs & CONFLICTS}
+               for dimension, values in DIMENSIONS.items() if dimension not in dict(chosen)]
+    if not options:
+        return Cell(**dict(chosen))
+    if not all(options):
+        return None
+    choices = list(options[0])
+    if choices[0][0] not in ('way', 'cluster', 'client'):
+        choices.sort(key=lambda _: chance.random())
+    for choice in sorted(choices, key=lambda choice: -len(options[0][choice] - covered)):
+        if cell := complete([*chosen, choice], covered, chance):
+            return cell
+
+
+@functools.cache
+def all_pairs():
+    """Returns the sample, and further cells until every possible pair of values is in one."""
+    cells = [cell_named(name) for name in SAMPLE]
+    covered = set().union(*(pairs_of(zip(DIMENSIONS, cell)) for cell in cells))
+    chance = random.Random(1)
+    largest_first = sorted(DIMENSIONS, key=lambda dimension: -len(DIMENSIONS[dimension]))
+    for dimensions in itertools.combinations(largest_first, 2):
+        for values in itertools.product(*(DIMENSIONS[dimension] for dimension in dimensions)):
+            pair = frozenset(zip(dimensions, values))
+            if pair in covered or pair in CONFLICTS:
+                continue
+            if cell := complete(pair, covered, chance):
+                cells.append(cell)
+                covered |= pairs_of(zip(DIMENSIONS, cell))
+    return cells
