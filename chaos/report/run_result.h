@@ -23,5 +23,11 @@ const char *run_result_find_failure(const json_t *verdict, const char *wanted);
 bool run_result_is_excusable(const json_t *verdict);
 /* Returns the reason for the verdict "cannot run". */
 const char *run_result_obstacle(const json_t *verdict);
+/* Returns whether two messages differ only in their numbers, such as those of nodes and ports. */
+bool run_result_texts_match(const char *a, const char *b);
+
+/* Adds the run's warnings to a JSON array of limited size, unless it has matching ones. */
+void run_result_collect_warnings(const json_t *verdict, json_t *warnings);
+void run_result_append_warnings(const json_t *warnings, const char *indent, struct text *out);
 
 #endif

@@ -123,6 +123,15 @@ static void append_run(const struct run_result *run, const char *indent, struct 
         plain_append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
 }
 
+static void append_warnings(const struct suite_test *test, const char *indent, struct text *out)
+{
+    json_t *warnings = json_array();
+    for (size_t i = 0; i < test->run_count; i++)
+        run_result_collect_warnings(test->runs[i].result.verdict, warnings);
+    run_result_append_warnings(warnings, indent, out);
+    json_decref(warnings);
+}
+
 /* Explains a test that did not pass, with the first of the runs that decided its result. */
 static void append_details(const struct suite_test *test, const char *indent, struct text *out)
 {
@@ -190,6 +199,7 @@ void suite_append_table(const struct suite *suite, struct text *out)
         plain_append_line(out, "%*zu %7.1fs  %s", 21 - (int)strlen(results[result].name),
                           test->run_count, seconds_of(test), test->label);
         append_details(test, "    ", out);
+        append_warnings(test, "    ", out);
     }
     text_append(out, "\n");
     append_summary(suite, out);

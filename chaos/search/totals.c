@@ -3,7 +3,6 @@
  * as those of nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
 #include "chaos/search/totals.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,18 +18,6 @@ static void increase(json_t *object, const char *key, uint64_t amount)
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-static bool differ_only_in_numbers(const char *a, const char *b)
-{
-    for (;; a++, b++) {
-        while (isdigit((unsigned char)*a))
-            a++;
-        while (isdigit((unsigned char)*b))
-            b++;
-        if (*a != *b || !*a)
-            return *a == *b;
-    }
-}
-
 static json_t *find_cause(const struct totals *totals, enum report_outcome outcome,
                           const char *kind, const char *name)
 {
@@ -38,7 +25,7 @@ static json_t *find_cause(const struct totals *totals, enum report_outcome outco
         json_t *cause = json_array_get(totals->causes, i);
         const char *known = string_of(cause, "cause");
         if (has_verdict(cause, outcome) && strcmp(string_of(cause, "kind"), kind) == 0 &&
-            (outcome == REPORT_CANNOT_RUN ? differ_only_in_numbers(known, name)
+            (outcome == REPORT_CANNOT_RUN ? run_result_texts_match(known, name)
                                           : strcmp(known, name) == 0))
             return cause;
     }
@@ -106,11 +93,13 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
     if (totals->seeds++ == 0) {
         totals->faults = json_object();
         totals->causes = json_array();
+        totals->warnings = json_array();
     }
     /* The verdict of a crashed run lacks the seed. */
     json_object_set_new(verdict, "seed", json_integer((json_int_t)seed));
     if (totals->counts[outcome]++ == 0)
         totals->first[outcome] = json_incref(verdict);
+    run_result_collect_warnings(verdict, totals->warnings);
     totals->operations += number_of(verdict, "operations");
     totals->faults_without_effect += number_of(verdict, "faults_without_effect");
     totals->leader_changes += number_of(details, "leader_changes");
@@ -145,6 +134,7 @@ void totals_free(struct totals *totals)
 {
     json_decref(totals->faults);
     json_decref(totals->causes);
+    json_decref(totals->warnings);
     json_decref(totals->undecided);
     for (size_t i = 0; i < TOTALS_OUTCOMES; i++)
         json_decref(totals->first[i]);
@@ -208,6 +198,7 @@ void totals_append_summary(const struct totals *totals, struct text *out)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
             if (has_verdict(json_array_get(totals->causes, i), outcome))
                 append_cause(json_array_get(totals->causes, i), out);
+    run_result_append_warnings(totals->warnings, "", out);
 }
 
 json_t *totals_json(const struct totals *totals)
@@ -215,11 +206,12 @@ json_t *totals_json(const struct totals *totals)
     json_t *verdicts = json_object();
     for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
         increase(verdicts, report_outcome_name(outcome), totals->counts[outcome]);
-    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o}", "verdicts", verdicts, "excused",
+    return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o}", "verdicts", verdicts, "excused",
                      (json_int_t)count_excused(totals), "operations",
                      (json_int_t)totals->operations, "leader_changes",
                      (json_int_t)totals->leader_changes, "faults",
                      totals->faults ? json_incref(totals->faults) : json_object(),
                      "faults_without_effect", (json_int_t)totals->faults_without_effect, "causes",
-                     totals->causes ? json_incref(totals->causes) : json_array());
+                     totals->causes ? json_incref(totals->causes) : json_array(), "warnings",
+                     totals->warnings ? json_incref(totals->warnings) : json_array());
 }

@@ -20,7 +20,7 @@ struct totals { /* It starts zeroed. */
     uint64_t excusable; /* These seeds are unknown only because of the faults that were drawn. */
     uint64_t operations, leader_changes, faults_without_effect;
     json_t *faults; /* the number of each kind */
-    json_t *causes;
+    json_t *causes, *warnings;
     json_t *first[TOTALS_OUTCOMES]; /* the verdict of the first seed with each outcome */
     json_t *undecided;              /* the first that is unknown for any other reason */
 };
@@ -36,7 +36,7 @@ json_t *totals_choose(const struct totals *totals, enum report_outcome *outcome)
 
 /* Appends the numbers of seeds, such as "37 pass, 2 fail". */
 void totals_append_counts(const struct totals *totals, struct text *out);
-/* Appends lines that state the coverage and each cause. */
+/* Appends lines that state the coverage, each cause and each warning. */
 void totals_append_summary(const struct totals *totals, struct text *out);
 /* Returns the same as a new JSON object. */
 json_t *totals_json(const struct totals *totals);
