@@ -83,14 +83,25 @@ bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
     return !audit->is_interrupted;
 }
 
+static bool have_all_crashed(const struct audit *audit)
+{
+    const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
+    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
+        if (node_set_has(audit->members, node) && last->exit[node] != CHECK_EXIT_UNEXPECTED)
+            return false;
+    return audit->members != 0;
+}
+
 void audit_report_outage(struct audit *audit, const char *reason)
 {
     struct check_audit *findings = audit->findings;
     if (findings->service != CHECK_SERVICE_RESUMED)
         return;
-    findings->service = audit->has_nodes_down ? CHECK_SERVICE_NODES_DOWN
-                        : audit->has_served   ? CHECK_SERVICE_LOST
-                                              : CHECK_SERVICE_NEVER;
+    bool is_excused =
+        audit->has_nodes_down && !(findings->service_is_expected && have_all_crashed(audit));
+    findings->service = is_excused          ? CHECK_SERVICE_NODES_DOWN
+                        : audit->has_served ? CHECK_SERVICE_LOST
+                                            : CHECK_SERVICE_NEVER;
     snprintf(findings->outage, sizeof(findings->outage), "%.1f s after the %s, %s",
              (double)(audit_now_ns(audit) - (audit->faults_end_ns ?: findings->began_ns)) /
                  (double)NS_PER_S,
@@ -133,6 +144,9 @@ static void audit_workload(struct audit *audit)
     const struct workload_type *type = workload_type_of(experiment->workload.kind);
     bool has_data =
         type->reads_final || (audit->writes.count && workload_has_reads(&experiment->workload));
+    for (size_t node = 0; node < experiment->cluster.node_count; node++)
+        audit->copies[node].presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
+    audit_mark_invented_values(audit);
     if (type->drains)
         audit_drain_queue(audit);
     else if (has_data)

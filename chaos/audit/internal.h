@@ -58,6 +58,8 @@ bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *er
 void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements);
 void audit_report_garbage(struct audit *audit, size_t node);
 
+/* Marks the first response in the history that has a number which no client wrote as garbage. */
+void audit_mark_invented_values(struct audit *audit);
 /* Reads and compares the copies of all nodes. */
 void audit_replicas(struct audit *audit);
 /* These wait until a write succeeds, and until a probe does. */

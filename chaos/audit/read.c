@@ -136,8 +136,6 @@ bool audit_read_copy(struct audit *audit, size_t node)
 {
     struct audit_copy *copy = &audit->copies[node];
     bool is_read = true;
-    if (!copy->presence)
-        copy->presence = memory_allocate_zeroed(audit->writes.count + 1, 1);
     copy->digest = copy->elements.count = 0;
     if (workload_type_of(audit->experiment->workload.kind)->reads_final)
         return read_elements(audit, node, &copy->elements);

@@ -4,8 +4,8 @@
  * the run if that node has to serve all data, and is a warning otherwise.
  *
  * A set has its own checker, which counts the losses in the final read. That read comes from the
- * node that the workload names, or from the leader, or from the most complete node. What it lacks
- * is left to that checker, so that `lost at most N` keeps its meaning. */
+ * node that the workload names, or from the leader, or from the most complete node. The audit
+ * tolerates as many losses as `lost at most N` does. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -200,8 +200,11 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
         failed |=
             round->missing[node] > rules->tolerated ? node_set_of(node) & round->behind & full : 0;
     }
-    if (round->authority && round->lost > rules->tolerated)
+    if (round->authority && round->lost > rules->tolerated) {
+        describe_loss(audit, round->authority, round->lost, round->lost_example, "",
+                      findings->violation);
         return 0; /* The run fails anyway, so the other nodes got little time to catch up. */
+    }
     if (round->silent && !round->outage.code) {
         struct error silence = {0};
         describe_unreadable(audit, round->silent, &silence);
@@ -221,7 +224,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     bool may_have_declined =
         system_type_of(audit->experiment->cluster.system)->answers_by_program &&
         writes_may_overdraw(&audit->writes);
-    if (round->lost && !rules->is_set)
+    if (round->lost > rules->tolerated)
         describe_loss(audit, round->read, round->lost, round->lost_example,
                       may_have_declined ? "; the client may have acknowledged a declined transfer"
                                         : "",

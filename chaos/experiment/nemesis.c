@@ -284,5 +284,6 @@ const struct document_node *nemesis_default_expectations(const struct experiment
     const char *words[] = {workload_type_of(experiment->workload.kind)->main_expectation,
                            "serves again"};
     return make_section(experiment, document, DOCUMENT_LIST, words,
-                        workload_has_clients(&experiment->workload) ? 2 : 1);
+                        workload_has_clients(&experiment->workload) || experiment->probe_count ? 2
+                                                                                               : 1);
 }

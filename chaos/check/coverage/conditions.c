@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/experiment/type.h"
+#include "chaos/history/txn.h"
 #include "proxy/base/random.h"
 
 enum { SAMPLE_MIN = 10 };
@@ -62,6 +63,15 @@ struct answers {
     size_t observing;             /* answers that could have shown its effect */
 };
 
+/* A transaction that also writes shows the data if it begins with a read. */
+static bool reads_something(const struct history *history,
+                            const struct history_operation *operation)
+{
+    const struct txn_history *txns = history->txns;
+    return history_only_reads(history, operation) ||
+           (txns && txns->operations[txns->txns[operation->value].operation].length != TXN_WRITES);
+}
+
 static struct answers count_answers(const struct coverage *coverage, const struct fault *fault)
 {
     const struct history *history = coverage->checker.history;
@@ -79,9 +89,8 @@ static struct answers count_answers(const struct coverage *coverage, const struc
             answers.during++;
         else
             answers.after++;
-        answers.observing +=
-            operation->invoke_ns >= fault->begin_ns &&
-            (!has_reads || history_only_reads(coverage->checker.history, operation));
+        answers.observing += operation->invoke_ns >= fault->begin_ns &&
+                             (!has_reads || reads_something(coverage->checker.history, operation));
     }
     return answers;
 }

@@ -159,6 +159,15 @@ static void compare_sum(const struct writes *writes, size_t first, size_t end,
         presence[last] = is_account ? WRITES_OUTDATED : WRITES_MISSING;
 }
 
+/* Neither a lost write nor a lagging replica explains a greater sum. */
+static int64_t highest_sum(const struct writes *writes, size_t first, size_t end)
+{
+    int64_t sum = writes->entries[first].key ? TXN_BALANCE : 0;
+    for (size_t i = first; i < end; i++)
+        sum += writes->entries[i].value > 0 ? writes->entries[i].value : 0;
+    return sum;
+}
+
 const int64_t *writes_compare(const struct writes *writes, unsigned key,
                               const struct writes_values *values, uint8_t *presence)
 {
@@ -169,7 +178,8 @@ const int64_t *writes_compare(const struct writes *writes, unsigned key,
     memset(presence + first, WRITES_PRESENT, end - first);
     if (first < end && writes->entries[first].effect == HISTORY_ADDS) {
         compare_sum(writes, first, end, values, presence);
-        return NULL;
+        return values->count && values->items[0] > highest_sum(writes, first, end) ? values->items
+                                                                                   : NULL;
     }
     for (size_t i = 0; i < values->count; i++) {
         const struct writes_entry *entry = writes_find_value(writes, key, values->items[i]);

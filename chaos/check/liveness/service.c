@@ -321,13 +321,14 @@ void checker_latency(struct checker *checker)
     double share = (double)expectation->share_ppb / 1e7;
     char took[64] = "were never all answered";
     if (last_ns != HISTORY_NEVER)
-        snprintf(took, sizeof(took), "took up to %.3g ms", (double)last_ns / 1e6);
+        snprintf(took, sizeof(took), "took up to %.*g ms", last_ns < 999 * NS_PER_MS ? 3 : 7,
+                 (double)last_ns / 1e6);
     if (count == 0)
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "no operation started on that side and in that phase");
     else
         checker_conclude(checker, fast >= needed ? CAUSE_NONE : CAUSE_VIOLATION,
-                         "%.2f %% of %zu %s were answered in %.3g ms; %.4g %% %s",
+                         "%.2f %% of %zu %s were answered in %.7g ms; %.4g %% %s",
                          100.0 * (double)fast / (double)count, count, names[expectation->part],
                          (double)expectation->within_ns / 1e6, share, took);
     free(latencies);
