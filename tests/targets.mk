@@ -70,7 +70,7 @@ ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/driver/% \
     chaos/run/% chaos/search/% chaos/cli/% ctl/test_session
-THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run story torture
+THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run debug_log torture
 sim_ALL :=
 platform_ALL :=
 conformance_ALL :=
@@ -100,7 +100,7 @@ $(foreach kind,$(TEST_KINDS),$(eval \
 endif
 # The slowest programs start first, so that none of them runs alone at the end.
 SLOW_TESTS := documents truth clusters clients lab clusters_redis run run_lab clock_vdso workloads lessons routed maelstrom \
-    clusters_postgres run_adopt lab_ends adopt wrap severctl with scene live filters filter ends apkv_sim faults raft_sim
+    clusters_postgres run_adopt lab_cleanup adopt wrap severctl with scene live filters filter ends apkv_sim faults raft_sim
 slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
     $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))
 # $(call run_tests,JOBS,SECONDS,LABEL,PROGRAMS) runs each program TIMES (1) times.

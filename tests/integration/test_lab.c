@@ -1,4 +1,4 @@
-/* Tests labs through severd and severctl, with real programs in the nodes. test_lab_ends.c tests
+/* Tests labs through severd and severctl, with real programs in the nodes. test_lab_cleanup.c tests
  * their cleanup. */
 #include "tests/lib/test.h"
 

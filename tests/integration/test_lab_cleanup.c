@@ -306,5 +306,5 @@ int main(int argc, char **argv)
         LAB_TEST(a_stopped_supervisor_blocks_no_other_request),
         LAB_TEST(a_killed_gateway_is_reported_and_replaced_on_demand),
     };
-    return cmocka_run_group_tests_name("integration/lab_ends", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("integration/lab_cleanup", tests, NULL, NULL);
 }
