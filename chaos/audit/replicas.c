@@ -83,7 +83,7 @@ static void read_nodes(struct audit *audit, const struct rules *rules, struct ro
 {
     struct error election = {0};
     node_set nodes = rules->named ? rules->named : audit->running;
-    bool is_led = rules->named || !rules->expects_data ||
+    bool is_led = rules->named || (!rules->expects_data && !rules->is_set) ||
                   audit_find_leaders(audit, &round->leaders, &election);
     if (rules->is_set && is_led)
         round->authority = rules->named || node_set_count(nodes) == 1 ? nodes : round->leaders;
@@ -101,7 +101,7 @@ static void read_nodes(struct audit *audit, const struct rules *rules, struct ro
     }
     if (!round->read || (round->authority & ~round->read))
         describe_unreadable(audit, round->authority ? round->authority : nodes, &round->outage);
-    else if (rules->is_set && !is_led)
+    else if (rules->is_set && rules->expects_data && !is_led)
         round->outage = election;
     round->is_usable = round->outage.code == 0;
     node_set required = round->silent & find_full_replicas(audit, round, true);

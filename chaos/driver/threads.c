@@ -198,9 +198,10 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
     pthread_mutex_lock(&workload->lock);
-    if (!self->client.is_resending)
-        read_back_apply(&workload->read_back, self->node, &operation, self->history.txns);
+    read_back_apply(&workload->read_back, self->node, &operation, self->history.txns);
     pthread_mutex_unlock(&workload->lock);
+    if (self->client.is_resending && operation.replaces_write) /* Its own process is busy. */
+        operation.process = atomic_fetch_add(&workload->next_process, 1);
     snprintf(operation.node, sizeof(operation.node), "%s", workload->setup.nodes[self->node]);
 
     operation.invoke_ns = attempt->begun_ns = monotonic_now_ns();
@@ -219,7 +220,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
         return ATTEMPT_DONE; /* It was abandoned before it had any effect. */
     record(self, process, &operation);
     self->has_failed = operation.outcome != HISTORY_OK && operation.outcome != HISTORY_MISMATCH;
-    if (self->has_failed)
+    if (self->has_failed || self->client.is_resending)
         return ATTEMPT_FAILED;
     atomic_store(&self->latency_ns, attempt->ended_ns - attempt->begun_ns);
     return ATTEMPT_DONE;

@@ -82,7 +82,8 @@ struct history_operation {
     /* This is the server's error or a quotation of garbage, or else "". The file has it as
      * "error". */
     char reason[HISTORY_REASON_MAX];
-    /* These flags are not in the file. */
+    /* This time and the flags after it are not in the file. */
+    uint64_t resent_ns;   /* when the last attempt began if the write was sent again, or 0 */
     bool timed_out;       /* No response came by the deadline. */
     bool is_garbage;      /* The response made no sense, and `reason` quotes it. */
     bool replaces_write;  /* The client read in place of a write (chaos/workload/read_back.h). */

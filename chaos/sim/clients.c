@@ -61,8 +61,9 @@ static void begin(struct sim_client *client, uint64_t timeout_ns)
         .process = client->process, .client = client->choice.index, .invoke_ns = sim_now(world)};
     (client->attempt.number > 1 ? workload_choose_again : workload_choose)(
         &client->choice, workload, operation, &client->key);
-    if (!client->choice.is_resending)
-        read_back_apply(&world->read_back, client->session->node, operation, client->history.txns);
+    read_back_apply(&world->read_back, client->session->node, operation, client->history.txns);
+    if (client->choice.is_resending && operation->replaces_write) /* Its own process is busy. */
+        operation->process = world->clients->next_process++;
     memcpy(operation->node, node_name(client),
            strnlen(node_name(client), sizeof(operation->node) - 1));
     client->attempt.begun_ns = operation->invoke_ns;
@@ -175,7 +176,8 @@ static void on_done(struct sim_session *session)
     bool answered = note(client);
     client->has_failed = !answered;
     clients->in_flight--;
-    if (answered || !retry->first_ns || world->stopped) {
+    if ((!client->has_failed && !client->choice.is_resending) || !retry->first_ns ||
+        world->stopped) {
         end_slot(client);
     } else {
         client->pauses = true;

@@ -24,6 +24,8 @@ bool workload_defer(struct workload_client *client, const struct experiment_work
 {
     enum experiment_resend mode = get_mode(client, workload);
     bool in_session = mode == EXPERIMENT_RESEND_IN_SESSION;
+    if (attempt->replaces_write)
+        return false; /* A deferred write waits until its key has been read back. */
     if (!client->is_resending) {
         client->is_resending =
             mode != EXPERIMENT_RESEND_NEVER && attempt->outcome == HISTORY_UNKNOWN;
@@ -34,6 +36,7 @@ bool workload_defer(struct workload_client *client, const struct experiment_work
         return client->is_resending;
     }
     client->deferred.settled_ns = attempt->settled_ns;
+    client->deferred.resent_ns = attempt->resent_ns = attempt->invoke_ns;
     if (attempt->outcome == HISTORY_OK || (attempt->outcome == HISTORY_MISMATCH && in_session))
         attempt->invoke_ns = client->deferred.invoke_ns;
     else if (attempt->outcome == HISTORY_MISMATCH || (in_session && !client->session.id))

@@ -32,7 +32,7 @@ cluster:
 workload:
   kind: register
   clients: 10
-  keys: 6                   # so that writes which are sent again cannot hide every loss
+  keys: 2
   rate: 200
   mix: {read: 3, write: 5, cas: 2}  # many writes, so that followers can fall far behind
   timeout: 300ms

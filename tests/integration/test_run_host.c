@@ -90,9 +90,9 @@ static void the_client_is_suspected_only_if_it_never_reads_a_value(void **state)
 
 #define USES_SHARED_PATHS                                                                          \
     LONG_READY                                                                                     \
-        "  network: lab\n"                                                                         \
-        "  command: [python3, '{dir}/../../../server.py', '{dir}/../../../common', '{dir}']\n"     \
-        "  client: {read: 'true', ready: 'test -e {dir}/up'}\n"
+    "  network: lab\n"                                                                             \
+    "  command: [python3, '{dir}/../../../server.py', '{dir}/../../../common', '{dir}']\n"         \
+    "  client: {read: 'true', ready: 'test -e {dir}/up'}\n"
 
 static void nodes_that_share_a_socket_or_a_file_get_a_warning(void **state)
 {

@@ -27,14 +27,17 @@ static bool is_at_risk(const struct outage *outage, const struct writes_entry *w
            write->operation->return_ns < outage->restart_ns;
 }
 
-static bool could_show_loss(const struct outage *outage, const char *name,
-                            const struct writes_values *values)
+/* A write that is sent again waits for a read, which can only have seen its earlier attempt. */
+static bool could_show_loss(const struct outage *outage, const struct history_operation *read,
+                            const char *name, const struct writes_values *values)
 {
     const struct writes *writes = outage->writes;
     unsigned key = history_key_number(name);
     const struct writes_entry *seen =
         values->count ? writes_find_value(writes, key, values->items[0]) : NULL;
-    if (seen && may_hide(outage, seen))
+    bool is_earlier_attempt = seen && seen->operation->invoke_ns < outage->restart_ns &&
+                              read->return_ns < seen->operation->resent_ns;
+    if (seen && !is_earlier_attempt && may_hide(outage, seen))
         return false;
     for (size_t i = writes_find_key(writes, key);
          i < writes->count && writes->entries[i].key == key &&
@@ -56,7 +59,7 @@ static bool was_read_back(const struct history *history, const struct outage *ou
             continue;
         if (history_reads(read->function)) {
             writes_values_of_read(read, &values);
-            is_read = could_show_loss(outage, read->key, &values);
+            is_read = could_show_loss(outage, read, read->key, &values);
         }
         for (uint32_t k = 0; txns && !is_read && k < txns->txns[read->value].count; k++) {
             const struct txn_operation *step =
@@ -64,7 +67,7 @@ static bool was_read_back(const struct history *history, const struct outage *ou
             if (step->length == TXN_WRITES)
                 continue;
             writes_values_of_step(txns, step, &values);
-            is_read = could_show_loss(outage, txn_key_name(txns, step->key), &values);
+            is_read = could_show_loss(outage, read, txn_key_name(txns, step->key), &values);
         }
     }
     free(values.items);

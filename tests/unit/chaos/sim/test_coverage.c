@@ -571,11 +571,8 @@ static void only_random_faults_on_a_serving_system_are_excusable(void **state)
 
 #define BLACKOUT "timeline: [{at: 1s, power-off: all, for: 200ms}]\nexpect: [linearizable]\n"
 
-static void a_total_loss_always_fails(void **state)
+static void assert_total_loss_is_found(const char *text)
 {
-    (void)state;
-    static const char text[] = RAFTKV BLACKOUT
-        "workload: {kind: register, clients: 3, keys: 1, rate: 30, mix: {read: 1, write: 9}}\n";
     char option[] = "--bug", bug[] = "ack-before-fsync";
     for (uint64_t seed = 1; seed <= 20; seed++) {
         struct played played;
@@ -584,6 +581,18 @@ static void a_total_loss_always_fails(void **state)
         forget(&played);
     }
     assert_run(text, CHECK_PASS, "");
+}
+
+static void a_total_loss_always_fails(void **state)
+{
+(void)state;
+assert_total_loss_is_found(RAFTKV BLACKOUT "workload: {kind: register, clients: 3, keys: 1, rate: 30, mix: {read: 1, write: 9}}\n");
+}
+
+static void a_write_that_is_sent_again_does_not_hide_a_loss(void **state)
+{
+(void)state;
+assert_total_loss_is_found(RAFTKV BLACKOUT "workload: {kind: register, clients: 3, keys: 1, rate: 600, mix: {read: 1, write: 9}, retry: every 50ms, resend: with sessions}\n");
 }
 
 static void reads_of_overwritten_keys_do_not_cover_a_restart(void **state)
@@ -635,6 +644,7 @@ int main(void)
         cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),
         cmocka_unit_test(only_random_faults_on_a_serving_system_are_excusable),
         cmocka_unit_test(a_total_loss_always_fails),
+cmocka_unit_test(a_write_that_is_sent_again_does_not_hide_a_loss),
         cmocka_unit_test(reads_of_overwritten_keys_do_not_cover_a_restart),
         cmocka_unit_test(garbage_in_the_audit_is_not_service),
     };
