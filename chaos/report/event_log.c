@@ -21,7 +21,7 @@ void event_log_init(struct event_log *event_log, FILE *out)
 
 void event_log_free(struct event_log *event_log)
 {
-    text_free(&event_log->told);
+    text_free(&event_log->lines);
     pthread_mutex_destroy(&event_log->lock);
 }
 
@@ -32,8 +32,8 @@ void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns)
     pthread_mutex_unlock(&event_log->lock);
 }
 
-void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
-                   const char *format, ...)
+void event_log_print(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
+                     const char *format, ...)
 {
     struct text message = {0}, line = {0};
     va_list args;
@@ -47,7 +47,7 @@ void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_k
     }
     text_append_va(&message, format, args);
     plain_append(&line, text_get(&message), message.length, PLAIN_LINE);
-    text_append(&event_log->told, "%s\n", text_get(&line));
+    text_append(&event_log->lines, "%s\n", text_get(&line));
     if (event_log->out) {
         bool colour = event_log->colour && colours[kind][0];
         fprintf(event_log->out, "%s%s%s\n", colour ? colours[kind] : "", text_get(&line),

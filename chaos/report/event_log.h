@@ -23,15 +23,15 @@ struct event_log {
     FILE *out; /* the stream to print to, or NULL */
     bool colour;
     uint64_t origin_ns; /* While this is 0, lines have no timestamp. */
-    struct text told;   /* all lines so far, without colour */
+    struct text lines;  /* all lines so far, without colour */
 };
 
 /* Borrows `out`. Colour is used only on a terminal, and only if NO_COLOR is not set. */
 void event_log_init(struct event_log *event_log, FILE *out);
 void event_log_free(struct event_log *event_log);
 /* Logs an event at a monotonic time. Any thread may call this. */
-void event_log_say(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
-                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+void event_log_print(struct event_log *event_log, uint64_t at_ns, enum event_log_kind kind,
+                     const char *format, ...) __attribute__((format(printf, 4, 5)));
 void event_log_set_origin(struct event_log *event_log, uint64_t origin_ns);
 
 #endif

@@ -207,7 +207,8 @@ int run_context_check_search(const struct run_context *context, struct error *er
                          "a search of %" PRIu64 " seeds from %" PRIu64
                          " exceeds the largest seed: use a lower --seed",
                          options->search, first);
-    if (options->jobs > 1 && cluster_type_of(context->experiment.cluster.network)->adopts_nodes)
+    if (run_is_search(options) && options->jobs > 1 &&
+        cluster_type_of(context->experiment.cluster.network)->adopts_nodes)
         return error_set_at(error, -EINVAL, "--jobs",
                             "the file adopts its nodes, which only one run can use at a time");
     return 0;
@@ -301,8 +302,8 @@ static void print_checking(void *argument, double seconds)
     uint64_t now_ns = context->options.simulated
                           ? context->report.observed.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
-    event_log_say(&context->event_log, now_ns, EVENT_LOG_PLAIN,
-                  "still checking the history after %.0f s", seconds);
+    event_log_print(&context->event_log, now_ns, EVENT_LOG_PLAIN,
+                    "still checking the history after %.0f s", seconds);
 }
 
 /* A check can take long and a signal may end it, so the history and a preliminary report are
@@ -315,7 +316,7 @@ static void write_before_checking(struct run_context *context)
     bool is_complete = !report->verdicts.run_error[0];
     if (is_complete)
         snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s", unfinished);
-    int preliminary = report_write_files(report, text_get(&context->event_log.told), NULL);
+    int preliminary = report_write_files(report, text_get(&context->event_log.lines), NULL);
     int history = report_write_history(report, &error);
     history = history < 0 ? history : replay_file_write(context, &error);
     if (is_complete)
@@ -330,7 +331,7 @@ static void write_before_checking(struct run_context *context)
 static int write_files(struct run_context *context, struct error *error)
 {
     report_remove_verdict(&context->report);
-    int code = report_write_files(&context->report, text_get(&context->event_log.told), error);
+    int code = report_write_files(&context->report, text_get(&context->event_log.lines), error);
     code = code < 0 ? code : report_write_html(&context->report, error);
     context->report.has_html = code == 0;
     return code;
@@ -398,8 +399,8 @@ static void print_warnings(struct run_context *context)
     const char *line = text_get(&context->report.verdicts.warnings);
     for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
         int length = (int)(end - line);
-        event_log_say(&context->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
-                      length, line);
+        event_log_print(&context->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
+                        length, line);
         if (context->options.quiet && !context->options.json)
             command_print_line(stderr, "sever: warning: %.*s", length, line);
     }

@@ -26,22 +26,23 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
     printer->counts_ns = start_ns;
     event_log_set_origin(printer->event_log, start_ns);
     for (size_t i = 0; i < experiment->probe_count; i++)
-        event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
-                      experiment->probes[i].workload.probe,
-                      units_format_duration(experiment->probes[i].workload.interval_ns, duration));
+        event_log_print(
+            printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
+            experiment->probes[i].workload.probe,
+            units_format_duration(experiment->probes[i].workload.interval_ns, duration));
     if (workload_type_of(experiment->workload.kind)->runs_command)
-        event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
-                      "running %s for at most %s; its output goes to command.log",
-                      experiment->workload.command.items[0],
-                      units_format_duration(experiment->duration_ns, duration));
+        event_log_print(printer->event_log, start_ns, EVENT_LOG_PLAIN,
+                        "running %s for at most %s; its output goes to command.log",
+                        experiment->workload.command.items[0],
+                        units_format_duration(experiment->duration_ns, duration));
     if (!workload_has_clients(&experiment->workload))
         return;
-    event_log_say(printer->event_log, start_ns, EVENT_LOG_PLAIN,
-                  "%u client%s, %u operations per second in total, for %s",
-                  experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
-                  experiment->workload.rate_per_s,
-                  units_format_duration(experiment->duration_ns, duration));
-    event_log_say(
+    event_log_print(printer->event_log, start_ns, EVENT_LOG_PLAIN,
+                    "%u client%s, %u operations per second in total, for %s",
+                    experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
+                    experiment->workload.rate_per_s,
+                    units_format_duration(experiment->duration_ns, duration));
+    event_log_print(
         printer->event_log, start_ns, EVENT_LOG_PLAIN,
         "counts are operations since the last count (refused: not applied; unknown: possibly "
         "applied)");
@@ -53,11 +54,11 @@ void events_print_role(const struct event_printer *printer, const char *before,
     const struct experiment_cluster *cluster = &printer->experiment->cluster;
     const char *name = node_name(printer, now->node), *in_term = now->term[0] ? " in term " : "";
     if (verdict_is_leader(cluster, now->role))
-        event_log_say(printer->event_log, now->at_ns, EVENT_LOG_ROLE, "%s is the leader%s%s", name,
-                      in_term, now->term);
+        event_log_print(printer->event_log, now->at_ns, EVENT_LOG_ROLE, "%s is the leader%s%s",
+                        name, in_term, now->term);
     else if (verdict_is_leader(cluster, before))
-        event_log_say(printer->event_log, now->at_ns, EVENT_LOG_ROLE,
-                      "%s stepped down: its role is %s%s%s", name, now->role, in_term, now->term);
+        event_log_print(printer->event_log, now->at_ns, EVENT_LOG_ROLE,
+                        "%s stepped down: its role is %s%s%s", name, now->role, in_term, now->term);
 }
 
 void events_print_step(const struct event_printer *printer, const struct nemesis_record *record,
@@ -65,12 +66,12 @@ void events_print_step(const struct event_printer *printer, const struct nemesis
 {
     bool ends = step_ends_fault(record->step);
     bool named = record->step->name[0] && !ends;
-    event_log_say(printer->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
-                  "%s%s%s%s%s%s", record->description, named ? " (" : "",
-                  named ? record->step->name : "", named ? ")" : "", evidence ? ": " : "",
-                  evidence ? evidence : "");
+    event_log_print(printer->event_log, record->done_ns, ends ? EVENT_LOG_HEAL : EVENT_LOG_FAULT,
+                    "%s%s%s%s%s%s", record->description, named ? " (" : "",
+                    named ? record->step->name : "", named ? ")" : "", evidence ? ": " : "",
+                    evidence ? evidence : "");
     if (record->postponed_ns)
-        event_log_say(
+        event_log_print(
             printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
             "this step ended %.2f s late, so the rest of the timeline is postponed by as much",
             (double)record->postponed_ns / (double)NS_PER_S);
@@ -84,14 +85,15 @@ void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
     if (printer->experiment->random_faults &&
         step_type_of(record->step->action)->on_failure != STEP_BLOCKS_PASS)
         return;
-    event_log_say(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD, "%s: %s: %s",
-                  record->description, nemesis_proof_word(record), record->evidence);
+    event_log_print(printer->event_log, at_ns, proved ? EVENT_LOG_PLAIN : EVENT_LOG_BAD,
+                    "%s: %s: %s", record->description, nemesis_proof_word(record),
+                    record->evidence);
 }
 
 void events_print_exit(const struct event_printer *printer, const struct nemesis_exit *exit)
 {
-    event_log_say(printer->event_log, exit->at_ns, EVENT_LOG_BAD, "%s %s",
-                  node_name(printer, exit->node), exit->what);
+    event_log_print(printer->event_log, exit->at_ns, EVENT_LOG_BAD, "%s %s",
+                    node_name(printer, exit->node), exit->what);
 }
 
 /* Prints the outcomes on each side since the previous count, and starts a new count. */
@@ -104,7 +106,7 @@ static void print_counts(struct event_printer *printer, uint64_t now_ns,
                         printer->side, printer->counts, now, &line);
     if (line.length &&
         (printer->experiment->probe_count || workload_has_clients(&printer->experiment->workload)))
-        event_log_say(printer->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
+        event_log_print(printer->event_log, now_ns, EVENT_LOG_PLAIN, "%s", text_get(&line));
     text_free(&line);
     memcpy(printer->counts, now, sizeof(*now) * count);
     printer->counts_ns = now_ns;
@@ -128,17 +130,17 @@ void events_print_audit(const struct event_printer *printer, const struct check_
     double seconds = (double)(audit->ended_ns - audit->began_ns) / (double)NS_PER_S;
     size_t nodes = node_set_count(audit->read);
     if (final->read)
-        event_log_say(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
-                      "final read: %zu elements read on %s in %.2f s", final->count, final->node,
-                      (double)(final->at_ns - audit->began_ns) / (double)NS_PER_S);
+        event_log_print(printer->event_log, final->at_ns, EVENT_LOG_PLAIN,
+                        "final read: %zu elements read on %s in %.2f s", final->count, final->node,
+                        (double)(final->at_ns - audit->began_ns) / (double)NS_PER_S);
     if (nodes)
-        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_PLAIN,
-                      "audit: read the data of %zu node%s in %.2f s", nodes, nodes == 1 ? "" : "s",
-                      seconds);
+        event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_PLAIN,
+                        "audit: read the data of %zu node%s in %.2f s", nodes,
+                        nodes == 1 ? "" : "s", seconds);
     if (audit->violation[0])
-        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
-                      audit->violation);
+        event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
+                        audit->violation);
     if (audit->outage[0])
-        event_log_say(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
-                      audit->outage);
+        event_log_print(printer->event_log, audit->ended_ns, EVENT_LOG_BAD, "audit: %s",
+                        audit->outage);
 }

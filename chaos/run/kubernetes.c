@@ -325,9 +325,9 @@ static int run_in_pod(struct launch *launch, struct error *error)
     launch->is_refused = code == -EIO;
     if (code < 0)
         return code;
-    event_log_say(&context->event_log, 0, EVENT_LOG_PLAIN,
-                  "starting the job %s in the namespace %s", launch->name,
-                  kube_text(launch->job, "metadata.namespace"));
+    event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
+                    "starting the job %s in the namespace %s", launch->name,
+                    kube_text(launch->job, "metadata.namespace"));
     code = create(launch, kubernetes_dependents(launch->job), &created, error);
     json_decref(created);
     if (code == -EIO && strstr(error->message, "no matches for kind"))

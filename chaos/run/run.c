@@ -96,9 +96,9 @@ static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 {
     struct run *run = argument;
-    event_log_say(&run->context.event_log, now_ns, EVENT_LOG_BAD,
-                  "the machine is overloaded: it did not let Sever or a node run for %.2f s",
-                  (double)stalled_ns / (double)NS_PER_S);
+    event_log_print(&run->context.event_log, now_ns, EVENT_LOG_BAD,
+                    "the machine is overloaded: it did not let Sever or a node run for %.2f s",
+                    (double)stalled_ns / (double)NS_PER_S);
 }
 
 static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
@@ -121,8 +121,8 @@ static void print_waiting(void *argument, const struct error *error)
     bool same = strcmp(reason, run->waiting) == 0;
     if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
-    event_log_say(&run->context.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
-                  same ? "still " : "", reason);
+    event_log_print(&run->context.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
+                    same ? "still " : "", reason);
     memcpy(run->waiting, reason, strlen(reason) + 1);
     run->waiting_ns = now_ns;
 }
@@ -145,8 +145,8 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
 static void print_progress(void *argument, const char *what, double seconds)
 {
     struct run *run = argument;
-    event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
-                  what, seconds);
+    event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
+                    what, seconds);
 }
 
 static int go_to_client(const void *argument, unsigned client, struct error *error)
@@ -208,7 +208,7 @@ static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *err
     bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
     int code = wait_until_ready(run, !has_setup, deadline_ns, error);
     if (code == -ETIMEDOUT && has_setup)
-        event_log_say(
+        event_log_print(
             &run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
@@ -250,8 +250,8 @@ static int choose_kinds(struct run *run, struct error *error)
         if (experiment->nemesis.kinds >> kind & 1)
             text_append(&kinds, "%s%s", kinds.length ? ", " : "", nemesis_kind_name(kind));
     if (kinds.length)
-        event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
-                      "the random nemesis draws from these faults: %s", text_get(&kinds));
+        event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                        "the random nemesis draws from these faults: %s", text_get(&kinds));
     text_free(&kinds);
     return code;
 }
@@ -277,9 +277,9 @@ static int bring_up(struct run *run, struct error *error)
         .context = run,
     };
     if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
-        event_log_say(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
-                      "creating a lab for %zu nodes and %u clients", experiment->cluster.node_count,
-                      experiment->workload.clients);
+        event_log_print(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
+                        "creating a lab for %zu nodes and %u clients",
+                        experiment->cluster.node_count, experiment->workload.clients);
     int code = cluster_create(&setup, &run->cluster, error);
     if (code < 0)
         return code;
@@ -287,11 +287,11 @@ static int bring_up(struct run *run, struct error *error)
     struct text network = {0};
     cluster_describe_network(run->cluster, &network);
     run->context.report.severd_status = json_incref(cluster_severd_status(run->cluster));
-    event_log_say(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
-                  "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
-                  (unsigned long long)experiment->seed, experiment->cluster.node_count,
-                  experiment->cluster.node_count == 1 ? "" : "s", text_get(&network),
-                  run->context.directory);
+    event_log_print(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
+                    "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
+                    (unsigned long long)experiment->seed, experiment->cluster.node_count,
+                    experiment->cluster.node_count == 1 ? "" : "s", text_get(&network),
+                    run->context.directory);
     text_free(&network);
 
     code = run_context_check(&run->context, run->cluster, error);
@@ -307,13 +307,13 @@ static int bring_up(struct run *run, struct error *error)
         code = choose_kinds(run, error);
     cluster_warn_of_shared_files(run->cluster, &run->context.report.verdicts.warnings);
     if (code == 0)
-        event_log_say(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
-                      "ready after %.2f s: every node responds%s%s",
-                      (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
-                      experiment->cluster.prefix[0] ? ", and this run's keys begin with "
-                      : workload_has_clients(&experiment->workload) ? ", and the cluster is empty"
-                                                                    : "",
-                      experiment->cluster.prefix);
+        event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+                        "ready after %.2f s: every node responds%s%s",
+                        (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
+                        experiment->cluster.prefix[0] ? ", and this run's keys begin with "
+                        : workload_has_clients(&experiment->workload) ? ", and the cluster is empty"
+                                                                      : "",
+                        experiment->cluster.prefix);
     else if (code != -ECANCELED)
         directory_print_if_closed(run->context.absolute, experiment->cluster.user);
     return code;

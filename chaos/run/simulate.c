@@ -45,7 +45,7 @@ static void print_events(struct sim *sim, uint64_t took_ns)
     struct text speed = {0};
     if (sim->result.start_ns)
         append_speed(experiment, took_ns, &speed);
-    event_log_say(
+    event_log_print(
         &context->event_log, 0, EVENT_LOG_PLAIN, "%s: seed %llu, %zu node%s, simulated%s%s%s",
         experiment->name, (unsigned long long)sim->setup.seed, experiment->cluster.node_count,
         experiment->cluster.node_count == 1 ? "" : "s", text_get(&speed),

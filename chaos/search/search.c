@@ -284,9 +284,9 @@ int search_run(struct run_context *context, run_simulate_fn *simulate, void *arg
         .show_progress = show_progress,
         .jobs = children_choose_jobs(experiment, options->jobs, options->simulated)};
     if (!simulate)
-        event_log_say(&context->event_log, 0, EVENT_LOG_PLAIN,
-                      "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",
-                      experiment->name, experiment->seed, planner.jobs, context->directory);
+        event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
+                        "%s: searching from seed %" PRIu64 ", %u at a time, files in %s",
+                        experiment->name, experiment->seed, planner.jobs, context->directory);
     children_run(&planner);
     run_context_show_progress(context, NULL, 0);
     enum report_outcome outcome;

@@ -75,6 +75,19 @@ static void a_directory_gets_one_table_and_one_set_of_files(void **state)
         "\"verdict\": \"pass\"\n\"result\": \"expected fail\"\n\"verdict\": \"fail\"");
 }
 
+/* The namespace does not exist, so a run that is not refused ends when it tries to adopt it. */
+static void only_a_search_refuses_several_jobs_for_adopted_nodes(void **state)
+{
+    (void)state;
+    expect_script("echo \"cluster: {adopt: [$PWD/n1], system: raftkv, ports: {client: 6379}}\n"
+                  "name: adopted\nduration: 1s\n"
+                  "workload: {kind: register, clients: 1}\nexpect: [linearizable]\" >a.yaml\n"
+                  "sever test a.yaml --jobs 2 >table 2>&1 || cat table\n"
+                  "echo refusals: $(grep -c 'adopts its nodes' table)\n"
+                  "sever run a.yaml --search 2 --jobs 2",
+                  CANNOT_RUN, "[1/1]\nrefusals: 0\nadopts its nodes");
+}
+
 static void only_a_real_failure_is_an_expected_one(void **state)
 {
     (void)state;
@@ -214,6 +227,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_directory_gets_one_table_and_one_set_of_files),
+        cmocka_unit_test(only_a_search_refuses_several_jobs_for_adopted_nodes),
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
         cmocka_unit_test(only_the_named_failure_is_an_expected_one),
         cmocka_unit_test(one_failing_seed_shows_a_defect),
