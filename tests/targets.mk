@@ -91,8 +91,8 @@ TESTS_THERE := $(foreach kind,$(TEST_KINDS),$($(kind)_ALL))
 having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c)),$(test))))
 UNKNOWN := $(strip $(foreach part,$(ONLY),$(if $(call having,$(part),$(TESTS_THERE)),,$(part))))
 ifneq ($(UNKNOWN),)
-$(foreach folder,$(sort $(dir $(TESTS_THERE))),$(info $(folder:$(BUILD)/%=%) \
-    $(patsubst $(folder)%,%,$(filter $(folder)test_%,$(TESTS_THERE)))))
+$(foreach directory,$(sort $(dir $(TESTS_THERE))),$(info $(directory:$(BUILD)/%=%) \
+    $(patsubst $(directory)%,%,$(filter $(directory)test_%,$(TESTS_THERE)))))
 $(error no test has '$(UNKNOWN)' in its path: above is what there is)
 endif
 $(foreach kind,$(TEST_KINDS),$(eval \
@@ -165,7 +165,7 @@ fuzz: oracles ## run make oracles, then every fuzzer for FUZZ_SECONDS (60) from 
 fuzz-build: $(FUZZERS)
 
 # The kernel behaviour that the data paths rely on can differ between versions.
-KERNEL_TESTS ?= $(platform_ALL) $(foreach folder,packet datagram lab,$(unit_BIN_proxy/$(folder)))
+KERNEL_TESTS ?= $(platform_ALL) $(foreach directory,packet datagram lab,$(unit_BIN_proxy/$(directory)))
 kernel: all $(KERNEL_TESTS) ## run KERNEL_TESTS on Debian's stock kernel in an emulator (as root)
 	@.ci/deps kernel
 	@$(RUN_ENV) tests/platform/kernel.sh build/kernel $(KERNEL_TESTS)

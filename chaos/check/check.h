@@ -29,12 +29,12 @@ struct check_linearizable_limits {
     uint64_t memory_bytes;   /* The verdict is unknown if the check needs more memory. */
     uint64_t steps;          /* The verdict is unknown if the search needs more steps. */
     const atomic_bool *stop; /* Setting it ends the check as unknown. It may be NULL. */
-    /* Calls piece(argument, i) for each i below count, in any order, on up to `lanes` threads that
+    /* Calls piece(argument, i) for each i < count, in any order, on up to `threads` threads that
      * share the memory budget. If it is NULL, the check runs sequentially, with the same result. */
     void (*each)(void *context, size_t count, void (*piece)(void *argument, size_t i),
                  void *argument);
     void *each_context;
-    unsigned lanes;
+    unsigned threads;
 };
 
 struct check_linearizable {

@@ -53,7 +53,8 @@ static int check_options_apply(const struct check_job *job, const struct history
                                                 : "");
 }
 
-/* An operation that fails by itself saw a value that nobody wrote. Many tests start with one. */
+/* Suggests an initial value if a single operation fails the check because it saw a value that no
+ * client wrote. Many tests store such a value before the history begins. */
 static void suggest_initial(const struct history *history, struct check_result *finding)
 {
     if (finding->evidence_count != 1 || history->begun)

@@ -115,7 +115,7 @@ void command_run_checks(void (*check)(void *argument, const struct check_setting
     checking.settings.limits.stop = &stop;
     checking.settings.limits.each = workers_each;
     checking.settings.limits.each_context = &threads;
-    checking.settings.limits.lanes = threads;
+    checking.settings.limits.threads = threads;
     if (command_run_bounded(check_main, &checking, &stop, timeout_ns, progress, context))
         return;
     checking.settings.limits.steps = 0; /* Without a thread, nothing else would stop a search. */

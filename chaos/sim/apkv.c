@@ -248,8 +248,8 @@ static void add_response(struct apkv *apkv, unsigned client, size_t length)
                (struct answer){client, length});
 }
 
-static void ask(void *context, unsigned client, const void *bytes, size_t length,
-                struct sim_time time)
+static void handle_request(void *context, unsigned client, const void *bytes, size_t length,
+                           struct sim_time time)
 {
     struct apkv *apkv = context;
     struct replica_time now = {time.now_ns, (uint64_t)time.wall_ns};
@@ -374,7 +374,7 @@ const struct sim_system sim_apkv = {
     .start = start,
     .stop = stop,
     .receive = receive,
-    .ask = ask,
+    .handle_request = handle_request,
     .leave = leave,
     .turn = turn,
     .next_due_ns = next_due_ns,

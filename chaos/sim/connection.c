@@ -19,8 +19,8 @@
 #include "proxy/base/text.h"
 
 #define RETRY_NS (200 * NS_PER_MS)
-#define DIAL_PATIENCE_NS (500 * NS_PER_MS)
-#define PATIENCE_NS NS_PER_S
+#define DIAL_TIMEOUT_NS (500 * NS_PER_MS)
+#define STALL_TIMEOUT_NS NS_PER_S
 #define REDIAL_FIRST_NS (10 * NS_PER_MS)
 #define REDIAL_MAX_NS (200 * NS_PER_MS)
 
@@ -64,8 +64,8 @@ static void send_packet(struct sim_link *link, struct sim_packet *packet)
     sim_link_send(link, packet, link->cut);
 }
 
-static void say(struct sim_connection *connection, enum sim_packet_kind kind, bool forward,
-                uint64_t number)
+static void send_control(struct sim_connection *connection, enum sim_packet_kind kind, bool forward,
+                         uint64_t number)
 {
     size_t from = forward ? connection->from : connection->to;
     size_t to = forward ? connection->to : connection->from;
@@ -115,13 +115,13 @@ static void dial(struct sim_connection *connection)
     connection->broken = false;
     connection->epoch++;
     connection->progress_ns = now_of(connection);
-    say(connection, SIM_DIAL, true, 0);
-    sim_timer_set(&connection->timer, now_of(connection) + DIAL_PATIENCE_NS);
+    send_control(connection, SIM_DIAL, true, 0);
+    sim_timer_set(&connection->timer, now_of(connection) + DIAL_TIMEOUT_NS);
 }
 
 static void set_next_try(struct sim_connection *connection)
 {
-    uint64_t end_ns = connection->progress_ns + PATIENCE_NS;
+    uint64_t end_ns = connection->progress_ns + STALL_TIMEOUT_NS;
     sim_timer_set(&connection->timer,
                   connection->retry_ns < end_ns ? connection->retry_ns : end_ns);
 }
@@ -143,7 +143,7 @@ static void on_timer(void *object)
     } else if (connection->state == SIM_DIALLING) {
         redial(connection);
     } else if (connection->first) {
-        if (now_ns >= connection->progress_ns + PATIENCE_NS) {
+        if (now_ns >= connection->progress_ns + STALL_TIMEOUT_NS) {
             redial(connection);
             return;
         }
@@ -198,7 +198,7 @@ static void take_data(struct sim_connection *connection, uint64_t number)
             !hooks->take(hooks->context, connection->to, connection->from, at->bytes, at->length);
     }
     if (!connection->unread)
-        say(connection, SIM_ACKNOWLEDGE, false, connection->taken);
+        send_control(connection, SIM_ACKNOWLEDGE, false, connection->taken);
 }
 
 static void take_acknowledgement(struct sim_connection *connection, uint64_t number)
@@ -223,12 +223,12 @@ static void take_packet(struct sim_network *network, const struct sim_packet *pa
         return; /* The connection has been given up. */
     if (packet->forward &&
         (connection->broken || !network->hooks.listens(network->hooks.context, link->to))) {
-        say(connection, SIM_RESET, false, 0);
+        send_control(connection, SIM_RESET, false, 0);
         return;
     }
     switch (packet->kind) {
     case SIM_DIAL:
-        say(connection, SIM_ACCEPT, false, 0);
+        send_control(connection, SIM_ACCEPT, false, 0);
         break;
     case SIM_ACCEPT:
         open_connection(connection);
@@ -339,7 +339,7 @@ void sim_disconnect_all(struct sim_network *network, size_t node)
         close_connection(connection_at(network, node, i));
         incoming->broken = true;
         if (incoming->state != SIM_CLOSED)
-            say(incoming, SIM_RESET, false, 0);
+            send_control(incoming, SIM_RESET, false, 0);
     }
 }
 
@@ -349,7 +349,7 @@ void sim_acknowledge_all(struct sim_network *network, size_t node)
         struct sim_connection *incoming = connection_at(network, i, node);
         incoming->unread = false;
         if (incoming->state == SIM_OPEN && !incoming->broken)
-            say(incoming, SIM_ACKNOWLEDGE, false, incoming->taken);
+            send_control(incoming, SIM_ACKNOWLEDGE, false, incoming->taken);
     }
 }
 

@@ -95,7 +95,8 @@ static void call_take(void *argument)
     if (call->kind == SIM_MESSAGE)
         system->receive(node->system, call->from, call->bytes, call->length, time_of(node));
     else if (call->kind == SIM_REQUEST)
-        system->ask(node->system, (unsigned)call->from, call->bytes, call->length, time_of(node));
+        system->handle_request(node->system, (unsigned)call->from, call->bytes, call->length,
+                               time_of(node));
     else
         system->leave(node->system, (unsigned)call->from);
 }

@@ -321,8 +321,8 @@ static void drop_connection(struct connection **link)
     free(connection);
 }
 
-static void ask(void *context, unsigned client, const void *bytes, size_t length,
-                struct sim_time time)
+static void handle_request(void *context, unsigned client, const void *bytes, size_t length,
+                           struct sim_time time)
 {
     struct raftkv *raftkv = context;
     struct connection **link = find_connection(raftkv, client);
@@ -512,7 +512,7 @@ const struct sim_system sim_raftkv = {
     .stop = stop,
     .begin_stop = begin_stop,
     .receive = receive,
-    .ask = ask,
+    .handle_request = handle_request,
     .leave = leave,
     .turn = turn,
     .next_due_ns = next_due_ns,

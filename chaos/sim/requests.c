@@ -18,7 +18,7 @@ static bool is_connected(const struct sim_request *request)
 static void hang_up(struct sim_request *request)
 {
     if (is_connected(request))
-        sim_node_take(request->node, SIM_FAREWELL, request->connection, NULL, 0);
+        sim_node_take(request->node, SIM_DISCONNECT, request->connection, NULL, 0);
     request->connection = 0;
 }
 

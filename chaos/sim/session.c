@@ -38,7 +38,7 @@ static struct sim_node *node_of(const struct sim_session *session)
 static void hang_up(struct sim_session *session)
 {
     if (session->connection)
-        sim_node_take(node_of(session), SIM_FAREWELL, session->connection, NULL, 0);
+        sim_node_take(node_of(session), SIM_DISCONNECT, session->connection, NULL, 0);
     session->connection = 0;
 }
 

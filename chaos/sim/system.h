@@ -84,8 +84,8 @@ struct sim_system {
     void (*receive)(void *node, size_t from, const void *bytes, size_t length,
                     struct sim_time time);
     /* Delivers one complete RESP command from a client. */
-    void (*ask)(void *node, unsigned client, const void *bytes, size_t length,
-                struct sim_time time);
+    void (*handle_request)(void *node, unsigned client, const void *bytes, size_t length,
+                           struct sim_time time);
     void (*leave)(void *node, unsigned client); /* The client has disconnected. */
     /* Ends the turn. Returns false and sets *status if the node exits. */
     bool (*turn)(void *node, struct sim_time time, int *status);

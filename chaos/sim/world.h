@@ -146,7 +146,7 @@ void sim_node_wake(struct sim_node *node);
 bool sim_node_report(struct sim_node *node, struct text *out);
 
 /* These are the kinds of input. A paused node receives its input when it resumes. */
-enum sim_mail_kind { SIM_MESSAGE, SIM_REQUEST, SIM_FAREWELL };
+enum sim_mail_kind { SIM_MESSAGE, SIM_REQUEST, SIM_DISCONNECT };
 /* Delivers input. `from` is a node's index or a client's connection number. */
 void sim_node_take(struct sim_node *node, enum sim_mail_kind kind, size_t from, const void *bytes,
                    size_t length);

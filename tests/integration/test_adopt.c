@@ -429,7 +429,7 @@ static struct pair copy_of(struct pair pair)
     return (struct pair){dup(pair.sender), dup(pair.receiver)};
 }
 
-static bool is_translated_flow_judged_once(const struct service *service)
+static bool is_translated_flow_evaluated_once(const struct service *service)
 {
     static uint16_t port = 20000;
     struct pair flow = open_flow(service, ++port);
@@ -450,12 +450,12 @@ static bool is_translated_flow_judged_once(const struct service *service)
     return once;
 }
 
-static void a_translated_packet_is_judged_once_on_its_real_link(void **state)
+static void a_translated_packet_is_evaluated_once_on_its_real_link(void **state)
 {
     (void)state;
     add_services();
     for (size_t i = 0; i < SERVICES; i++)
-        while (!is_translated_flow_judged_once(&services[i]))
+        while (!is_translated_flow_evaluated_once(&services[i]))
             require_fail_open(
                 words("%s: a datagram did not meet its fault once", services[i].address));
 }
@@ -608,7 +608,7 @@ static int run(const char *chosen, bool rootless)
         TEST(captures_and_connections_show_a_cut),
         TEST(a_stream_is_intact_across_release_and_adoption),
         TEST(a_tunnel_loses_no_gso_packets),
-        TEST(a_translated_packet_is_judged_once_on_its_real_link),
+        TEST(a_translated_packet_is_evaluated_once_on_its_real_link),
         TEST(cuts_and_rejects_apply_to_translated_flows),
         TEST(an_existing_cut_covers_a_new_device),
         TEST(an_announcement_passes_before_severd_reads_packets),

@@ -123,13 +123,13 @@ static bool is_over(const struct check *check)
     return is_stopped(check) || atomic_load(&check->failed) < check->keys.count;
 }
 
-static void check_all(struct check *check, unsigned lanes)
+static void check_all(struct check *check, unsigned threads)
 {
     uint64_t memory_bytes = check->all->memory_bytes - check->keys.bytes, most;
-    lanes = lanes < check->keys.count ? lanes : check->keys.count;
+    threads = threads < check->keys.count ? threads : check->keys.count;
     check->each = *check->all;
-    check->alone = lanes <= 1;
-    check->each.memory_bytes = check->alone ? memory_bytes : memory_bytes / lanes;
+    check->alone = threads <= 1;
+    check->each.memory_bytes = check->alone ? memory_bytes : memory_bytes / threads;
     for (uint64_t steps = FIRST_STEPS; !is_over(check) && (most = share(check)) > 0; steps *= 8) {
         check->each.steps = steps < most ? steps : most;
         check_round(check);
@@ -232,7 +232,7 @@ void check_kv(const struct kv_history *history, const struct check_linearizable_
                  (bound.memory_bytes + (1 << 20) - 1) >> 20);
         return;
     }
-    check_all(&check, bound.each ? bound.lanes : 1);
+    check_all(&check, bound.each ? bound.threads : 1);
     conclude(&check, registers, result);
     kv_keys_free(&check.keys);
 }

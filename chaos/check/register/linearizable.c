@@ -97,17 +97,17 @@ static void check_part(void *context, size_t i)
         ;
 }
 
-static void check_round(struct check *check, unsigned lanes)
+static void check_round(struct check *check, unsigned threads)
 {
     const struct check_linearizable_limits *limits = check->limits;
-    if (lanes > 1)
+    if (threads > 1)
         limits->each(limits->each_context, check->parts.count, check_part, check);
-    for (size_t i = 0; i < check->parts.count && lanes <= 1; i++)
+    for (size_t i = 0; i < check->parts.count && threads <= 1; i++)
         check_part(check, i);
 }
 
 /* Gives each key a small initial budget. */
-static void begin(struct check *check, unsigned lanes)
+static void begin(struct check *check, unsigned threads)
 {
     uint64_t all = check->parts.operation_count;
     for (size_t i = 0; i < check->parts.count; i++) {
@@ -115,13 +115,13 @@ static void begin(struct check *check, unsigned lanes)
         uint64_t share = check->limits->steps / (all ? all : 1) * part->count;
         part->due = true;
         part->steps = FIRST_STEPS * part->count < share ? FIRST_STEPS * part->count : share;
-        part->memory_bytes = check->memory_bytes / lanes;
+        part->memory_bytes = check->memory_bytes / threads;
     }
 }
 
 /* Divides the remaining budget among the undecided keys. Returns false if none would get more of
  * the resource that it exhausted. */
-static bool share_remaining_budget(struct check *check, unsigned lanes)
+static bool share_remaining_budget(struct check *check, unsigned threads)
 {
     uint64_t left = check->limits->steps;
     size_t open = 0, due = 0;
@@ -130,7 +130,7 @@ static bool share_remaining_budget(struct check *check, unsigned lanes)
         left -= part->taken < left ? part->taken : left;
         open += part->result.verdict == CHECK_UNKNOWN;
     }
-    uint64_t memory_bytes = check->memory_bytes / (lanes < open || !open ? lanes : open);
+    uint64_t memory_bytes = check->memory_bytes / (threads < open || !open ? threads : open);
     for (size_t i = 0; i < check->parts.count; i++) {
         struct part *part = &check->parts.items[i];
         part->due = part->result.verdict == CHECK_UNKNOWN &&
@@ -152,13 +152,14 @@ static bool is_over(const struct check *check)
 static void check_parts(struct check *check)
 {
     size_t most = check->parts.count ? check->parts.count : 1;
-    unsigned lanes = check->limits->each && check->limits->lanes ? check->limits->lanes : 1;
-    lanes = lanes < most ? lanes : (unsigned)most;
-    begin(check, lanes);
-    check_round(check, lanes);
-    for (; lanes > 0; lanes = lanes > 1 ? 1 : 0) /* The last pass gives each key all the memory. */
-        while (!is_over(check) && share_remaining_budget(check, lanes))
-            check_round(check, lanes);
+    unsigned threads = check->limits->each && check->limits->threads ? check->limits->threads : 1;
+    threads = threads < most ? threads : (unsigned)most;
+    begin(check, threads);
+    check_round(check, threads);
+    for (; threads > 0;
+         threads = threads > 1 ? 1 : 0) /* The last pass gives each key all the memory. */
+        while (!is_over(check) && share_remaining_budget(check, threads))
+            check_round(check, threads);
 }
 
 /* Combines the verdicts of the keys. */

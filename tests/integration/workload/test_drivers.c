@@ -21,7 +21,7 @@
 
 #define WAIT_LIMIT_NS (30 * NS_PER_S)
 
-static char folder[] = "/tmp/sever-drivers-XXXXXX";
+static char directory[] = "/tmp/sever-drivers-XXXXXX";
 
 static struct driver_endpoint place_at(struct address *target, int port)
 {
@@ -155,7 +155,7 @@ static void the_redis_driver_authenticates(void **state)
     snprintf(text, sizeof(text), "%d", port);
     const char *argv[] = {"redis-server", "--port",        text,     "--bind",
                           "127.0.0.1",    "--save",        "",       "--dir",
-                          folder,         "--requirepass", "secret", NULL};
+                          directory,      "--requirepass", "secret", NULL};
     child_start(&server, argv, NULL);
     struct driver_endpoint place = place_at(&target, port);
     expect_reported(&driver_redis, &place,
@@ -184,15 +184,16 @@ static void sentinels_are_asked_without_a_login(void **state)
     int port = free_port(), sentinel_port = free_port();
     char text[16], path[64];
     snprintf(text, sizeof(text), "%d", port);
-    snprintf(path, sizeof(path), "%s/sentinel.conf", folder);
+    snprintf(path, sizeof(path), "%s/sentinel.conf", directory);
     FILE *file = fopen(path, "w");
     assert_non_null(file);
     fprintf(file, "port %d\nbind 127.0.0.1\nsentinel monitor main 127.0.0.1 %d 1\n", sentinel_port,
             port);
     assert_int_equal(fclose(file), 0);
-    const char *argv[] = {
-        "redis-server", "--port", text, "--bind",  "127.0.0.1", "--save", "",      "--dir", folder,
-        "--user",       "app",    "on", ">secret", "~*",        "&*",     "+@all", NULL};
+    const char *argv[] = {"redis-server", "--port", text,      "--bind",  "127.0.0.1",
+                          "--save",       "",       "--dir",   directory, "--user",
+                          "app",          "on",     ">secret", "~*",      "&*",
+                          "+@all",        NULL};
     const char *words[] = {"redis-server", path, "--sentinel", NULL};
     child_start(&server, argv, NULL);
     child_start(&sentinel, words, NULL);
@@ -228,7 +229,7 @@ static void the_etcd_driver_authenticates(void **state)
     snprintf(clients, sizeof(clients), "http://127.0.0.1:%d", port);
     snprintf(peers, sizeof(peers), "http://127.0.0.1:%d", free_port());
     snprintf(initial, sizeof(initial), "n1=%s", peers);
-    snprintf(data, sizeof(data), "%s/etcd", folder);
+    snprintf(data, sizeof(data), "%s/etcd", directory);
     const char *argv[] = {"etcd",  "--name",
                           "n1",    "--data-dir",
                           data,    "--listen-client-urls",
@@ -327,7 +328,7 @@ static void start_postgres(struct postgres *self)
     struct text output = {0};
     int port = free_port();
     snprintf(self->port, sizeof(self->port), "%d", port);
-    snprintf(self->data, sizeof(self->data), "%s/postgres", folder);
+    snprintf(self->data, sizeof(self->data), "%s/postgres", directory);
     const char *const init[] = {"initdb", "--pgdata", self->data,  "--username", "postgres",
                                 "--auth", "trust",    "--no-sync", NULL};
     postgres_words(argv, init);
@@ -457,13 +458,13 @@ static int set_up(void **state)
 {
     (void)state;
     postgres_path_add("/usr");
-    return files_begin(folder) && chmod(folder, 0777) == 0 ? 0 : -1;
+    return files_begin(directory) && chmod(directory, 0777) == 0 ? 0 : -1;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    return files_end(folder);
+    return files_end(directory);
 }
 
 int main(void)

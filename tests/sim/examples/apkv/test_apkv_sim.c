@@ -554,7 +554,7 @@ static bool play(unsigned count, uint64_t seed, enum broken broken, struct world
     world->system = (struct sim_system){.start = start,
                                         .stop = stop,
                                         .receive = receive,
-                                        .ask = act_as_client,
+                                        .handle_request = act_as_client,
                                         .turn = turn,
                                         .next_due_ns = next_due_ns,
                                         .view = view,

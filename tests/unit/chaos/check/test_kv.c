@@ -281,7 +281,7 @@ static void a_parallel_check_reports_the_first_failing_key(void **state)
     (void)state;
     size_t checked = 0;
     struct check_linearizable_limits limits = {
-        .each = backwards, .each_context = &checked, .lanes = 2};
+        .each = backwards, .each_context = &checked, .threads = 2};
     char key[HISTORY_KEY_MAX], reason[256];
     struct text lines = {0};
     for (const char *name = "e\0d\0c\0b\0a\0"; *name; name += 2) {

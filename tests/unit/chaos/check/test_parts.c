@@ -66,7 +66,7 @@ static void parallel_and_sequential_checks_agree(void **state)
         check_linearizable(&history, &limits, &one);
         limits.each = backwards;
         limits.each_context = &rounds;
-        limits.lanes = 2;
+        limits.threads = 2;
         check_linearizable(&history, &limits, &two);
         assert_compare(rounds, >, 0);
         expect_same(&one, &two);
@@ -107,7 +107,7 @@ static void a_key_that_runs_out_of_memory_is_retried_alone(void **state)
     limits.memory_bytes += 1 << 10;
     limits.each = backwards;
     limits.each_context = &rounds;
-    limits.lanes = 2;
+    limits.threads = 2;
     check_linearizable(&history, &limits, &result);
     assert_int_equal(result.verdict, CHECK_PASS);
     check_linearizable_free(&result);

@@ -15,14 +15,14 @@ static void count_piece(void *argument, size_t i)
 static void each_piece_of_work_runs_exactly_once(void **state)
 {
     (void)state;
-    for (unsigned lanes = 1; lanes <= WORKERS_MAX; lanes += 5) {
+    for (unsigned threads = 1; threads <= WORKERS_MAX; threads += 5) {
         atomic_uint done[PIECES] = {0};
-        workers_each(&lanes, PIECES, count_piece, done);
+        workers_each(&threads, PIECES, count_piece, done);
         for (size_t i = 0; i < PIECES; i++)
             assert_int_equal(done[i], 1);
     }
-    unsigned lanes = 4;
-    workers_each(&lanes, 0, count_piece, NULL);
+    unsigned threads = 4;
+    workers_each(&threads, 0, count_piece, NULL);
 }
 
 static void at_least_one_core_is_counted(void **state)
@@ -38,5 +38,5 @@ int main(void)
         cmocka_unit_test(each_piece_of_work_runs_exactly_once),
         cmocka_unit_test(at_least_one_core_is_counted),
     };
-    return cmocka_run_group_tests_name("lanes", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("workers", tests, NULL, NULL);
 }

@@ -210,7 +210,7 @@ static size_t await_leader(void)
 
 static void ask(size_t self, const char *line)
 {
-    sim_raftkv.ask(cluster.nodes[self], 7, line, strlen(line), cluster.time);
+    sim_raftkv.handle_request(cluster.nodes[self], 7, line, strlen(line), cluster.time);
 }
 
 /* Sends a command and expects this response prefix within 2 s. Returns the response's time. */

@@ -239,5 +239,5 @@ int main(void)
         cmocka_unit_test(the_total_balance_must_stay_constant),
         cmocka_unit_test(the_worst_balances_are_shown),
     };
-    return cmocka_run_group_tests_name("glance", tests, NULL, NULL);
+    return cmocka_run_group_tests_name("log_ids_bank", tests, NULL, NULL);
 }
