@@ -32,8 +32,8 @@ static int check_text(char **argv, size_t index, struct error *error)
                      index + 1);
 }
 
-/* Returns the two words as one, or NULL if there is no room. The caller then leaves them apart, and
- * the bare number is refused later. */
+/* Concatenates two words. Returns NULL if there is no room, in which case the caller leaves them
+ * apart and the number is later refused for lacking a unit. */
 static const char *join(struct arguments *arguments, const char *first, const char *second)
 {
     size_t size = strlen(first) + strlen(second) + 1;

@@ -259,7 +259,7 @@ int command_main(int argc, char **argv)
         session.json = arguments.given & OPTION_JSON;
         code = choose(&session, &arguments);
     } else if (arguments.word_count && synonyms_command_advice(arguments.words[0])) {
-        /* Another tool's command comes with that tool's options. The command is the real cause. */
+        /* Report the unknown command, because the invalid option may belong to another tool. */
         refuse_command(&session, arguments.words[0]);
     }
     if (session.out.length && code == SESSION_DONE)

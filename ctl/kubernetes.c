@@ -148,7 +148,7 @@ int kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
     return SESSION_DONE;
 }
 
-/* A user who may only read cannot ask for new reports, and `watch` continues without them. */
+/* A read-only user cannot request new reports from the hosts, so `watch` only warns about that. */
 static void downgrade_to_warning(struct error *refresh_error, const struct command *command)
 {
     if (refresh_error->code != -EACCES && !(refresh_error->code && command->run == run_watch))

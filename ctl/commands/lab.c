@@ -15,7 +15,7 @@
 #include "proxy/base/units.h"
 #include "proxy/wire/lab.h"
 
-/* This allows for 128 nodes on a busy machine, or for waiting behind other changes. */
+/* This timeout allows for 128 nodes on a busy machine, or for waiting behind other changes. */
 #define CHANGE_TIMEOUT_NS (120 * NS_PER_S)
 enum {
     LISTED_MAX = 12,        /* Larger labs are printed as a range of nodes. */
@@ -118,7 +118,7 @@ static int set_subnets(struct session *session, struct wire_lab_wanted *wanted, 
     return code;
 }
 
-/* severd checks the higher minimum that applies if the lab has IPv6. */
+/* Parses --mtu. severd checks the higher minimum that applies if the lab has IPv6. */
 static int set_mtu(struct session *session, struct wire_lab_wanted *wanted, const char *text)
 {
     int64_t mtu;

@@ -59,7 +59,7 @@ static bool is_region_fault(json_t *fault)
     return strncmp(json_text_at(fault, "name"), REGIONS_PREFIX, strlen(REGIONS_PREFIX)) == 0;
 }
 
-/* Replaces the ruleset's region faults with these, which go first. Returns how many it removed. */
+/* Replaces the region faults with `faults`, which go first. Returns how many it removed. */
 static size_t replace_faults(json_t *ruleset, json_t *faults)
 {
     json_t *all = json_copy(faults), *fault;

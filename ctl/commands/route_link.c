@@ -32,7 +32,7 @@ static bool has_source_addresses(json_t *ruleset, const char *except)
     return false;
 }
 
-/* Returns whether the end was missing. */
+/* Gives one end of the route a node if it has none. Returns whether the node was missing. */
 static bool add_end(json_t *ruleset, json_t *route, const char *key, const char *suffix,
                     const char *kind)
 {

@@ -26,8 +26,9 @@ static void report(struct text *text, const char *path, json_t *ruleset)
     text_append(text, " (ruleset %" PRId64 ")\n", format_number(ruleset, "version"));
 }
 
-/* Names both versions in the error. Either may be higher, because a restarted severd counts from 1
- * again. If severd does not respond, its original message is kept. */
+/* Explains a version conflict by naming the expected and the active version. Either may be higher,
+ * because a restarted severd counts from 1 again. If severd does not respond, its original message
+ * is kept. */
 static void explain_stale(struct session *session, int64_t saved)
 {
     int64_t now;

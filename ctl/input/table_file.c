@@ -61,7 +61,7 @@ json_t *table_file_read(enum table_text_kind kind, const char *path, const char 
     return body;
 }
 
-/* Combines the errors of both parsers if they differ. */
+/* Combines the errors of the trace parser and the distribution parser if they differ. */
 static void combine_errors(const struct error *trace, const char *path, struct error *error)
 {
     char distribution[ERROR_MESSAGE_MAX];

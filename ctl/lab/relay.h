@@ -13,8 +13,8 @@ void lab_relay_prepare(void);
  * not accept. A NULL destination means the same port of the loopback, and the first failure is then
  * reported on standard error. */
 void lab_relay_begin(int accepted, const struct address *destination);
-/* Waits for up to 5 s until the node's ends have sent everything, and reports on standard error how
- * many have not. The end of the process resets those. */
+/* Waits for up to 5 s until every connection has finished sending from the node, and reports on
+ * standard error how many have not. Those connections are reset when this process exits. */
 void lab_relay_drain(void);
 /* Waits for at most this time until both ends have closed every connection. */
 void lab_relay_await_closed(uint64_t timeout_ns);

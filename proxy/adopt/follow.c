@@ -97,8 +97,8 @@ static void take_ports(struct follow *follow, json_t *response)
     target_read_ports(response, &follow->ports);
 }
 
-/* The host's ports can change at each start, which is often detected before the runtime
- * responds. */
+/* Updates the published ports from a late response of the runtime. They can change at each start of
+ * the container, which severd often detects before the runtime responds. */
 static void take_ports_late(struct follow *follow, json_t *response)
 {
     char id[TARGET_ID_MAX];

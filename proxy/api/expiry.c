@@ -61,7 +61,7 @@ void api_expiry_run(struct api *api)
         api_expiry_open(api);
     if (api->expiry.next_ns > api->now_ns)
         return;
-    /* A gateway drops expired rules without a new version. */
+    /* A Kubernetes gateway removes expired rules without changing the ruleset's version. */
     if (find_next(api->backend.current(api->backend.context)) > api->now_ns || remove_expired(api))
         api_expiry_open(api);
     else

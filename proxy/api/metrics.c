@@ -67,7 +67,7 @@ static void report_program(struct text *page, const struct ruleset *ruleset,
            status->sessions_total);
 }
 
-/* Bucket i of the loop ends at 2^(i+1) ns. */
+/* Writes the histogram of timer lateness, whose bucket i ends at 2^(i+1) ns. */
 static void report_lateness(struct text *page, const struct api_status *status)
 {
     static const char name[] = "sever_timer_lateness_seconds";

@@ -183,8 +183,9 @@ static void take_wait(struct clock_worker *self, pid_t pid)
     respond(self, stops ? -CLOCK_INJECT_RESTART : 0);
 }
 
-/* An interrupt after the response can hit the call that follows a failed exec. One before the
- * response ends the exec itself, unless the kernel holds that call. */
+/* Handles a reported exec. Interrupting the thread after the response can disturb the call that
+ * follows a failed exec. Interrupting it before the response aborts the exec itself, unless the
+ * kernel defers signals during that call (clock_filter_holds_calls). */
 static void take_exec(struct clock_worker *self, pid_t pid)
 {
     bool visited = visit(self, pid), held = clock_filter_holds_calls();

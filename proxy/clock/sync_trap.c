@@ -7,7 +7,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* syncfs sends the file system the pages that programs have changed through a shared mapping. */
+/* Flushes the disk. syncfs writes back the pages that were changed through a shared mapping. */
 static int flush(const char *disk)
 {
     int fd = open(disk, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -20,8 +20,8 @@ static int flush(const char *disk)
 }
 
 /* Every syncfs flushes the disk, because the directories around it would be on the same file system
- * without Sever. It then goes on to the kernel. A sync does not, because it would wait for the
- * unrelated files of the whole machine. */
+ * without Sever. A syncfs is then passed on to the kernel. A sync is not, because it would wait for
+ * the unrelated files of the whole machine. */
 void sync_trap_respond(int listener, const struct seccomp_notif *call, const char *disk)
 {
     struct seccomp_notif_resp response = {.id = call->id};

@@ -89,7 +89,7 @@ void doctor_try_lab(struct lab_outcome *outcome)
     int flags = CLONE_NEWNET | CLONE_NEWNS;
     *outcome = (struct lab_outcome){0};
     outcome->user_namespace = child_call(CLONE_NEWUSER | flags, in_namespace, outcome);
-    /* A lab prefers this way, so these results replace those from the user namespace. */
+    /* A lab avoids a user namespace if it can, so these results replace the earlier ones. */
     outcome->network_namespace = child_call(flags, in_namespace, outcome);
 }
 

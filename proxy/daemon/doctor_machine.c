@@ -24,7 +24,7 @@
 
 enum {
     CONNECTIONS_MAX = 8192, /* the limit per worker */
-    /* A limit of 1024 files allows fewer than this, and users do reach it. */
+    /* A limit of 1024 files allows fewer connections than this, which is too few in practice. */
     CONNECTIONS_FEW = 260,
     TIMERS = 50,
     LATENESS_FINE_NS = 500000, /* the highest acceptable median */

@@ -58,7 +58,7 @@ bool doctor_congestion(const struct doctor *doctor, char *found)
     return result == 0 && strncmp(name, "bbr", 3) != 0;
 }
 
-/* Requests the same queue as packet/ring.c. */
+/* Requests a receive buffer of the same size as packet/ring.c does. */
 bool doctor_receive_queue(const struct doctor *doctor, char *found)
 {
     int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);

@@ -108,7 +108,8 @@ int kube_refusal(int64_t status, json_t *explanation, struct error *error)
                                      : "");
 }
 
-/* The server wrote its Date header, in whole seconds, between the request and now. */
+/* Compares the local clock with the server's Date header, which has whole seconds and was written
+ * between the request and now. */
 static void compare_clocks(struct kube_call *call, const char *date)
 {
     time_t seconds = curl_getdate(date, NULL);
@@ -250,7 +251,8 @@ static void finish_call(struct kube_call *call, CURLcode outcome)
     }
 }
 
-/* Repeats the calls whose pause is over, ends those that are overdue, and returns the next time. */
+/* Retries the calls whose Retry-After has passed, and ends those that have timed out. Returns the
+ * time of the next retry or timeout. */
 static uint64_t advance_calls(struct kube_client *client)
 {
     uint64_t now_ns = monotonic_now_ns(), next_ns = UINT64_MAX;

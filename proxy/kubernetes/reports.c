@@ -17,7 +17,7 @@ static bool is_current(json_t *resource, json_t *report, int64_t generation)
            strcmp(kube_text(report, "refresh"), kube_annotation(resource, KUBE_REFRESH)) == 0;
 }
 
-/* Returns what the pod's host says about it. A report about its predecessor does not count. */
+/* Returns the host's report on the pod, ignoring one on an earlier pod of the same name. */
 static json_t *reported_pod(json_t *resource, json_t *pod)
 {
     json_t *report = report_of(resource, kube_text(pod, "host"));
@@ -139,7 +139,7 @@ static json_t *describe_host(json_t *resource, const char *host)
                      (json_int_t)kube_number(report, "generation"), "problem", problem);
 }
 
-/* A host that has lost its last pod is no longer concerned, but its counters still count. */
+/* The sums include the counters of hosts that no longer have a selected pod. */
 json_t *kube_merge_reports(json_t *resource, json_t *pods)
 {
     json_t *merged = json_pack("{s:i, s:[], s:[], s:[], s:{}, s:{}}", "lapses", 0, "notes", "nodes",

@@ -73,7 +73,8 @@ int directories_check(const struct directories *directories, struct error *error
     return result;
 }
 
-/* Copies the owner too where possible. An ordinary user's lab knows only that user's ID. */
+/* Creates a directory with the original's mode and, if possible, its owner. An ordinary user's lab
+ * maps only that user's ID. */
 static int make_like(int parent, const char *name, const struct stat *like)
 {
     if (mkdirat(parent, name, 0700))

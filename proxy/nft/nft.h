@@ -21,7 +21,8 @@ struct nft {
  * or -errno. */
 int nft_commit(struct nft *nft, int fd);
 
-/* The kernel removes the first kind of table with the socket, and the second with the namespace. */
+/* Both functions add a table. The kernel removes the first one's table when the socket closes, and
+ * the second one's when the namespace is destroyed. */
 void nft_add_table(struct nft *nft);
 void nft_add_lasting_table(struct nft *nft);
 /* Adds a chain of an IP family. Its type is "filter" or "nat". */

@@ -134,7 +134,7 @@ static bool read_model(struct reader *reader, const struct ruleset_parameter *pa
     return true;
 }
 
-/* A dns fault has one effect, so a change that names an effect removes those that it omits. */
+/* A dns fault has only one effect, so a patch that sets an effect clears the previous one. */
 static void drop_other_dns_effects(const struct reader *reader, struct ruleset_fault *fault)
 {
     bool rcode = reader_has(reader, "rcode"), address = reader_has(reader, "address");

@@ -186,7 +186,7 @@ static void set_parameters(json_t *json, const struct ruleset_fault *fault)
     }
 }
 
-/* Encodes the restrictions of a fault's reach, if it has any. */
+/* Encodes the keys that limit a fault to certain connections, times or packets, if it has any. */
 static void set_reach(json_t *json, const struct ruleset_fault *fault)
 {
     if (fault->spared_ppb)

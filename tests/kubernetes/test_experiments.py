@@ -130,7 +130,7 @@ def test_killing_sever_ends_its_faults(raftkv, victim):
     raftkv.await_nothing_left()
 
 
-def test_a_masqueraded_cluster_never_passes(api, tmp_path):
+def test_a_run_with_masqueraded_traffic_never_passes(api, tmp_path):
     with Store(api, 'masqueraded', tmp_path) as store:
         addresses = [api('GET', f'{store.path}/services/{name}')['spec']['clusterIP']
                      for name in store.names]
@@ -157,7 +157,7 @@ def assert_bypass_is_reported(store):
 
 
 @pytest.mark.parametrize('namespace', ['buggy', 'buggy-routed'])
-def test_half_quorum_is_caught(api, tmp_path, namespace):
+def test_the_half_quorum_bug_is_detected(api, tmp_path, namespace):
     with Store(api, namespace, tmp_path) as store:
         store.kubectl('set', 'env', 'statefulset/db', 'BUG=half-quorum')
         store.kubectl('delete', 'pod', '-l', 'app=db')

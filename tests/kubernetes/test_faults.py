@@ -44,7 +44,7 @@ def test_each_packet_meets_a_fault_once_and_is_counted_once(each_trio):
 @pytest.mark.parametrize('direction, expected', [
     ('a->{}', (0, 0)), ('{}->a', (COUNT, 0)), ('a<->{}', (0, 0))],
     ids=['requests', 'responses', 'both'])
-def test_a_cut_drops_its_direction_of_its_link(each_trio, direction, expected):
+def test_a_cut_drops_only_the_given_link_and_direction(each_trio, direction, expected):
     for server in 'bc':
         link = direction.format(server)
         each_trio.set_rules(partitions=cut(link))

@@ -183,7 +183,7 @@ static bool changes_node(const struct guarded *guarded)
     return false;
 }
 
-/* The ends of a route decide which partitions and faults its traffic meets. */
+/* The nodes at a route's ends decide which partitions and faults apply to its traffic. */
 static bool changes_route(const struct guarded *guarded)
 {
     for (size_t i = 0; i < guarded->next->route_count; i++) {
@@ -271,7 +271,7 @@ static bool changes_table(const struct guarded *guarded)
     return false;
 }
 
-/* Encodes all that the functions above do not examine, such as the seed. */
+/* Encodes the ruleset's settings that the functions above do not examine, such as the seed. */
 static json_t *encode_settings(const struct ruleset *ruleset)
 {
     struct ruleset rest = *ruleset;

@@ -38,8 +38,8 @@ static const char *default_prefix(json_t *body)
     return json_object_get(body, "isolate") ? "isolate" : "cut";
 }
 
-/* Adds "applied" to the mechanism if nothing carries any of the partition's links. A partition
- * reaches exactly what a fault without restrictions would reach. */
+/* Adds an "applied" note to the mechanism if no traffic on the partition's links passes through
+ * severd. A partition affects the same traffic as an unrestricted fault on those links would. */
 static void flag_if_idle(const struct api_backend *backend,
                          const struct ruleset_partition *partition, json_t *mechanism)
 {

@@ -30,7 +30,7 @@ int api_put_ruleset(struct api_call *call, struct error *error)
         code = api_apply(call, &next, error);
     }
     ruleset_free(&next);
-    if (code < 0) /* A name repeated in one document is no conflict with the active ruleset. */
+    if (code < 0) /* A duplicate name in the request is invalid input, not a conflict. */
         return code == -EEXIST ? -EINVAL : code;
     return api_get_ruleset(call, error);
 }

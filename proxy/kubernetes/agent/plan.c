@@ -175,8 +175,8 @@ static json_t *request_pod(struct plan *plan, uint64_t now_ns)
     return NULL;
 }
 
-/* Every host receives every report, so together they sample only a few times per second. A change
- * or a refresh does not wait for that. */
+/* Requests the child's counters when a sample is due. Every host receives every report, so all
+ * hosts together take only a few samples per second. A change or a refresh is sampled at once. */
 static json_t *request_counters(struct plan *plan, uint64_t now_ns)
 {
     plan_replace(&plan->sampling, is_complete(plan) ? current_stamp(plan) : NULL);
@@ -215,7 +215,8 @@ static void fail_child(struct plan *plan, const char *why, uint64_t now_ns)
     plan->restart_ns = now_ns + NS_PER_S;
 }
 
-/* The first failures are not reported, because the pod's previous owner may be releasing it. */
+/* Records the result of adopting or releasing a pod. The first failed adoptions are not reported,
+ * because another Ruleset may still be releasing the pod. */
 static void take_pod(struct plan_pod *pod, json_t *response, const struct error *error,
                      uint64_t now_ns)
 {

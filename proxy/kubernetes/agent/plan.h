@@ -61,7 +61,7 @@ struct plan {
 struct plan_input {
     json_t *resource;
     json_t *pods;         /* This is NULL if the pods are not known. */
-    const char *invalid;  /* This says why they cannot be known. It is "" while they are listed. */
+    const char *invalid;  /* why the pods cannot be listed, or "" while listing is in progress */
     const char *outdated; /* This says why the input may be out of date, or is "". */
     json_t *owners;       /* This maps pods' UIDs to the older Rulesets that have them. */
     int64_t now_ns;       /* This is the time on the API server's clock. */

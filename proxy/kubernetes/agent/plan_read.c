@@ -38,8 +38,9 @@ static bool resume(struct plan *plan, json_t *resource)
     return was_active;
 }
 
-/* An invalid change has no effect. The last valid spec then still expires, and follows the lease
- * and the pods as far as possible. Returns the pods that were used, or NULL if there is no spec. */
+/* Reads the current spec, or the last valid one if the current one is invalid. That older spec
+ * still expires, and uses the current lease and pods as far as possible. Returns the pods that were
+ * used, or NULL if there is no spec. */
 static json_t *choose_spec(struct plan *plan, const struct plan_input *input,
                            struct kube_spec *spec)
 {
@@ -187,7 +188,8 @@ static void assign_addresses(struct plan *plan, json_t *pods, struct ruleset *ru
     json_decref(used);
 }
 
-/* A rule may wait for its pod, but the name may also be misspelled. */
+/* Warns if a rule names a pod that is not selected. The pod may appear later, but its name may also
+ * be misspelled. */
 static void find_absent(struct plan *plan, json_t *pods, const struct kube_spec *spec)
 {
     size_t nodes = spec->ruleset.node_count, paused = json_array_size(spec->paused);

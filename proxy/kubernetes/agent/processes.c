@@ -77,8 +77,8 @@ static pid_t next_pid(DIR *directory)
     return 0;
 }
 
-/* The path has "pod" and the UID, in which systemd writes underscores for hyphens. Only the first
- * match counts, because a pod may be allowed to name the cgroups below its own. */
+/* Reads a pod's UID from a cgroup path, where it follows "pod". systemd writes underscores for its
+ * hyphens. Only the first match is used, because a pod may name the cgroups below its own. */
 static void read_uid(const struct processes *all, struct process *process)
 {
     char groups[4096];
@@ -95,7 +95,8 @@ static int compare_pids(const void *a, const void *b)
     return ((const struct process *)a)->pid - ((const struct process *)b)->pid;
 }
 
-/* A runtime may move a young process to its cgroup, so that is read again at doubling intervals. */
+/* Updates the table of processes. A runtime may move a new process to another cgroup, so the cgroup
+ * is read again at doubling intervals. */
 static void scan(struct processes *all, uint64_t now_ns)
 {
     struct process *table = NULL;
@@ -122,7 +123,7 @@ static void scan(struct processes *all, uint64_t now_ns)
     all->scanned_ns = now_ns;
 }
 
-/* The runtime's helpers are in the pod's cgroup too, but have the host's network. */
+/* Lists a pod's processes, except the runtime's helpers, which use the host's network. */
 static size_t list_pod(const struct follower *follower, uint64_t age_ns, pid_t **pids)
 {
     struct processes *all = follower->processes;
@@ -168,7 +169,8 @@ static bool is_container(const struct follower *follower, pid_t pid)
     return found;
 }
 
-/* Returns whether all threads were paused before. Only a thread's tracer can interrupt it. */
+/* Pauses every thread with ptrace, and returns whether all of them were already paused. Only a
+ * thread's tracer can interrupt it. */
 static bool pause_process(const struct processes *all, pid_t pid, int *error)
 {
     char network[64];

@@ -174,7 +174,7 @@ static json_t *describe_pod(const struct plan_pod *pod)
                      process, "addresses", plan_addresses(pod));
 }
 
-/* kubectl shows this in a column. Without a warning, the key is deleted. */
+/* Returns the warning that kubectl shows in a column. If there is none, the key is deleted. */
 static json_t *warning_of(json_t *report, json_t *absent)
 {
     json_t *pods = kube_at(report, "pods"), *notes = kube_at(report, "notes");

@@ -1,4 +1,5 @@
-/* Adds targets to a Ruleset and removes them. The first creates it, and the last deletes it. */
+/* Adds targets to a Ruleset and removes them. Adding the first target creates the Ruleset, and
+ * removing the last one deletes it. */
 #include <errno.h>
 #include <string.h>
 
@@ -36,7 +37,7 @@ static int list_pods(struct gateway *gateway, json_t *entries, json_t **pods, st
     return code ? error_set(error, code, "%s", why.message) : 0;
 }
 
-/* Entries are the same if they select alike, however their targets were spelled. */
+/* Finds the entry with the same selector as `wanted`, however its target was spelled. */
 static size_t find_entry(json_t *entries, json_t *wanted)
 {
     size_t i = 0;
@@ -75,7 +76,7 @@ static int delete_resource(struct gateway *gateway, struct error *error)
     return kube_request(gateway->client, "DELETE", text_get(&gateway->path), NULL, NULL, error);
 }
 
-/* An adoption that fails is undone, unless another client has built on it meanwhile. */
+/* A failed adoption is undone, unless another client has changed the Ruleset meanwhile. */
 int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error)
 {
     json_t *before = json_incref(kube_at(gateway->resource, "spec")), *stored = NULL;

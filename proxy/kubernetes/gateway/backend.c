@@ -42,7 +42,8 @@ static int screen(void *context, const char *method, const char *pattern, json_t
     return 0;
 }
 
-/* `old` is the span of an unchanged rule, or NULL. Such a rule stays as its author wrote it. */
+/* Records who set a rule and when. `old` is the previous span if the rule is unchanged, and NULL
+ * otherwise. An unchanged rule stays as its author wrote it. */
 static void stamp(const struct gateway *gateway, const char *key, json_t *rule,
                   const struct ruleset_span *span, const struct ruleset_span *old, const char *by)
 {

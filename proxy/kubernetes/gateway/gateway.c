@@ -83,7 +83,8 @@ static void note_write(struct gateway *gateway, json_t *stored)
         gateway->modified = true;
 }
 
-/* The hosts cannot know that a change did not come from the holder of the lease. */
+/* Reports a fail-open interval if another client changes or deletes the Ruleset during this
+ * gateway's lease. The hosts cannot detect that, because they do not know who wrote a change. */
 static void check_writers(struct gateway *gateway)
 {
     gateway->disturbed |= gateway->written &&
@@ -171,7 +172,7 @@ int gateway_await(struct gateway *gateway, json_t *stored, json_t *pods, struct 
     return await(gateway, stored, pods, NULL, error);
 }
 
-/* The condition is the generation, because each report of a host changes the resourceVersion. */
+/* The write is conditional on the generation, because host reports change the resourceVersion. */
 int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct error *error)
 {
     json_t *old = gateway->resource, *fresh = NULL, *body;
@@ -224,7 +225,7 @@ static void do_job(struct gateway *gateway, struct gateway_job *job)
 static void *serve(void *context)
 {
     struct gateway *gateway = context;
-    int fd; /* It is also readable when wake_fd is, which is the adoption's descriptor. */
+    int fd; /* The API also watches wake_fd, so this is readable whenever wake_fd is. */
     api_poll_fds(gateway->api, &fd, 1);
     for (eventfd_t count;;) {
         api_run(gateway->api, monotonic_now_ns());

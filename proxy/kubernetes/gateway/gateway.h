@@ -45,7 +45,7 @@ int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY
 int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
 /* Asks every host for a new report, which proves that it is alive and updates the counters. */
 int gateway_refresh(struct gateway *gateway, struct error *error);
-/* Does the same unless this gateway has changed the spec, which the hosts have then confirmed. */
+/* Works like gateway_refresh, unless the hosts have already confirmed a change by this gateway. */
 int gateway_confirm(struct gateway *gateway, struct error *error);
 
 #endif

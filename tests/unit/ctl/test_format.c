@@ -136,7 +136,7 @@ static void check_links(const char *source, size_t limit, const char *expected)
     text_free(&text);
 }
 
-static void test_pairs_of_links_are_joined(void **state)
+static void test_opposite_links_are_shown_as_one(void **state)
 {
     (void)state;
     check_links("[\"n1->n2\",\"n2->n1\"]", 6, "n1<->n2");
@@ -168,7 +168,7 @@ static void test_an_event_is_one_line(void **state)
                 "ruleset 12 by severctl: partition split set; clock n1 +2ms");
 }
 
-static void test_empty_lists_are_sentences(void **state)
+static void test_an_empty_list_prints_a_sentence(void **state)
 {
     (void)state;
     check_table(format_nodes, "{\"nodes\":[]}", "no nodes: add one with severctl nodes add NAME\n");
@@ -326,10 +326,10 @@ int main(void)
         cmocka_unit_test(test_sizes_and_uptimes_use_readable_units),
         cmocka_unit_test(test_fault_parameters_omit_defaults),
         cmocka_unit_test(test_a_fault_shows_its_link_or_route),
-        cmocka_unit_test(test_pairs_of_links_are_joined),
+        cmocka_unit_test(test_opposite_links_are_shown_as_one),
         cmocka_unit_test(test_clocks_show_offset_and_drift),
         cmocka_unit_test(test_an_event_is_one_line),
-        cmocka_unit_test(test_empty_lists_are_sentences),
+        cmocka_unit_test(test_an_empty_list_prints_a_sentence),
         cmocka_unit_test(test_nodes_and_routes_print_as_tables),
         cmocka_unit_test(test_links_print_with_their_counters),
         cmocka_unit_test(test_partitions_faults_and_clocks_print_as_tables),

@@ -55,7 +55,7 @@ static void expect_narrow(const char *text, const char *where)
                      line);
 }
 
-static void test_overview_and_help_cover_the_table(void **state)
+static void test_overview_and_help_cover_every_command(void **state)
 {
     (void)state;
     struct text overview = {0};
@@ -228,7 +228,7 @@ static void test_a_typo_suggests_the_nearest_command(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_overview_and_help_cover_the_table),
+        cmocka_unit_test(test_overview_and_help_cover_every_command),
         cmocka_unit_test(test_examples_parse),
         cmocka_unit_test(test_man_page_has_each_command_and_common_option),
         cmocka_unit_test(test_reference_has_each_command_and_option_and_no_other),

@@ -165,7 +165,7 @@ static size_t width_of(const char *line, size_t length, bool *coloured)
 }
 
 /* For every window size, the lines must fit, and each colour must end within its line. */
-static void everything_fits_into_the_window(void **state)
+static void the_live_view_fits_every_window_size(void **state)
 {
     (void)state;
     for (size_t width = 1; width < 130; width++)
@@ -248,7 +248,7 @@ int main(void)
         TEST(rates_are_zero_without_an_earlier_sample),
         TEST(links_are_matched_by_name_between_samples),
         TEST(links_that_do_not_fit_are_counted),
-        TEST(everything_fits_into_the_window),
+        TEST(the_live_view_fits_every_window_size),
         TEST(clipping_counts_characters),
         TEST(painting_overwrites_the_previous_frame),
         TEST(rates_have_three_digits),

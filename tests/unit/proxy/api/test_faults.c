@@ -20,7 +20,7 @@ static void add_table(const char *name, const char *values)
     assert_int_equal(call_api("POST", "/v1/tables", body), 0);
 }
 
-static void every_type_is_set_and_changed(void **state)
+static void every_fault_type_can_be_added_and_changed(void **state)
 {
     (void)state;
     struct random_stream dice = {.key = 31};
@@ -194,7 +194,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(every_type_is_set_and_changed),
+        TEST(every_fault_type_can_be_added_and_changed),
         TEST(a_batch_of_faults_is_one_change),
         TEST(one_invalid_fault_rejects_the_whole_batch),
         TEST(unnamed_faults_get_the_lowest_free_name),

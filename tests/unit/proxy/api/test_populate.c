@@ -22,7 +22,7 @@ static int populate(size_t count, size_t bad)
 }
 
 /* The cost of each change grows with the ruleset, so one change per proxy would be quadratic. */
-static void many_proxies_are_one_change(void **state)
+static void populate_adds_many_proxies_in_one_change(void **state)
 {
     (void)state;
     static const size_t counts[] = {2, 30, 1000};
@@ -90,7 +90,7 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, fixture_set_up, fixture_tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(many_proxies_are_one_change),
+        TEST(populate_adds_many_proxies_in_one_change),
         TEST(populate_stops_at_the_first_failure),
         TEST(each_proxy_is_created_replaced_or_kept),
     };

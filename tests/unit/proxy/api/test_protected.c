@@ -132,7 +132,7 @@ static const char *examine(const struct ruleset *next, bool in_lab)
     return refused ? place : "allowed";
 }
 
-static void each_field_is_protected_or_free(void **state)
+static void other_users_can_change_only_unprotected_fields(void **state)
 {
     (void)state;
     decode(parse(document), &current);
@@ -173,7 +173,7 @@ static void the_duration_of_a_fault_cannot_be_restarted(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_field_is_protected_or_free),
+        cmocka_unit_test(other_users_can_change_only_unprotected_fields),
         cmocka_unit_test(the_duration_of_a_fault_cannot_be_restarted),
     };
     return cmocka_run_group_tests_name("proxy/api protected", tests, NULL, NULL);

@@ -188,7 +188,7 @@ static void only_the_first_json_value_is_parsed(void **state)
 }
 
 /* The limits keep a body from needing gigabytes of memory to parse. */
-static void arrays_are_bounded(void **state)
+static void oversized_json_arrays_are_rejected(void **state)
 {
     (void)state;
     struct toxiproxy_proxy *proxies = NULL;
@@ -230,7 +230,7 @@ int main(void)
         cmocka_unit_test(a_byte_order_mark_is_ignored),
         cmocka_unit_test(listen_addresses_are_normalized),
         cmocka_unit_test(only_the_first_json_value_is_parsed),
-        cmocka_unit_test(arrays_are_bounded),
+        cmocka_unit_test(oversized_json_arrays_are_rejected),
     };
     return cmocka_run_group_tests_name("proxy/api toxiproxy", tests, NULL, NULL);
 }

@@ -72,7 +72,7 @@ static int64_t shift_at(const struct clock_page *page, int64_t now_ns)
     return clock_shift_at(&shift, now_ns);
 }
 
-static void test_new_page_is_a_readable_file_of_true_time(void **state)
+static void test_a_new_clock_page_is_readable_and_has_no_skew(void **state)
 {
     struct fixture *fixture = *state;
     struct stat status;
@@ -321,7 +321,7 @@ static void test_another_users_page_is_refused(void **state)
     assert_null(file);
 }
 
-static void test_a_kept_page_follows_the_next_writer(void **state)
+static void test_readers_of_a_reused_page_see_the_next_writer(void **state)
 {
     struct fixture *fixture = *state;
     struct error error;
@@ -448,7 +448,7 @@ static void test_no_torn_read_under_a_hammering_writer(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_new_page_is_a_readable_file_of_true_time, set_up,
+        cmocka_unit_test_setup_teardown(test_a_new_clock_page_is_readable_and_has_no_skew, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_the_page_is_readable_regardless_of_the_umask, set_up,
                                         tear_down),
@@ -467,7 +467,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_torn_copy_is_never_read, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_a_truncated_page_is_restored, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_another_users_page_is_refused, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_kept_page_follows_the_next_writer, set_up,
+        cmocka_unit_test_setup_teardown(test_readers_of_a_reused_page_see_the_next_writer, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(test_destroying_a_page_restores_true_time, set_up,
                                         tear_down),

@@ -164,7 +164,7 @@ static void failures_back_off_exponentially_up_to_a_limit(void **state)
     AWAIT(kube_watch_objects(watch) && !kube_watch_problem(watch));
 }
 
-static void the_clock_follows_the_server_only_if_they_differ(void **state)
+static void the_clock_is_corrected_only_if_it_differs_from_server_time(void **state)
 {
     (void)state;
     assert_int_equal(client->clock_offset_ns, 0);
@@ -221,7 +221,7 @@ int main(void)
         TEST(an_expired_version_causes_a_new_list),
         TEST(a_silent_stream_is_replaced_after_its_timeout),
         TEST(failures_back_off_exponentially_up_to_a_limit),
-        TEST(the_clock_follows_the_server_only_if_they_differ),
+        TEST(the_clock_is_corrected_only_if_it_differs_from_server_time),
         TEST(a_selection_merges_its_entries_in_order_of_name),
         TEST(one_strange_value_does_not_make_a_response_unreadable),
     };

@@ -173,7 +173,7 @@ static void expect_reports(const char *text, int code, const char *message)
         assert_string_equal(error.message, message);
 }
 
-static void every_host_of_a_pod_must_report(void **state)
+static void every_host_with_a_selected_pod_must_report(void **state)
 {
     (void)state;
     add_pod("unscheduled", "", "Pending", false);
@@ -230,7 +230,7 @@ int main(void)
         TEST(rules_expire_at_absolute_times),
         TEST(an_expired_lease_or_duration_removes_all_rules),
         TEST(an_invalid_resource_is_refused_with_a_location),
-        TEST(every_host_of_a_pod_must_report),
+        TEST(every_host_with_a_selected_pod_must_report),
         TEST(counters_are_summed_over_all_hosts),
     };
     return cmocka_run_group_tests_name("kubernetes resource", tests, NULL, NULL);

@@ -230,7 +230,7 @@ static void expect_patch(const struct ruleset_parameter *row, const struct rules
     json_decref(json);
 }
 
-static void each_parameter_is_patched_alone(void **state)
+static void patching_one_parameter_leaves_the_others_unchanged(void **state)
 {
     (void)state;
     for_each_row(expect_patch);
@@ -369,7 +369,7 @@ int main(void)
         cmocka_unit_test(a_parameter_of_the_wrong_json_type_is_rejected),
         cmocka_unit_test(a_missing_required_parameter_is_rejected),
         cmocka_unit_test(parameters_of_other_types_or_loss_models_are_rejected),
-        cmocka_unit_test(each_parameter_is_patched_alone),
+        cmocka_unit_test(patching_one_parameter_leaves_the_others_unchanged),
         cmocka_unit_test(toxicity_and_other_restrictions_are_optional_and_validated),
         cmocka_unit_test(probabilities_survive_the_round_trip_exactly),
         cmocka_unit_test(a_patch_cannot_change_the_name_type_or_target),

@@ -417,7 +417,7 @@ static int join_with_threads(pid_t node)
     return result == -EINVAL && strstr(error.message, "threads") ? 0 : 2;
 }
 
-static void a_process_with_threads_cannot_join(void **state)
+static void a_multithreaded_process_cannot_join_the_user_namespace(void **state)
 {
     (void)state;
     struct node node = start_node();
@@ -438,7 +438,7 @@ int main(void)
         cmocka_unit_test(a_user_cannot_enter_the_node_of_another_user),
         cmocka_unit_test(root_refuses_to_enter_the_node_of_another_user),
         cmocka_unit_test(a_process_outside_a_lab_cannot_be_entered),
-        test_both(a_process_with_threads_cannot_join),
+        test_both(a_multithreaded_process_cannot_join_the_user_namespace),
     };
     return cmocka_run_group_tests_name("lab_entry", tests, NULL, NULL);
 }

@@ -69,7 +69,7 @@ static void a_record_that_others_can_write_is_ignored(void **state)
     assert_int_equal(count_found(), 0);
 }
 
-static void a_link_and_a_record_of_another_network_namespace_are_ignored(void **state)
+static void symlinks_and_records_from_other_network_namespaces_are_ignored(void **state)
 {
     (void)state;
     char other[64];
@@ -101,7 +101,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_stale_record_is_removed_even_if_its_socket_answers),
         TEST(a_record_that_others_can_write_is_ignored),
-        TEST(a_link_and_a_record_of_another_network_namespace_are_ignored),
+        TEST(symlinks_and_records_from_other_network_namespaces_are_ignored),
         TEST(the_record_or_server_of_another_user_is_ignored),
     };
     return cmocka_run_group_tests_name("wrap_record", tests, NULL, NULL);

@@ -172,7 +172,7 @@ static void take_turn(void)
     plan_replace(&plan.reported, written);
 }
 
-/* Takes turns without letting time pass, so that nothing may depend on a timer. */
+/* Runs the plan repeatedly without advancing the clock, so that no result depends on a timer. */
 static void settle(void)
 {
     for (int i = 0; i < 8; i++)
@@ -366,7 +366,7 @@ static void too_many_pods_are_refused(void **state)
     expect(report("problem"), "''");
 }
 
-static void a_lease_ends_without_the_api_server(void **state)
+static void a_lease_expires_while_the_api_server_is_unreachable(void **state)
 {
     (void)state;
     patch(parse("{'metadata': {'annotations': {'" KUBE_EXPIRES "': '1970-01-01T00:01:50Z'}}}"));
@@ -574,7 +574,7 @@ static void a_killed_pod_stays_down(void **state)
     assert_int_equal(plan.pods[0].hold, HOLD_KILL);
 }
 
-static void a_name_without_a_pod_is_a_warning(void **state)
+static void a_rule_that_names_a_missing_pod_causes_a_warning(void **state)
 {
     (void)state;
     start("'paused': ['a'], 'killed': ['c']");
@@ -585,7 +585,7 @@ static void a_name_without_a_pod_is_a_warning(void **state)
     expect(report("warning"), "null");
 }
 
-static void stopping_releases_the_pods_and_says_so(void **state)
+static void shutdown_releases_the_pods_and_is_reported(void **state)
 {
     (void)state;
     start(CUT);
@@ -651,7 +651,7 @@ int main(void)
         TEST(an_invalid_change_has_no_effect_and_the_old_rules_still_expire),
         TEST(a_change_that_the_child_rejects_has_no_effect),
         TEST(too_many_pods_are_refused),
-        TEST(a_lease_ends_without_the_api_server),
+        TEST(a_lease_expires_while_the_api_server_is_unreachable),
         TEST(a_restart_is_reported_and_keeps_counters_and_deadlines),
         TEST(a_restart_without_rules_is_not_reported),
         TEST(a_pod_that_started_while_severd_was_down_is_reported),
@@ -665,8 +665,8 @@ int main(void)
         TEST(pods_of_an_older_ruleset_or_the_host_network_are_refused),
         TEST(a_pod_that_cannot_be_found_adopted_or_paused_has_failed),
         TEST(a_killed_pod_stays_down),
-        TEST(a_name_without_a_pod_is_a_warning),
-        TEST(stopping_releases_the_pods_and_says_so),
+        TEST(a_rule_that_names_a_missing_pod_causes_a_warning),
+        TEST(shutdown_releases_the_pods_and_is_reported),
         cmocka_unit_test(many_hosts_sample_less_often_but_answer_a_refresh_at_once),
     };
     return cmocka_run_group_tests_name("kubernetes plan", tests, NULL, NULL);
