@@ -252,7 +252,7 @@ void check_file(const struct check_job *job, struct check_outcome *outcome)
         .initial =
             has_value ? names_number(&file->values, options->initial_value) : options->initial,
         .negative_balances = options->negative_balances};
-    if (code == 0 && file->calls.count == 0) /* Only calls refer to the text. */
+    if (code == 0 && file->calls.count == 0) /* Only file->calls points into the text. */
         text_free(&content);
     outcome->error.code = code; /* A name that was tried in a directory may have left an error. */
     if (code == 0)

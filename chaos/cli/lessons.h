@@ -15,7 +15,7 @@ struct lesson {
     struct init_file files[INIT_FILES_MAX];          /* The experiment comes first. */
     const char *arguments[LESSON_ARGUMENTS_MAX + 1]; /* Every node's command gets these. */
     enum report_outcome outcome;                     /* This is the expected verdict. */
-    struct document document;                        /* The texts point into this. */
+    struct document document; /* The lesson's strings point into this document. */
 };
 
 struct lesson_list {

@@ -63,8 +63,8 @@ static const char *advice_for(const char *word)
 
 int main(int argc, char **argv)
 {
-    /* The system under test must not be able to control a severd. `sever wrap` first gives the
-     * token to its own. */
+    /* Remove the token, so that the system under test cannot control a severd. `sever wrap` keeps
+     * it until it has passed it to its own severd. */
     if (argc < 2 || strcmp(argv[1], "wrap") != 0)
         wire_token_forget();
     kernel_let_libc_fall_back();

@@ -17,7 +17,8 @@ enum { OPTION_TEXT_MAX = 96, SEEDS = 1000000 };
 struct with_options {
     struct with_plan plan;
     bool has_seed;
-    struct option_value faults[WITH_FAULTS_MAX]; /* They are read when all ports are known. */
+    /* The fault options are parsed once all ports are known. */
+    struct option_value faults[WITH_FAULTS_MAX];
     size_t fault_count;
     struct option_row fault_rows[RULESET_FAULT_TYPES + 1];
     char names[RULESET_FAULT_TYPES][OPTION_TEXT_MAX], values[RULESET_FAULT_TYPES][OPTION_TEXT_MAX];

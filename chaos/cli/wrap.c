@@ -94,7 +94,7 @@ static void print_hint(const char *comment, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(words, sizeof(words), format, arguments);
     va_end(arguments);
-    int width = 29 + (strstr(words, "±") != NULL); /* that sign takes two bytes */
+    int width = 29 + (strstr(words, "±") != NULL); /* "±" takes two bytes but one column. */
     printf("  severctl %-*s  # %s\n", width, words, comment);
 }
 

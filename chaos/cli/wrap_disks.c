@@ -121,7 +121,8 @@ static int apply(struct wrap_disks *disks, struct real_cluster *cluster, size_t 
     return 0;
 }
 
-/* A failure on one node does not stop the others, because they may have been killed already. */
+/* Carries out a request and returns the response. It continues after a failure on one node, because
+ * the request may already have killed the other nodes. */
 static json_t *respond(struct wrap_disks *disks, struct real_cluster *cluster, json_t *json)
 {
     json_t *names = json_object_get(json, "nodes"), *response = json_object();

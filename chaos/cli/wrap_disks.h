@@ -12,7 +12,8 @@
 struct wrap_disks {
     int listener; /* This is -1 if the cluster has no disks. */
     struct disk_fault faults[EXPERIMENT_NODES_MAX];
-    /* At these times a fault ends and a node restarts, unless they are 0. */
+    /* These are the times at which each node's fault ends and at which the node restarts. 0 means
+     * that nothing is scheduled. */
     uint64_t ends_ns[EXPERIMENT_NODES_MAX], restarts_ns[EXPERIMENT_NODES_MAX];
 };
 

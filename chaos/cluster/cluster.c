@@ -43,8 +43,8 @@ static void set_addresses(struct real_cluster *cluster)
 
 /* ---- severd ---------------------------------------------------------------------------------- */
 
-/* severd requires a token of requests from a node's network, where some of our threads run. Only
- * `sever wrap` has kept the user's own token in the environment until now. */
+/* Chooses the API token. severd requires one for requests from a node's network, where some of our
+ * threads run. The user's own token is still in the environment only under `sever wrap`. */
 static int choose_token(char token[WIRE_TOKEN_MAX], struct error *error)
 {
     int code = wire_token_find(token, error);

@@ -52,22 +52,23 @@ struct cluster_disk {
     int socket;
     bool has_failed; /* A server has ended unexpectedly, with the wait status `status`. */
     int status;
-    /* The rest outlives a power loss. */
+    /* The following fields are preserved across a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
     bool was_written;
     bool is_off;        /* The node has not been started since its power loss. */
     bool serves;        /* The workload has begun, and the node has responded since its start. */
-    int64_t serving_ns; /* This is the wall-clock time at which that last became true. */
+    int64_t serving_ns; /* This is the wall-clock time at which `serves` last became true. */
     int64_t started_ns; /* This is the wall-clock time at which the node was last started. */
     struct disk_interval
-        *data_times; /* A file that was last modified in one of these holds data. */
+        *data_times; /* A file that was last modified in one of these intervals is a data file. */
     size_t data_time_count;
-    bool has_restarted;                  /* The node was started again after a power loss. */
-    bool has_lost_power;                 /* This is true from the first power loss on. */
-    bool has_synced;                     /* The node has asked for a sync while it was serving. */
-    uint64_t read_marks;                 /* See disks.c. */
-    uint64_t damage_count, recent_marks; /* The marks are of the damage since it last served. */
+    bool has_restarted;  /* The node was started again after a power loss. */
+    bool has_lost_power; /* This is true from the first power loss on. */
+    bool has_synced;     /* The node has asked for a sync while it was serving. */
+    uint64_t read_marks; /* See disks.c. */
+    /* recent_marks identifies the files damaged since the node last served. */
+    uint64_t damage_count, recent_marks;
     struct text outside; /* The node writes to this file, which is not on its disk. */
 };
 
@@ -138,7 +139,7 @@ struct real_cluster {
     struct process load;              /* the workload's command */
     struct programs *programs;        /* the client programs of `system: client`, or NULL */
     struct address *client_addresses; /* the source address of each client, or NULL */
-    char **shared_paths;              /* A warning has already named each of these. */
+    char **shared_paths;              /* the shared files that were already reported */
     size_t shared_count;
 };
 

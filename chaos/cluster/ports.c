@@ -60,7 +60,7 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
     return closed;
 }
 
-/* Tries the node's ports in order, until one is open (`any`) or one is closed. */
+/* Returns whether all of the node's ports are open or, if `any` is set, at least one. */
 static bool try_ports(struct real_cluster *cluster, size_t node, bool any, uint64_t timeout_ns)
 {
     const struct experiment_cluster *section = &cluster->experiment->cluster;

@@ -148,8 +148,9 @@ static int count_affected(struct wire_client *client, const struct cluster_rule 
     return code;
 }
 
-/* A correct program never lets an idle timeout expire, so that fault needs another proof. A
- * restricted one cannot have it, because it may have spared every connection. */
+/* Returns whether the rule is an idle timeout that applies to all connections. A correct program
+ * never lets it expire, so traffic on the link can serve as its proof. That does not hold for a
+ * timeout that is limited to some connections, because it may have applied to none. */
 static bool may_be_avoided(const struct cluster_rule *rule)
 {
     const struct ruleset_fault *fault = rule->faults;
@@ -245,7 +246,8 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
     return code;
 }
 
-/* On routes, only loss acts on packets. */
+/* Measures how much traffic a rule's faults have affected. On routes, loss is counted in packets,
+ * and all other faults in chunks or connections. */
 static int measure_faults(struct wire_client *client, bool on_routes,
                           const struct cluster_rule *rule, struct text *evidence,
                           struct error *error)

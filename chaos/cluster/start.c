@@ -70,7 +70,7 @@ static int run_init(struct real_cluster *cluster, size_t i, uint64_t deadline_ns
 static int run_once(struct real_cluster *cluster, char *const *arguments, const char *log,
                     uint64_t deadline_ns, struct error *error)
 {
-    char status[64] = "it is still running"; /* or the status of the last finished attempt */
+    char status[64] = "it is still running"; /* Each finished attempt overwrites this text. */
     struct cluster_wait progress = {.what = "'once'"};
     for (;;) {
         struct process process = {0};

@@ -79,7 +79,7 @@ struct disk {
 /* What a fault did. It contains no pointers, so it can be sent as it is. */
 struct disk_effect {
     struct disk_counters counters; /* the counters before the fault */
-    bool missed; /* The pattern of a power loss matches no file that was written since the last. */
+    bool missed; /* A power loss's pattern matched no file written since the previous power loss. */
     uint64_t bytes, file_count; /* These are the totals of what was lost or damaged. */
     uint64_t names;             /* the number of name changes that a power loss undid */
     uint64_t damaged;           /* This is the number of the damaged file, or 0. */

@@ -60,7 +60,7 @@ void disk_release(struct disk *disk, struct disk_file *file, uint64_t holds)
     file->holds -= holds;
     if (file->holds || file->links)
         return;
-    disk_revert_contents(disk, file); /* Nobody can read or sync them any more. */
+    disk_revert_contents(disk, file); /* The unsynced writes can no longer be read or synced. */
     if (file->durable_links)
         return;
     disk_commit_names(disk, file);

@@ -30,7 +30,7 @@ struct experiment_launch {
 };
 
 struct experiment_membership {
-    bool is_described; /* If this is false, so is everything else. */
+    bool is_described; /* If this is false, all other fields are zero. */
     bool can_wipe;
     size_t spares; /* The last nodes are not members at first. Their commands have `join`. */
     /* The request of each action, in the Redis protocol. It has no words if the file lacks it. */

@@ -13,7 +13,8 @@
 
 #define DEFAULT_INTERVAL_NS (500 * NS_PER_MS)
 #define DEFAULT_QUIET_NS (5 * NS_PER_S)
-enum { DEFAULT_INTERVALS = 30, LEAST_INTERVALS = 2 }; /* before the quiet time */
+/* These are the default and the minimum number of fault intervals before the quiet time. */
+enum { DEFAULT_INTERVALS = 30, LEAST_INTERVALS = 2 };
 
 static const struct {
     const char *name;

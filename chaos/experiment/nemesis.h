@@ -44,7 +44,7 @@ enum nemesis_need {
 };
 
 struct experiment_nemesis {
-    bool is_random;        /* If this is false, so is everything else. */
+    bool is_random;        /* If this is false, all other fields are zero. */
     unsigned kinds;        /* Bit k allows the kind k. */
     bool kinds_are_listed; /* The file has asked for these kinds by name. */
     uint64_t interval_ns;  /* the typical time between two faults */

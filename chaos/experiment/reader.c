@@ -201,7 +201,8 @@ int reader_one_of(const struct reader *reader, const struct document_node *node,
                   const char *const *words, size_t count, unsigned *index)
 {
     if (node->kind != DOCUMENT_SCALAR)
-        return reader_line(reader, node, what, 0, &(const char *){0}); /* This refuses it. */
+        /* reader_line reports the error. */
+        return reader_line(reader, node, what, 0, &(const char *){0});
     for (*index = 0; *index < count; (*index)++)
         if (strcmp(node->text, words[*index]) == 0)
             return 0;

@@ -65,7 +65,7 @@ struct experiment_workload {
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];
     uint64_t interval_ns;
-    unsigned probes_in_flight; /* At most this many wait for one node at the same time. */
+    unsigned probes_in_flight; /* the limit on concurrent probes to one node */
     node_set skipped_nodes;    /* one bit for each node that the probe leaves out */
 };
 

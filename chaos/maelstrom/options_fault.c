@@ -70,7 +70,8 @@ static int read_word(struct fault_reading *self, char *word)
     if (self->values == FAULT_VALUES_MAX || !values[self->values].key)
         return error_set(self->error, -EINVAL, "'%s' is an extra value: write NAME=VALUE", word);
     const struct fault_value *value = &values[self->values++];
-    char *spread = strstr(word, "+-") ? strstr(word, "+-") : strstr(word, "±"); /* 2 bytes each */
+    /* Both spellings are two bytes long. */
+    char *spread = strstr(word, "+-") ? strstr(word, "+-") : strstr(word, "±");
     if (spread && value->spread) {
         *spread = '\0';
         if (set(self, value->spread, spread + 2) < 0)

@@ -31,7 +31,8 @@ bool raw_is_true(struct raw value);
 bool raw_is_string(struct raw value, const char *string);
 /* Returns the text between a string's quotes, or an absent value for other types. */
 struct raw raw_inside(struct raw value);
-bool raw_is_integer(struct raw value); /* It must fit in an int64_t. */
+/* Returns true only for an integer that fits in an int64_t. */
+bool raw_is_integer(struct raw value);
 int64_t raw_integer(struct raw value, int64_t otherwise);
 
 /* Removes the first element from *rest. An object yields its names and values alternately. */

@@ -56,7 +56,7 @@ struct maelstrom_change { /* the start or end of a fault */
 struct maelstrom_node {
     struct maelstrom *test;
     enum { MAELSTROM_DOWN, MAELSTROM_AT_INIT, MAELSTROM_AT_TOPOLOGY, MAELSTROM_UP } state;
-    struct maelstrom_nemesis *killer, *pauser; /* the faults that have it down or paused */
+    struct maelstrom_nemesis *killer, *pauser; /* the faults that have killed or paused the node */
     struct maelstrom_nemesis *shifter;         /* the fault that skews its clock, or NULL */
     int64_t msg_id;                            /* the ID of its setup request */
     struct sim_timer timeout;

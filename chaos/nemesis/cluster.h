@@ -51,7 +51,7 @@ struct cluster_rule {
     size_t link_count;
     uint64_t affected_before;
     uint64_t added_ns,
-        units_before[2]; /* For an idle timeout, with the traffic in each direction. */
+        units_before[2]; /* the baseline traffic in each direction, for an idle timeout */
 };
 
 /* One atomic change of the network. The removals come first, so that a name can be used again. */

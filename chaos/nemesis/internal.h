@@ -43,9 +43,9 @@ struct nemesis_membership {
     struct cluster_membership committed;
     struct cluster_membership reports[EXPERIMENT_NODES_MAX]; /* each node's latest report */
     struct nemesis_request requests[CLUSTER_REQUESTS_MAX];
-    size_t slot_count; /* The later slots have never been used. */
+    size_t slot_count; /* the number of request slots that have ever been used */
     uint64_t calm_ns;  /* when the roles that the last change caused have surely been reported */
-    bool is_changing;  /* An open add, remove or transfer counts as a fault. */
+    bool is_changing;  /* A pending add, remove or transfer is treated as a fault. */
     uint64_t next_look_ns;
 };
 

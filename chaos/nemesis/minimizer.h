@@ -32,10 +32,11 @@ struct minimizer {
     struct minimizer_tally tally; /* the results of the current batch */
 
     struct minimizer_tally original; /* the result of minimizer_measure */
-    struct minimizer_tally baseline; /* the same, or that of the single fault that suffices */
-    uint64_t runs;                   /* all runs but the repetitions of the result */
-    bool reproduced;                 /* The shrinker's best experiment has been seen to fail. */
-    bool cut_short;                  /* The time or the budget has run out. */
+    /* equals `original`, unless a single fault reproduces the failure */
+    struct minimizer_tally baseline;
+    uint64_t runs;   /* all runs but the repetitions of the result */
+    bool reproduced; /* The shrinker's best experiment has been seen to fail. */
+    bool cut_short;  /* The time or the budget has run out. */
 };
 void minimizer_free(struct minimizer *minimizer);
 

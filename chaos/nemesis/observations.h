@@ -17,8 +17,8 @@ struct observations {
     size_t role_count;
 
     const struct history *history;
-    /* These are the probes, with their names as keys. Without a workload of Sever's clients, this
- * is the same as `history`. It is NULL without probes. */
+    /* This is the history of the probes, with their names as keys. It is the same as `history` if
+     * Sever runs no clients of its own, and NULL if there are no probes. */
     const struct history *probes;
     const struct check_command *command; /* This is set once the workload's command has ended. */
     const struct check_audit *audit;     /* This is set once the run is complete. */

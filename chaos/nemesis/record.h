@@ -30,12 +30,12 @@ struct nemesis_record {
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
     node_set nodes;                /* the selected nodes, if the step has one group */
     node_set commands;          /* the set of nodes on which the command of a run has not ended */
-    node_set subjects;          /* the set of nodes about which a request of the step is open */
+    node_set subjects;          /* the nodes for which a request of the step is pending */
     uint64_t began_ns, done_ns; /* when it was first tried, and when it had taken effect */
     uint64_t played_ns;         /* when it had finished waiting */
     uint64_t effect_ns;         /* when its last signal so far took effect */
     uint64_t postponed_ns;      /* by how much it has postponed the rest of the timeline */
-    uint64_t origin_ns;         /* time 0 of the timeline after that */
+    uint64_t origin_ns;         /* time 0 of the timeline after the postponement */
     char *description;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
     enum nemesis_proof proof;
     uint64_t proved_ns;

@@ -343,7 +343,8 @@ static void write_verdict(struct run_context *context)
 {
     struct error error = {0};
     release_space(context);
-    context->report.has_html = true; /* report.txt names it, but is written before it. */
+    /* report.txt mentions the HTML report, which is written later. */
+    context->report.has_html = true;
     if (write_files(context, &error) == 0)
         return;
     command_print_error(&error);

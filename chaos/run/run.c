@@ -394,7 +394,7 @@ static int play(struct run *run, struct error *error)
                     (double)nemesis_periods(run->nemesis)->stalled_ns / (double)NS_PER_S);
     report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
     report->observed.logs = run->control.logs;
-    stop_observing(run); /* It would record new roles while the nodes end one after the other. */
+    stop_observing(run); /* The observer would record role changes caused by the shutdown. */
     if (run->context.options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);

@@ -103,7 +103,7 @@ static void explain(struct report *report, bool linearizable, const struct check
         blame_client(report, finding);
 }
 
-/* An expectation that would notice lost data passes undeservedly if none could be lost. */
+/* Flags passed expectations about data if the power losses may not have reached that data. */
 static void doubt_passes(struct report *report)
 {
     const char *doubt = text_get(&report->observed.power_doubt);
@@ -157,7 +157,8 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
     log_search_free(&search);
 }
 
-/* Garbage fails every expectation about values, so it needs a warning only if there is none. */
+/* Corrupt values fail every expectation about values, so they need a warning only if the experiment
+ * has no such expectation. */
 static void warn_of_data(struct report *report)
 {
     const struct history_operation *garbage = check_find_garbage(report->observed.history);

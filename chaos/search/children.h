@@ -33,7 +33,7 @@ struct planner {
      * depends on the number of jobs. */
     bool takes_any_order;
     uint64_t cancel_ns; /* At this monotonic time, the runs are cancelled. 0 means never. */
-    uint64_t kill_ns;   /* At this time, those that still clean up are killed. 0 means never. */
+    uint64_t kill_ns; /* At this time, runs that are still cleaning up are killed. 0 means never. */
 };
 
 /* Returns when all results have been taken. */

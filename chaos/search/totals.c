@@ -110,7 +110,8 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
     return outcome != REPORT_PASS && add_expectations(totals, verdict, outcome);
 }
 
-/* A seed that has passed has tested every expectation. Without one, nothing is excused. */
+/* Counts the unknown seeds that do not affect the outcome. The result is 0 unless some seed has
+ * passed, because only a pass shows that every expectation was tested. */
 static uint64_t count_excused(const struct totals *totals)
 {
     return totals->random_faults && totals->counts[REPORT_PASS] ? totals->excusable : 0;

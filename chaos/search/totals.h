@@ -8,7 +8,7 @@
 
 enum {
     TOTALS_OUTCOMES = REPORT_UNKNOWN + 1,
-    TOTALS_CAUSES_MAX = 20, /* After so many, new reasons for "cannot run" count as one. */
+    TOTALS_CAUSES_MAX = 20, /* Beyond this limit, new reasons for "cannot run" are grouped. */
     TOTALS_EXAMPLES = 3,    /* the number of seeds that are named for each cause */
 };
 
@@ -19,7 +19,7 @@ struct totals { /* It starts zeroed. */
     uint64_t seeds, counts[TOTALS_OUTCOMES];
     uint64_t excusable; /* These seeds are unknown only because of the faults that were drawn. */
     uint64_t operations, leader_changes, faults_without_effect;
-    json_t *faults; /* the number of each kind */
+    json_t *faults; /* the number of faults of each kind */
     json_t *causes, *warnings;
     json_t *first[TOTALS_OUTCOMES]; /* the verdict of the first seed with each outcome */
     json_t *undecided;              /* the first that is unknown for any other reason */

@@ -24,8 +24,9 @@ static uint64_t now(void *context)
     return sim_now(context);
 }
 
-/* News ends the wait early, but only after all events of its instant. A replay that plays a step at
- * that instant then finds the same state. */
+/* Advances virtual time. An election or a new term ends the wait early (see has_news), but only
+ * after all events of that instant. A replay that plays a step at that instant then finds the same
+ * state. */
 static int wait_until(void *context, uint64_t until_ns, struct error *error)
 {
     struct sim_world *world = context;

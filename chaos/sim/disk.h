@@ -15,7 +15,7 @@ enum sim_power {
 struct sim_disk {
     struct disk *model;
     enum sim_power power;
-    unsigned spared_syncs; /* So many more syncs succeed while the power is failing. */
+    unsigned spared_syncs; /* This many more syncs succeed while the power is failing. */
 };
 
 struct store_files sim_disk_files(struct sim_disk *disk, uint32_t salt);

@@ -14,26 +14,30 @@ struct raft_monitor {
     struct sim_invariants *invariants;
     const struct node *node;
     const struct sim_raft_disk *disk;
-    const char (*nodes)[RULESET_NAME_MAX]; /* These are the names of the experiment's places. */
+    /* These are the node names. A node's index in this array is called its place. */
+    const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count, self;
 
-    uint8_t places[RAFT_NUMBERS_MAX], placed; /* They belong to the first `placed` node numbers. */
+    /* `places` maps the first `placed` node numbers of the Raft core to places. */
+    uint8_t places[RAFT_NUMBERS_MAX], placed;
     struct raft_tree *tree;
     struct raft_status before; /* This is the status after the previous step. */
     uint8_t vote;              /* This is the vote at that time, as a node number. */
     bool prepared;             /* The turn has ended, and the disk has not been synced yet. */
-    size_t messages;           /* So many of this turn's messages have been checked. */
+    size_t messages;           /* the number of this turn's messages that have been checked */
     uint64_t stored;           /* This is the last index on the disk after the previous turn. */
     uint64_t committed;        /* The entries up to here were compared with the committed ones. */
     uint64_t applied;          /* This is the applied index after the previous turn. */
     uint64_t leader_heard_ns;  /* This is when it last heard the leader of its term, or 0. */
     uint64_t handover_ns; /* It has been giving up its leadership since then, unless this is 0. */
-    size_t membership, first_membership; /* It has these in the tree now and as the turn began. */
+    /* These are the positions in the tree of the node's current membership and of its membership at
+     * the start of the turn. */
+    size_t membership, first_membership;
     /* These say what each place has really sent: the last terms in which it granted a pre-vote and
      * a vote, and the highest index and the time of its responses to this leadership. */
     uint64_t pre_voted[TREE_PLACES], voted[TREE_PLACES];
     uint64_t acknowledged[TREE_PLACES], responded_ns[TREE_PLACES];
-    uint64_t incarnations[TREE_PLACES]; /* The acknowledgements came from these. */
+    uint64_t incarnations[TREE_PLACES]; /* the incarnation of each peer that acknowledged */
     uint64_t contacted_ns[TREE_PLACES]; /* This is when it last sent a heartbeat to each place. */
     /* Heartbeats have numbered rounds, which the responses repeat. These are the latest round, the
      * times at which the recent ones began, and that of the latest which each place has answered. A

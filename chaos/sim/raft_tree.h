@@ -13,7 +13,7 @@
 #include "chaos/experiment/node_set.h"
 #include "proxy/base/hash_table.h"
 
-/* The last place stands for every name that is no node of the experiment. */
+/* The last place stands for any name that is not in the experiment. */
 enum { TREE_STRANGER = EXPERIMENT_NODES_MAX, TREE_PLACES };
 
 struct tree_branch {
@@ -28,7 +28,7 @@ struct tree_commit {
 };
 
 struct tree_membership {
-    uint64_t index, term;     /* These describe its entry, and are 0 for the founders. */
+    uint64_t index, term; /* These identify its log entry, and are 0 for the initial membership. */
     node_set voters, members; /* These have one bit for each place. */
     uint64_t incarnations[TREE_PLACES];
 };
@@ -40,7 +40,7 @@ struct raft_tree {
     size_t branch_count, commit_count, membership_count;
     struct hash_table states;             /* It maps an index to the digest of the state machine. */
     uint64_t promised_ns[TREE_PLACES];    /* This is when each node last granted a lease, or 0. */
-    uint64_t unsynced_terms[TREE_PLACES]; /* It won this term in a turn that has not ended. */
+    uint64_t unsynced_terms[TREE_PLACES]; /* the term that each node has won but not yet synced */
 };
 
 void raft_tree_free(struct raft_tree *tree);

@@ -61,14 +61,14 @@ struct sim_stretch {
 struct sim_view {
     enum sim_role role;
     int leader, vote; /* node indexes, or SIM_NOBODY */
-    bool serves;      /* It hears enough nodes to serve requests. */
+    bool serves;      /* The node is in contact with enough peers to serve requests. */
     uint8_t hears, needs;
     uint64_t term, last_index, commit_index;
-    uint64_t snapshot_index;             /* Its snapshot covers the entries up to here. */
-    uint64_t installs;                   /* It has received so many snapshots since its start. */
-    node_set voters, learners;           /* Its latest membership has one bit for each node. */
-    uint64_t membership_index;           /* It is 0 for the founders. */
-    uint64_t version;                    /* changes with its keys and values */
+    uint64_t snapshot_index;   /* Its snapshot covers the entries up to here. */
+    uint64_t installs;         /* the number of snapshots received since the node started */
+    node_set voters, learners; /* Its latest membership has one bit for each node. */
+    uint64_t membership_index; /* It is 0 for the initial membership. */
+    uint64_t version;          /* changes with its keys and values */
     const struct sim_stretch *stretches; /* valid until its next turn */
     size_t stretch_count;
 };

@@ -29,7 +29,7 @@ struct sim_node {
     void *system; /* NULL while it is down */
     void *disk;
     struct sim_disk *files;       /* This is NULL if the system supports no disk faults. */
-    struct disk_fault power_loss; /* This is the latest one, which may still be under way. */
+    struct disk_fault power_loss; /* the latest power loss, which may still be in progress */
     struct disk_effect lost;      /* This is what that power loss did. */
     uint64_t power_lost_ns;
     struct sim_timer power_ends;
@@ -72,7 +72,7 @@ struct sim_session {
 /* This is an administrative request of the nemesis. */
 struct sim_request {
     struct sim_node *node;
-    uint64_t starts;     /* The connection ends with this start of the node. */
+    uint64_t starts;     /* the node's start count, to detect a restart that ends the connection */
     unsigned connection; /* It is 0 if there is none. */
     struct text reply;
 };

@@ -272,7 +272,8 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
         *next_ns = random_ns < *next_ns ? random_ns : *next_ns;
     }
     if (code < 0)
-        error->place[0] = '\0'; /* The nemesis names a line of an experiment there. */
+        /* The place would be a line of an experiment, but there is no file. */
+        error->place[0] = '\0';
     return code;
 }
 

@@ -12,7 +12,7 @@
 struct with_relay {
     int fd;
     bool is_udp;
-    struct address destination; /* If it is unset, each connection goes where it went before NAT. */
+    struct address destination; /* If unset, each connection goes to its original destination. */
 };
 
 /* A zeroed value has no relays. */

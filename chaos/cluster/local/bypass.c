@@ -24,7 +24,7 @@
 struct suspect {
     uint32_t inode;
     size_t to;
-    bool unbound; /* The connection goes to a route, from an address that is no node's. */
+    bool unbound; /* The connection goes to a route, and its source is not a node's address. */
 };
 
 struct bypass {

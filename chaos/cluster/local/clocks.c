@@ -82,7 +82,8 @@ static void begin(struct survey *survey, const char *page, const struct experime
         survey->page[0] = '\0';
 }
 
-/* `exemption` shows how the user can exempt a program. */
+/* Returns whether all processes read the node's clock, and appends the evidence. `exemption` is the
+ * advice on how to exempt a program from this check. */
 static bool conclude(struct survey *survey, const char *exemption, struct text *evidence)
 {
     bool all = survey->missed.length == 0;

@@ -349,7 +349,8 @@ static void note_power_off(struct real_cluster *cluster, struct cluster_disk *di
     bool unused = !disk->was_written, all_are_off = true;
     disk->is_off = disk->has_lost_power = true;
     disk->read_marks |=
-        disk->recent_marks; /* The next server cannot track these, so they count as read. */
+        /* The next server cannot track the damaged files, so treat them as read. */
+        disk->recent_marks;
     for (size_t i = 0; i < cluster->node_count; i++) {
         if (unused)
             cluster_count_disk(cluster, i);

@@ -18,7 +18,7 @@
 #include "proxy/io/busy_poll.h"
 
 enum { DEVICE = 0, CONTROL = 1 };
-enum { BURST_MAX = 32 };           /* After so many requests, it polls the control socket. */
+enum { BURST_MAX = 32 }; /* The server polls the control socket after this many requests. */
 #define POLLING_NS UINT64_C(20000) /* This is about the CPU time of a request that wakes a core. */
 
 static struct disk *disk;
@@ -27,7 +27,7 @@ struct disk_usage server_usage;
 static struct delayed {
     struct fuse_buf request;
     uint64_t due_ns;
-} * queue; /* All have the same delay, so the first is due first. */
+} * queue; /* All queued requests have the same delay, so they are due in order. */
 static size_t queue_count;
 
 static void serve_delayed(uint64_t until_ns)

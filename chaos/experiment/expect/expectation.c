@@ -30,7 +30,8 @@ static int refuse_form(const struct sentence *sentence, const char *wrong)
     size_t count = 0;
     for (enum experiment_expectation_kind i = 0; i < EXPERIMENT_EXPECTATIONS; i++) {
         const struct expectation_type *type = expectation_type_of(i);
-        if (!suits(sentence, type) || type->input == INPUT_NODE_STATE) /* Few runs have it. */
+        /* Only simulated runs can check node state. */
+        if (!suits(sentence, type) || type->input == INPUT_NODE_STATE)
             continue;
         snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", type->beginnings[0].word,
                  type->beginnings[0].rest);
@@ -51,7 +52,8 @@ static int refuse_unknown(const struct sentence *sentence)
     for (enum experiment_expectation_kind i = 0; i < EXPERIMENT_EXPECTATIONS; i++) {
         const struct expectation_type *type = expectation_type_of(i);
         for (size_t j = 0; j < EXPECTATION_BEGINNINGS_MAX && type->beginnings[j].word; j++)
-            if (strlen(type->beginnings[j].word) > 3) /* Shorter words resemble anything. */
+            /* Shorter words would give false suggestions. */
+            if (strlen(type->beginnings[j].word) > 3)
                 words[count++] = type->beginnings[j].word;
     }
     const char *nearest = reader_nearest(sentence_peek(sentence), words, count);

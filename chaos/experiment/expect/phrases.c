@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <string.h>
 
-enum { PHRASES_MAX = 5 }; /* no expectation has more, and they have 120 orders */
+enum { PHRASES_MAX = 5 }; /* No expectation has more phrases. Five have 120 permutations. */
 
 struct search {
     struct {

@@ -81,8 +81,9 @@ static int read_clock(const struct reader *reader, const struct document_node *v
     return result ? result : selector_read_nodes(reader, document_get(value, "node"), step);
 }
 
-/* A process name is cut after 15 bytes, possibly within a character. YAML needs that character to
- * be complete, and the reader cuts the added bytes off again. */
+/* Appends a process name. The kernel truncates names to 15 bytes, possibly within a UTF-8
+ * character. This pads such a character so that the YAML is valid, and the parser truncates the
+ * name again. */
 static void append_program(struct text *out, const char *name)
 {
     struct text whole = {0};

@@ -18,7 +18,8 @@
 #include "proxy/fault/type.h"
 
 struct names {
-    const struct experiment_step *steps[EXPERIMENT_STEPS_MAX]; /* those whose names are active */
+    /* the steps whose partitions or faults are active */
+    const struct experiment_step *steps[EXPERIMENT_STEPS_MAX];
     size_t count;
 };
 

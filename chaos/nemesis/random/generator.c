@@ -422,9 +422,9 @@ struct generator *generator_create(struct nemesis *nemesis)
             generator->weights[i] = weight;
     }
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
-    /* A cluster that is disturbed from its start may never serve. Most seeds therefore let it start
-     * in peace, and the others have a fault-free interval after their first faults. Clients with
-     * sessions need longer, because they must open those first. */
+    /* A cluster that has faults from its start may never serve. Most seeds therefore let it start
+     * without faults, and the others have a fault-free interval after their first faults. Clients
+     * with sessions need longer, because they must open their sessions first. */
     bool opens_sessions = experiment->workload.resend == EXPERIMENT_RESEND_IN_SESSION;
     bool starts_early = experiment->cluster.simulates_startup && generator_chance(generator, 20);
     if (experiment->cluster.simulates_startup && !starts_early)

@@ -173,8 +173,8 @@ static void crash_the_others(struct generator *generator, size_t laggard)
             crash_briefly(generator, i);
 }
 
-/* A minority falls far behind while the cluster works in peace. As soon as it is back, other nodes
- * crash, so that the cluster depends on nodes that still have to catch up. */
+/* A minority falls far behind while the majority runs without faults. As soon as the minority is
+ * back, other nodes crash, so that the cluster depends on nodes that still have to catch up. */
 static void depend_on_laggards(struct generator *generator, size_t node)
 {
     uint64_t interval_ns = generator->options->interval_ns;

@@ -105,7 +105,8 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
                         .record = &nemesis->records[record],
                         .step = nemesis->records[record].step};
     struct select_memory memory = nemesis->memory;
-    nemesis_note_exits(nemesis); /* A step must not take the credit for an earlier exit. */
+    /* Record earlier exits first, so they are not attributed to this step. */
+    nemesis_note_exits(nemesis);
     int code = select_now(nemesis, play.record, leader, &memory, &play, error);
     if (code < 0)
         return code;

@@ -96,7 +96,7 @@ static void register_and_lock_histories_get_the_expected_verdicts(void **state)
     CHECK(examples);
 }
 
-static void a_verdict_must_hold_by_order_and_by_time(void **state)
+static void a_verdict_must_hold_for_both_event_order_and_timestamps(void **state)
 {
     (void)state;
     static const struct example examples[] = {
@@ -388,7 +388,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(register_and_lock_histories_get_the_expected_verdicts),
-        cmocka_unit_test(a_verdict_must_hold_by_order_and_by_time),
+        cmocka_unit_test(a_verdict_must_hold_for_both_event_order_and_timestamps),
         cmocka_unit_test(set_queue_and_counter_histories_get_the_expected_verdicts),
         cmocka_unit_test(bank_histories_get_the_expected_verdicts),
         cmocka_unit_test(transaction_histories_get_the_expected_verdicts),

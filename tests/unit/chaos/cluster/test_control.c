@@ -47,7 +47,7 @@ static void an_unresponsive_node_is_not_queried_for_leadership(void **state)
     cluster_control_free(&control);
 }
 
-static void a_slow_node_responds_once_it_has_answered_the_observer(void **state)
+static void a_slow_node_counts_as_responsive_once_it_answers_the_observer(void **state)
 {
     (void)state;
     static struct cluster_control control;
@@ -69,7 +69,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_unresponsive_node_is_not_queried_for_leadership),
-        cmocka_unit_test(a_slow_node_responds_once_it_has_answered_the_observer),
+        cmocka_unit_test(a_slow_node_counts_as_responsive_once_it_answers_the_observer),
     };
     return cmocka_run_group_tests_name("control", tests, NULL, NULL);
 }

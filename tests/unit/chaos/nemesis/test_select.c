@@ -119,7 +119,7 @@ static void selectors_choose_the_documented_nodes(void **state)
     end(&trial);
 }
 
-static void seeded_choices_have_their_size_and_vary(void **state)
+static void random_selections_have_the_right_size_and_vary_with_the_seed(void **state)
 {
     (void)state;
     struct trial trial = {0};
@@ -256,7 +256,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(selectors_choose_the_documented_nodes),
-        cmocka_unit_test(seeded_choices_have_their_size_and_vary),
+        cmocka_unit_test(random_selections_have_the_right_size_and_vary_with_the_seed),
         cmocka_unit_test(a_fault_selects_no_link_twice),
         cmocka_unit_test(a_step_with_names_cuts_the_same_links_with_any_seed),
         cmocka_unit_test(a_command_is_written_with_the_name_of_the_leader),

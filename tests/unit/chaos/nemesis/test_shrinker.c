@@ -125,7 +125,8 @@ static void ending_steps_are_merged_into_fault_durations(void **state)
                               "{at: 11s, restart: \"n1\"}\n");
 }
 
-/* It takes a kill of at least one second, a later pause, and 50 operations per second. */
+/* The failure requires a kill of at least one second, a later pause, and 50 operations per
+ * second. */
 static bool needs_kill_and_pause(const struct experiment *experiment)
 {
     bool killed = false, paused = false;
@@ -225,7 +226,8 @@ static bool needs_a_fault(const struct experiment *experiment)
 static void a_fault_keeps_its_minimum_length(void **state)
 {
     (void)state;
-    static const unsigned lengths_s[][2] = {{16, 10}, {4, 4}}; /* before, and at least after */
+    /* Each row has the original length and the minimum length after shrinking. */
+    static const unsigned lengths_s[][2] = {{16, 10}, {4, 4}};
     for (size_t i = 0; i < 2; i++) {
         char timeline[64];
         snprintf(timeline, sizeof(timeline), "- {at: 3s, pause: n1, for: %us}\n", lengths_s[i][0]);

@@ -142,7 +142,7 @@ static void rest_is_accepted_exactly_where_it_can_be_resolved(void **state)
     }
 }
 
-static void every_random_kind_has_a_need_and_a_pattern(void **state)
+static void every_random_fault_kind_has_a_requirement_and_a_pattern(void **state)
 {
     unsigned with_pattern = 0;
     (void)state;
@@ -159,7 +159,7 @@ int main(void)
         cmocka_unit_test(every_lasting_fault_can_be_ended),
         cmocka_unit_test(every_step_round_trips_through_yaml),
         cmocka_unit_test(rest_is_accepted_exactly_where_it_can_be_resolved),
-        cmocka_unit_test(every_random_kind_has_a_need_and_a_pattern),
+        cmocka_unit_test(every_random_fault_kind_has_a_requirement_and_a_pattern),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -57,7 +57,7 @@ static void expect(struct trial trial, enum report_outcome outcome, const char *
 #define EXITS .arguments = {(char[]){"--on-minority"}, (char[]){"exit"}}
 #define BUG(name) .arguments = {(char[]){"--bug"}, (char[]){name}}
 
-static void a_crash_fails_only_if_it_is_expected_not_to_happen(void **state)
+static void a_crash_is_a_failure_only_if_an_expectation_forbids_it(void **state)
 {
     (void)state;
     EXPECT(REPORT_CANNOT_RUN, "no step of the timeline caused this: n3",
@@ -401,7 +401,7 @@ static void repeated_stalls_explain_any_missed_deadline(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crash_fails_only_if_it_is_expected_not_to_happen),
+        cmocka_unit_test(a_crash_is_a_failure_only_if_an_expectation_forbids_it),
         cmocka_unit_test(each_scripted_fault_needs_its_own_evidence),
         cmocka_unit_test(a_violation_outranks_an_aborted_run),
         cmocka_unit_test(restarted_nodes_must_come_back),

@@ -75,7 +75,7 @@ static bool expect_only_the_failure(void *context, struct run_result *result)
     return true;
 }
 
-static void a_failure_outlasts_a_timeout_but_a_pass_does_not(void **state)
+static void a_run_that_times_out_can_fail_but_cannot_pass(void **state)
 {
     (void)state;
     sigset_t term, before;
@@ -95,7 +95,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_slow_cleanup_ends_with_the_time_limit),
-        cmocka_unit_test(a_failure_outlasts_a_timeout_but_a_pass_does_not),
+        cmocka_unit_test(a_run_that_times_out_can_fail_but_cannot_pass),
     };
     return cmocka_run_group_tests_name("children", tests, NULL, NULL);
 }

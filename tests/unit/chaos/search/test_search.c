@@ -192,7 +192,7 @@ static void many_reasons_for_not_running_do_not_hide_a_failure(void **state)
     totals_free(&totals);
 }
 
-static void a_seed_without_service_is_kept_and_never_excused(void **state)
+static void a_seed_whose_cluster_stops_serving_prevents_a_pass(void **state)
 {
     (void)state;
     static const char script[] = ".nnnnd";
@@ -225,7 +225,7 @@ int main(void)
         cmocka_unit_test(the_time_or_a_failure_or_a_broken_setup_ends_a_search),
         cmocka_unit_test(the_worst_seed_decides_the_outcome),
         cmocka_unit_test(many_reasons_for_not_running_do_not_hide_a_failure),
-        cmocka_unit_test(a_seed_without_service_is_kept_and_never_excused),
+        cmocka_unit_test(a_seed_whose_cluster_stops_serving_prevents_a_pass),
     };
     return cmocka_run_group_tests_name("search", tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static void assert_has(const char *text, const char *part)
         fail_msg("no '%s' in: %s", part, text);
 }
 
-static void only_a_power_loss_takes_what_was_not_synced(void **state)
+static void only_a_power_loss_discards_unsynced_data(void **state)
 {
     (void)state;
     static const char *const power = TIMELINE("{at: 1s, power-off: all, for: 100ms}");
@@ -82,7 +82,7 @@ static void a_node_exits_on_a_disk_error_and_recovers(void **state)
     }
 }
 
-static void other_disk_faults_are_refused(void **state)
+static void disk_faults_that_cannot_be_simulated_are_refused(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -103,10 +103,10 @@ static void other_disk_faults_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_power_loss_takes_what_was_not_synced),
+        cmocka_unit_test(only_a_power_loss_discards_unsynced_data),
         cmocka_unit_test(a_torn_power_loss_falls_between_a_write_and_its_sync),
         cmocka_unit_test(a_node_exits_on_a_disk_error_and_recovers),
-        cmocka_unit_test(other_disk_faults_are_refused),
+        cmocka_unit_test(disk_faults_that_cannot_be_simulated_are_refused),
     };
     return cmocka_run_group_tests_name("chaos/sim/disk", tests, NULL, NULL);
 }

@@ -54,7 +54,7 @@ static void a_violation_names_the_property_the_node_and_the_time(void **state)
                    "before the workload began");
 }
 
-static void a_run_without_writes_has_not_tested_them(void **state)
+static void a_run_without_writes_does_not_test_the_invariants(void **state)
 {
     (void)state;
     assert_verdict(RAFTKV EXPECT "workload: {kind: register, clients: 3, rate: 40, mix: {read: 1}}",
@@ -157,7 +157,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(correct_servers_pass),
         cmocka_unit_test(a_violation_names_the_property_the_node_and_the_time),
-        cmocka_unit_test(a_run_without_writes_has_not_tested_them),
+        cmocka_unit_test(a_run_without_writes_does_not_test_the_invariants),
         cmocka_unit_test(checking_does_not_change_the_run),
         cmocka_unit_test(a_failed_assertion_crashes_only_the_node),
         cmocka_unit_test(a_busy_loop_crashes_the_node),

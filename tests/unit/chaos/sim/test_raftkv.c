@@ -35,7 +35,8 @@ static struct cluster {
     struct text event_log; /* all messages, responses and log lines */
 } cluster;
 
-static const char names[NODES][RULESET_NAME_MAX] = {"b", "c", "a"}; /* not as raftkv sorts them */
+/* This order differs from raftkv's sorted order. */
+static const char names[NODES][RULESET_NAME_MAX] = {"b", "c", "a"};
 
 /* ------------------------------------------------------------------------------ the outlet --- */
 

@@ -227,7 +227,7 @@ static void a_spared_majority_stays_connected_and_a_spared_node_untouched(void *
     }
 }
 
-static void a_spared_leader_does_not_keep_a_required_kind_away(void **state)
+static void required_fault_kinds_occur_even_if_the_leader_is_spared(void **state)
 {
     (void)state;
     struct played played;
@@ -331,7 +331,7 @@ static void an_unsupported_kind_is_refused_only_if_it_is_listed(void **state)
     }
 }
 
-static void mistakes_are_refused(void **state)
+static void invalid_nemesis_settings_are_refused(void **state)
 {
     (void)state;
     static const char *const cases[][2] = {
@@ -365,13 +365,13 @@ int main(void)
         cmocka_unit_test(an_election_that_was_lost_in_a_crash_may_be_repeated),
         cmocka_unit_test(a_run_of_partitions_begins_with_a_long_and_complete_one),
         cmocka_unit_test(a_spared_majority_stays_connected_and_a_spared_node_untouched),
-        cmocka_unit_test(a_spared_leader_does_not_keep_a_required_kind_away),
+        cmocka_unit_test(required_fault_kinds_occur_even_if_the_leader_is_spared),
         cmocka_unit_test(a_node_that_shuts_down_without_a_majority_is_restarted),
         cmocka_unit_test(no_pattern_cancels_a_restart_or_reaches_into_the_quiet_time),
         cmocka_unit_test(faults_can_precede_the_first_election),
         cmocka_unit_test(a_cluster_and_a_nemesis_are_a_whole_experiment),
         cmocka_unit_test(an_unsupported_kind_is_refused_only_if_it_is_listed),
-        cmocka_unit_test(mistakes_are_refused),
+        cmocka_unit_test(invalid_nemesis_settings_are_refused),
     };
     return cmocka_run_group_tests_name("random", tests, NULL, NULL);
 }

@@ -77,7 +77,7 @@ static int64_t value_at(uint64_t ms, size_t node, const char *key)
     return number(json_object_get(part_at(ms, "nodes", node), "values"), key);
 }
 
-static void a_leader_that_is_cut_off_refuses_and_catches_up(void **state)
+static void an_isolated_leader_refuses_requests_and_later_catches_up(void **state)
 {
     (void)state;
     record(RAFTKV REGISTER CUT("leader") ANY, NULL);
@@ -199,7 +199,8 @@ static void a_recording_is_checked_by_all_checkers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_leader_that_is_cut_off_refuses_and_catches_up, tear_down),
+        cmocka_unit_test_teardown(an_isolated_leader_refuses_requests_and_later_catches_up,
+                                  tear_down),
         cmocka_unit_test_teardown(messages_are_recorded_as_arrived_cut_or_lost, tear_down),
         cmocka_unit_test_teardown(a_split_brain_is_caught_when_it_shows_and_stays_caught,
                                   tear_down),

@@ -73,7 +73,7 @@ static void a_node_that_the_timeline_stops_proves_nothing(void **state)
                      "n1 was already down");
 }
 
-static void without_a_lasting_minority_it_is_unknown(void **state)
+static void the_shutdown_verdict_is_unknown_without_a_lasting_minority(void **state)
 {
     (void)state;
     assert_simulated("exit", "", SHUTS_DOWN, CHECK_UNKNOWN, "no partition left a node");
@@ -128,7 +128,7 @@ static void the_whole_minority_and_nobody_else_must_exit(void **state)
                  CHECK_FAIL, "n3 exited although it was on the majority side");
 }
 
-static void a_node_that_stays_down_is_no_fault_after_the_heal(void **state)
+static void an_exited_node_does_not_count_as_a_fault_after_the_heal(void **state)
 {
     (void)state;
     assert_simulated("exit", SPLIT_AND_HEAL, "recovers within 1s", CHECK_PASS, "2 live nodes");
@@ -155,9 +155,9 @@ int main(void)
         cmocka_unit_test(a_minority_that_exits_in_time_passes),
         cmocka_unit_test(a_minority_that_runs_past_the_deadline_fails),
         cmocka_unit_test(a_node_that_the_timeline_stops_proves_nothing),
-        cmocka_unit_test(without_a_lasting_minority_it_is_unknown),
+        cmocka_unit_test(the_shutdown_verdict_is_unknown_without_a_lasting_minority),
         cmocka_unit_test(the_whole_minority_and_nobody_else_must_exit),
-        cmocka_unit_test(a_node_that_stays_down_is_no_fault_after_the_heal),
+        cmocka_unit_test(an_exited_node_does_not_count_as_a_fault_after_the_heal),
         cmocka_unit_test(recovery_counts_from_a_late_restart),
     };
     return cmocka_run_group_tests_name("shutdown", tests, NULL, NULL);

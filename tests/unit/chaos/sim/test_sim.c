@@ -98,7 +98,7 @@ static void a_wall_clock_that_is_set_back_loses_writes(void **state)
 
 /* ---- seeds ----------------------------------------------------------------------------------- */
 
-static void a_seed_decides_everything(void **state)
+static void the_seed_determines_the_history(void **state)
 {
     (void)state;
     static const char *const texts[] = {
@@ -201,7 +201,7 @@ static void cuts_delays_and_clock_faults_take_effect(void **state)
 
 /* The link to n2 is cut, so only the fault on the link to n3 can show an effect. The name can be
  * used again only if the clear has removed both faults. */
-static void a_fault_to_the_rest_is_on_each_link(void **state)
+static void a_link_fault_with_the_rest_selector_applies_to_each_link(void **state)
 {
     (void)state;
     struct played played;
@@ -406,12 +406,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(examples_have_the_verdicts_of_real_runs),
         cmocka_unit_test(a_wall_clock_that_is_set_back_loses_writes),
-        cmocka_unit_test(a_seed_decides_everything),
+        cmocka_unit_test(the_seed_determines_the_history),
         cmocka_unit_test(a_killed_node_keeps_its_disk),
         cmocka_unit_test(a_paused_node_responds_after_it_resumes),
         cmocka_unit_test(a_minority_of_raftkv_stops_and_a_new_leader_is_noted),
         cmocka_unit_test(cuts_delays_and_clock_faults_take_effect),
-        cmocka_unit_test(a_fault_to_the_rest_is_on_each_link),
+        cmocka_unit_test(a_link_fault_with_the_rest_selector_applies_to_each_link),
         cmocka_unit_test(a_fault_on_a_link_without_traffic_is_unproved),
         cmocka_unit_test(a_clock_that_never_moved_is_unproved),
         cmocka_unit_test(a_restart_without_a_response_is_unproved),

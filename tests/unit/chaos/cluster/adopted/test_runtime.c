@@ -32,7 +32,7 @@ static void *serve(void *context)
     return NULL;
 }
 
-static void a_change_reports_the_new_state_or_the_reason_for_refusal(void **state)
+static void a_container_request_returns_the_new_state_or_the_runtime_error(void **state)
 {
     (void)state;
     char directory[] = "/tmp/sever-runtime-XXXXXX";
@@ -67,7 +67,7 @@ static void a_change_reports_the_new_state_or_the_reason_for_refusal(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_change_reports_the_new_state_or_the_reason_for_refusal),
+        cmocka_unit_test(a_container_request_returns_the_new_state_or_the_runtime_error),
     };
     return cmocka_run_group_tests_name("runtime", tests, NULL, NULL);
 }
