@@ -22,7 +22,8 @@ const char *audit_node_name(const struct audit *audit, size_t node)
     return audit->experiment->cluster.nodes[node];
 }
 
-/* A node gets a brief time even after the deadline, which a hanging node may have used up. */
+/* Each request gets a short timeout even after the audit's deadline, because another node that
+ * hangs may have used up all the time. */
 uint64_t audit_request_deadline_ns(const struct audit *audit,
                                    const struct experiment_workload *workload)
 {
@@ -49,8 +50,8 @@ bool audit_send(struct audit *audit, size_t node, struct workload_request *reque
     return true;
 }
 
-/* A cluster that is not required to serve gets little time, except for the final read of a set or a
- * queue, without which there is no verdict. */
+/* Sets the audit's deadline. A cluster that is not required to serve gets little time, unless a set
+ * or a queue needs its final read, without which there is no verdict. */
 static void set_deadline(struct audit *audit)
 {
     const struct experiment *experiment = audit->experiment;
@@ -154,8 +155,8 @@ static void audit_workload(struct audit *audit)
     audit_writes(audit, has_data);
 }
 
-/* With a command as the only load, Sever has nothing to send. It still knows if no node is ready,
- * because the nemesis has waited for restarted nodes. */
+/* Audits a run whose only load is a command, so that Sever has no requests to send. It reports an
+ * outage if the nemesis waited for restarted nodes and no node became ready. */
 static void audit_readiness(struct audit *audit)
 {
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];

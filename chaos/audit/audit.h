@@ -20,7 +20,7 @@
 /* How the audit reaches the nodes. A function that is interrupted returns -ECANCELED. */
 struct audit_operations {
     uint64_t (*now_ns)(void *context);
-    /* Waits until then. `reason` tells the user what the audit is waiting for. */
+    /* Waits until `until_ns`. `reason` tells the user what the audit is waiting for. */
     int (*wait)(void *context, uint64_t until_ns, const char *reason);
     /* Returns the nodes that have exited by themselves and are down now. */
     node_set (*find_exits)(void *context);

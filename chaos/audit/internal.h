@@ -54,11 +54,11 @@ bool audit_read_copy(struct audit *audit, size_t node);
 void audit_drain_queue(struct audit *audit);
 /* Sets *leaders, and returns whether the cluster has a single one or needs none. */
 bool audit_find_leaders(struct audit *audit, node_set *leaders, struct error *error);
-/* Makes the elements the history's final read, which takes them over. */
+/* Stores the elements as the history's final read. The history takes ownership of them. */
 void audit_set_final(struct audit *audit, size_t node, struct writes_values *elements);
 void audit_report_garbage(struct audit *audit, size_t node);
 
-/* Marks the first response in the history that has a number which no client wrote as garbage. */
+/* Finds the first response that contains a number that no client wrote, and marks it as garbage. */
 void audit_mark_invented_values(struct audit *audit);
 /* Reads and compares the copies of all nodes. */
 void audit_replicas(struct audit *audit);

@@ -77,8 +77,9 @@ static bool lacks_messages(struct audit *audit, size_t node, unsigned key,
                   writes_find_key(&audit->writes, key + 1) - first) != NULL;
 }
 
-/* A poll may end early or return nothing, so an empty one is repeated while messages are missing. A
- * log that is much longer than all sends together has been read far enough. */
+/* Reads one log by polling. A poll may end early or return nothing, so an empty one is repeated
+ * while messages are missing. Reading stops once it has returned far more messages than were
+ * sent. */
 static bool read_log(struct audit *audit, size_t node, const struct writes_entry *write,
                      struct writes_values *values)
 {

@@ -232,7 +232,8 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
     return failed;
 }
 
-/* A node that fails the run provides the final read, so that the history file shows the failure. */
+/* Reports the findings and chooses the node that provides the final read. It prefers a node that
+ * fails the run, so that the history file shows the failure. */
 static void conclude(struct audit *audit, const struct rules *rules, const struct round *round)
 {
     node_set sources = round->garbled;

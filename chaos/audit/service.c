@@ -17,7 +17,8 @@ static bool is_recent(const struct audit *audit, const struct history_operation 
            operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
 }
 
-/* A script may end a part of the service on purpose, for example by leaving a store read-only. */
+/* Returns whether partial service is acceptable. A timeline may cause it on purpose, for example by
+ * leaving a store read-only. */
 static bool may_serve_in_part(const struct audit *audit)
 {
     return !audit->experiment->random_faults && !audit->findings->service_is_expected;
@@ -69,8 +70,9 @@ static bool try_write(struct audit *audit, struct workload_client *client,
     return is_served;
 }
 
-/* The model is the run's first acknowledged write, so the audit asks only for what once worked. A
- * compare-and-set or a dequeue is the last choice, because it can be answered without writing. */
+/* The audit sends the same kind of write as the first one that was acknowledged, which is known to
+ * work. A compare-and-set or a dequeue is the last choice, because it can be answered without
+ * writing. */
 void audit_writes(struct audit *audit, bool has_read_data)
 {
     const struct experiment *experiment = audit->experiment;

@@ -55,7 +55,7 @@ size_t checker_node_index(const struct checker *checker, const char *name);
 size_t checker_end_of_stay(const struct check_timeline *timeline, size_t node, size_t begin);
 /* Returns when the last fault ended: 0 if there was none, HISTORY_NEVER if it never did. */
 uint64_t checker_last_heal_ns(const struct checker *checker);
-/* Returns how often the expectation's condition, a lost leader, came about. */
+/* Returns how often a leader was lost in the way that the expectation describes. */
 size_t checker_count_lost_leaders(const struct checker *checker);
 /* Whether an availability or latency expectation counts the operation. */
 bool checker_is_in_share(const struct checker *checker, const struct history_operation *operation);
@@ -63,11 +63,13 @@ bool checker_is_in_share(const struct checker *checker, const struct history_ope
 void checker_apply_audit(const struct checker *checker, struct check_result *result);
 /* Returns how long before its recorded start a period's state may have begun. */
 uint64_t checker_doubt_ns(const struct checker *checker, size_t period);
-/* Concludes as unknown, because that uncertainty decides whether the deadline was met. */
+/* Sets an unknown verdict because the uncertainty from checker_doubt_ns leaves it unclear whether
+ * the deadline was met. */
 void checker_conclude_in_doubt(struct checker *checker, uint64_t doubt_ns);
 void checker_add_evidence(struct checker *checker, size_t operation);
-/* For a failure that many operations show, each by itself: keeps up to six, spread evenly over all
- * that are offered. The first ones alone often have another cause than the rest. */
+/* Offers an operation that shows the failure by itself as evidence. Up to six are kept, spread
+ * evenly over all that are offered, because the first ones often have a different cause from the
+ * rest. */
 void checker_add_example(struct checker *checker, size_t operation);
 /* Sets the result. CAUSE_NONE passes, and CAUSE_VIOLATION fails. */
 void checker_conclude(struct checker *checker, enum check_cause cause, const char *format, ...)

@@ -147,7 +147,9 @@ static void check_as_txns(const struct history *history, const struct check_sett
     txn_history_free(&txns);
 }
 
-/* A transaction can neither restore the initial value nor observe that a value is different. */
+/* Checks registers against a model weaker than linearizability by treating operations as
+ * transactions. Transactions cannot express a write of the initial value or a cas that found
+ * another value. */
 static void check_weaker_model(const struct history *history, const struct check_settings *settings,
                                struct check_result *finding)
 {

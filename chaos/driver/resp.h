@@ -20,8 +20,9 @@ struct resp_connection {
 void resp_init(struct resp_connection *connection);
 void resp_close(struct resp_connection *connection);
 
-/* Connects to `target` from `source`, which may be NULL. The deadline is in monotonic time. Returns
- * 0 or a negative errno, which is -ECANCELED if `abort_fd` becomes readable. That may be -1. */
+/* Connects to `target` from `source`, which may be NULL. The deadline is in monotonic time, and
+ * `abort_fd` may be -1. Returns 0 or a negative errno, which is -ECANCELED if `abort_fd` becomes
+ * readable. */
 int resp_connect(struct resp_connection *connection, const struct address *target,
                  const struct address *source, uint64_t deadline_ns, int abort_fd,
                  struct error *error);

@@ -25,7 +25,7 @@ void resp_client_close(void *client)
     free(self);
 }
 
-/* Sends AUTH if a password is set. It is no error if the server does not use passwords. */
+/* Sends AUTH if a password is set. This also succeeds if the server does not use passwords. */
 static int log_in(struct resp_client *self, struct resp_connection *connection,
                   uint64_t deadline_ns, struct error *error)
 {

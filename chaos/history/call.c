@@ -30,8 +30,8 @@ struct pairing {
     struct names processes;
     uint32_t next_process; /* It is higher than all numeric processes. */
     size_t events;
-    uint64_t position; /* of the current event */
-    double time;       /* of the current event, or NAN */
+    uint64_t position; /* the position of the current event */
+    double time;       /* the time of the current event, or NAN */
     int64_t epoch;     /* The first :time. A double cannot hold nanoseconds since 1970. */
     int64_t index;     /* The highest :index so far. */
     double latest_invoke, latest_end;

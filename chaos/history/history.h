@@ -107,7 +107,7 @@ struct history_missed {
     uint64_t due_ns;
     char node[HISTORY_NODE_MAX]; /* the node to which it would have been sent */
     unsigned probe;              /* In a history of probes, this is the index of the probe. */
-    /* The latency of the operation that was in the way, or HISTORY_NEVER if that one failed. */
+    /* The latency of the operation that blocked the client, or HISTORY_NEVER if it failed. */
     uint64_t blocked_ns;
 };
 

@@ -22,7 +22,7 @@ void names_free(struct names *names);
 size_t names_index(struct names *names, struct edn value);
 /* Returns the number that stands for a value. */
 int64_t names_number(struct names *names, struct edn value);
-/* Replaces the numbers that stand for other values with those values in a text for people. */
+/* Rewrites a message, replacing each number from names_number with the value that it stands for. */
 void names_restore(const struct names *names, struct text *text);
 /* Returns a name of less than HISTORY_KEY_MAX bytes for a key, valid until names_free. If the key
  * is too long, or reads like another one (1 and "1"), the name ends in "#" and a number. A table

@@ -51,7 +51,8 @@ static bool is_excusable(const struct suite_test *test, const struct suite_run *
     return test->random_faults && is_complete(run) && run_result_is_excusable(run->result.verdict);
 }
 
-/* Seeds are excused only if there are others. */
+/* Counts the seeds that are ignored because their random faults left expectations untested. They
+ * are ignored only if the test has other seeds. */
 static size_t count_excused(const struct suite_test *test)
 {
     size_t count = 0;

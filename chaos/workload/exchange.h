@@ -60,7 +60,7 @@ void exchange_use_session(struct exchange *exchange, struct exchange_session *se
 bool exchange_take(struct exchange *exchange, const struct exchange_response *response);
 void exchange_end(struct exchange *exchange); /* This may be called at any time. */
 
-/* The rest is private to exchange*.c. This function makes the words the next request. */
+/* The rest is private to exchange*.c. This function encodes the words as the next request. */
 void exchange_set_request(struct exchange *exchange, const char *const *words, size_t count);
 void exchange_begin_transaction(struct exchange *exchange);
 /* This appends to a list in a transaction. */

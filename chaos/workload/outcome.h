@@ -18,7 +18,8 @@ void outcome_set_garbage(struct history_operation *operation, const char *text, 
 void outcome_set_garbage_reply(struct history_operation *operation, const struct resp_reply *reply);
 /* Moves the garbage that workload_take_read has found, if any, from `txns` to the operation. */
 void workload_take_garbage(struct history_operation *operation, struct txn_history *txns);
-/* Returns the number from `least` on that the text holds, or HISTORY_GARBAGE. */
+/* Parses the text as a number of at least `least`. Returns HISTORY_GARBAGE if it is anything
+ * else. */
 int64_t workload_parse_number(const char *text, size_t length, int64_t least);
 
 /* These are the reasons of failed transactions for which the server gives none. */

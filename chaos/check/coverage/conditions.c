@@ -108,8 +108,9 @@ static const char *find_gap(const struct answers *answers, const struct fault *f
     return NULL;
 }
 
-/* Clients stay with their nodes, so they may all be left with nodes that have been removed. Data
- * that was lost on the way to the new members would then go unnoticed. */
+/* Returns whether a response could have shown the effect of the last membership change. Clients
+ * never switch nodes, so all of them may be using removed nodes. Data that the new members lack
+ * would then go unnoticed. */
 static bool was_last_change_observed(const struct coverage *coverage)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
@@ -124,8 +125,9 @@ static bool was_last_change_observed(const struct coverage *coverage)
     return true;
 }
 
-/* Traffic during one fault of a timeline does not vouch for another. A share counts what happens
- * during an outage, whereas other expectations can also see its effect afterwards. */
+/* Checks that clients exercised each fault of the timeline. An expectation about a share of
+ * operations needs traffic during an outage, whereas the others can also see its effect
+ * afterwards. */
 static bool each_fault_was_met(struct coverage *coverage, bool is_share)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
@@ -308,8 +310,8 @@ bool coverage_service_was_resumed(struct coverage *coverage)
 
 /* ---- shares ---------------------------------------------------------------------------------- */
 
-/* A node that hangs receives few operations. For an upper bound it is therefore enough that they
- * waited in vain for a second in total. */
+/* A node that hangs receives few operations. For an upper bound on availability, it is therefore
+ * enough that its unanswered operations waited for one second in total. */
 bool coverage_share_has_a_sample(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;

@@ -31,7 +31,8 @@ bool coverage_missing(struct coverage *coverage, enum check_cause cause, const c
 coverage_condition coverage_fault_was_exercised;
 /* Each node that was cut off answered a read after the faults and the expectation's deadline. */
 coverage_condition coverage_convergence_was_read;
-/* Enough operations of the side and the phase were sent to give their share a meaning. */
+/* Enough operations were sent on the expectation's side and in its phase for a percentage to be
+ * meaningful. */
 coverage_condition coverage_share_has_a_sample;
 /* Before the last heal, a write was acknowledged (any answer counts if there are no writes). */
 coverage_condition coverage_service_had_begun;
@@ -65,17 +66,18 @@ coverage_condition coverage_command_met_faults;
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */
 
-/* It had answered before, and it was sent reads and writes after the deadline. */
+/* The node had answered before the partition, and it was sent reads and writes after the
+ * deadline. */
 coverage_condition coverage_minority_was_asked_late;
-/* It was sent reads, and writes too unless the partition was short. */
+/* The node was sent reads, and writes too unless the partition was short. */
 coverage_condition coverage_minority_was_read;
 /* If it answered reads until the heal, a write was acknowledged before the last of them. */
 coverage_condition coverage_reads_could_be_stale;
-/* It was sent writes. */
+/* The node was sent writes. */
 coverage_condition coverage_minority_was_written;
-/* It was sent operations, if the expectation's side and phase include it. */
+/* The node was sent operations, if the expectation's side and phase include it. */
 coverage_condition coverage_minority_is_in_the_share;
-/* It had answered before the partition. */
+/* The node had answered before the partition. */
 coverage_condition coverage_minority_had_served;
 
 #endif

@@ -11,7 +11,8 @@ struct outage {
     uint64_t down_ns, restart_ns;
 };
 
-/* A write that began before the outage can still arrive after it, if its client tries again. */
+/* Returns whether the write may have hidden a loss by overwriting the key after the restart. A
+ * write that began before the outage can do so if its client retries. */
 static bool may_hide(const struct outage *outage, const struct writes_entry *write)
 {
     const struct history_operation *operation = write->operation;
@@ -27,7 +28,8 @@ static bool is_at_risk(const struct outage *outage, const struct writes_entry *w
            write->operation->return_ns < outage->restart_ns;
 }
 
-/* A write that is sent again waits for a read, which can only have seen its earlier attempt. */
+/* Returns whether the read would have revealed that the outage lost a write. A read that ended
+ * before a write was resent can only have seen an earlier attempt of that write. */
 static bool could_show_loss(const struct outage *outage, const struct history_operation *read,
                             const char *name, const struct writes_values *values)
 {
@@ -74,7 +76,8 @@ static bool was_read_back(const struct history *history, const struct outage *ou
     return is_read;
 }
 
-/* The audit sees the loss of a key that was never overwritten afterwards. */
+/* Returns whether data loss in this outage would have been noticed, either by a client or by the
+ * audit. The audit notices it only in a key that was not overwritten afterwards. */
 static bool is_covered(const struct checker *checker, const struct outage *outage)
 {
     const struct writes *writes = outage->writes;

@@ -101,7 +101,8 @@ bool coverage_missing(struct coverage *coverage, enum check_cause cause, const c
     return false;
 }
 
-/* The advice for a timeline does not help if random faults have left no window (progress.h). */
+/* Returns whether the expectation needs a window (progress.h) that random faults may not have left.
+ * Advice about changing the timeline would not help then. */
 static bool lacks_window(const struct experiment_expectation *expectation,
                          const struct check_run *run)
 {
@@ -110,9 +111,9 @@ static bool lacks_window(const struct experiment_expectation *expectation,
            expectation_type_of(expectation->kind)->needs_window == EXPECTATION_YES;
 }
 
-/* Returns why the options of the clients take the meaning from this verdict, or NULL. A node that
- * can't be reached looks like one that has stopped, and a node that clients have left fails no more
- * of their operations. */
+/* Returns why the clients' options make this verdict meaningless, or NULL. An unreachable node
+ * looks like one that has stopped, and a node causes no more failures once its clients have failed
+ * over. */
 static const char *find_blind_spot(const struct experiment_expectation *expectation,
                                    const struct check_run *run, enum check_verdict verdict)
 {
@@ -161,7 +162,8 @@ static bool was_serving_at_end(const struct checker *checker)
     return timeline->audit && timeline->audit->service == CHECK_SERVICE_RESUMED;
 }
 
-/* A dead system leaves most expectations untested, in ways that look like an unlucky draw. */
+/* Decides whether the system, the random faults or the experiment left an expectation untested. A
+ * system that has stopped serving must not be mistaken for an unlucky choice of faults. */
 static enum check_cause confirm_cause(const struct checker *checker, enum check_cause cause)
 {
     if (cause != CAUSE_DRAWN_FAULTS && cause != CAUSE_NO_SERVICE)
@@ -172,7 +174,8 @@ static enum check_cause confirm_cause(const struct checker *checker, enum check_
     return checker->expectation->random_faults ? CAUSE_DRAWN_FAULTS : CAUSE_EXPERIMENT;
 }
 
-/* Under random faults, an excusable gap must not hide a later one that is not excusable. */
+/* Evaluates the conditions until one is not met. Under random faults it evaluates all of them, so
+ * that one that was missed by chance cannot hide a more serious cause. */
 static void check_conditions(const struct row *row, struct coverage *coverage)
 {
     assert(row->conditions[0]);

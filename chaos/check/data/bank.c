@@ -146,7 +146,8 @@ static const struct account *find_unexplained(const struct bank *bank)
     return NULL;
 }
 
-/* Returns an account that no read found, although money had been moved and not back, or NULL. */
+/* Returns an account that is missing from every read although transfers changed its balance, or
+ * NULL. */
 static const struct account *find_unread(const struct bank *bank)
 {
     for (size_t i = 0; i < bank->txns->key_count; i++) {

@@ -14,8 +14,8 @@ static int by_element(const void *left, const void *right)
     return COMPARE(a->value, b->value) ?: COMPARE(a->invoke_ns, b->invoke_ns) ?: COMPARE(a, b);
 }
 
-/* The removals that did not fail are in the order in which they began. Once one has ended too early
- * for an addition, it has for all later ones. */
+/* Finds, for each addition, the first removal that may undo it. The removals are in invocation
+ * order. One that ended before an addition began cannot undo any later addition either. */
 static void find_removable(struct element *element, const operation_ref *removals, size_t count)
 {
     size_t at = 0;

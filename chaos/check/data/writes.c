@@ -159,7 +159,8 @@ static void compare_sum(const struct writes *writes, size_t first, size_t end,
         presence[last] = is_account ? WRITES_OUTDATED : WRITES_MISSING;
 }
 
-/* Neither a lost write nor a lagging replica explains a greater sum. */
+/* Returns the largest sum that the additions can produce. Neither a lost write nor a lagging
+ * replica explains a greater one. */
 static int64_t highest_sum(const struct writes *writes, size_t first, size_t end)
 {
     int64_t sum = writes->entries[first].key ? TXN_BALANCE : 0;

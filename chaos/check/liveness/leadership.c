@@ -371,8 +371,9 @@ static struct rise find_rise(const struct checker *checker, uint64_t from, uint6
     return rise;
 }
 
-/* A node that was paused or cut off may still call itself the leader when a window begins. If it
- * resigns within a second, the majority has yet to elect one. */
+/* Returns when the window's majority first has a leader, or HISTORY_NEVER. A node that was paused
+ * or cut off may still claim to lead when the window begins, so one that resigns within a second is
+ * ignored. */
 static uint64_t find_settled_leader(const struct checker *checker, struct progress_window window)
 {
     uint64_t begin_ns = window.begin_ns;

@@ -305,7 +305,7 @@ static void check_services(struct checker *checker, const struct calm *calm)
     for (size_t i = 0; i < count; i++)
         if (blame(checker, &recoveries[i], calm))
             return;
-    /* A node that never served again must not be hidden by a harmless doubt about another. */
+    /* A definite failure of one node takes precedence over an unknown result for another. */
     for (size_t i = 0; i < count; i++)
         if (doubt(checker, &recoveries[i], healed_ns, end_ns) &&
             checker->result->cause == CAUSE_NO_SERVICE)
@@ -336,7 +336,7 @@ uint64_t checker_last_heal_ns(const struct checker *checker)
                                       : timeline->periods[after].begin_ns;
 }
 
-/* A cluster that has not served yet has nothing to recover. */
+/* Returns when the cluster first served, or HISTORY_NEVER. Recovery is not required before then. */
 static uint64_t first_service_ns(const struct checker *checker)
 {
     uint64_t answered_ns = HISTORY_NEVER;

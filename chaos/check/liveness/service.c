@@ -32,7 +32,7 @@ struct minority {
     size_t tested;       /* operations begun there later than allowed */
     size_t violations;   /* of these, the ones that succeeded before the heal */
     uint64_t stopped_ns; /* longest time from a split to the last success begun after it */
-    const char *slowest; /* the node that did it */
+    const char *slowest; /* the node that took that long */
     uint64_t doubt_ns;   /* the timing uncertainty that leaves a split undecided */
 };
 
@@ -198,8 +198,9 @@ static bool is_node_down(const struct checker *checker, const struct history_ope
     return false;
 }
 
-/* If a read in place of a write fails, the client could not write either. That does not prove that
- * the node would have refused the write, unless the node was down. */
+/* Returns whether the operation is of the kind (reads or writes) that the expectation covers. If a
+ * read that replaced a write fails, the client could not write either. That proves that the write
+ * would have failed only if the node was down. */
 static bool is_part(const struct checker *checker, const struct history_operation *operation)
 {
     enum experiment_part part = checker->expectation->part;

@@ -7,9 +7,9 @@
 
 enum { FIRST_STEPS = 200 }; /* per operation */
 
-/* A search that takes a wrong turn early may never come back, while another that tries things in
- * another order is done at once. So there are several attempts, each with more steps than the one
- * before; the last has half of all. */
+/* Runs the search several times with different candidate orders, because a bad early choice can
+ * make one order far slower than another. Each attempt gets more steps than the previous one, and
+ * the last gets half of the budget. */
 static void search(const struct register_operation *operations, size_t count,
                    const struct check_linearizable_limits *limits, struct register_result *result)
 {

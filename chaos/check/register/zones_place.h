@@ -5,7 +5,7 @@
 
 #include "chaos/check/register/zones.h"
 
-/* How a mismatch may be placed; from ZONES_ELSEWHERE on each way is another block. */
+/* The ways to place a mismatch. Each value from ZONES_ELSEWHERE on selects a different block. */
 enum zones_way {
     ZONES_AS_IT_IS,  /* it has a place already */
     ZONES_IDLE,      /* after an unused unknown write */

@@ -57,7 +57,7 @@ static inline uint32_t dag_overwrite(const struct dag *dag, uint32_t txn)
  * close to work->schedule as they allow. Returns CHECK_FAIL if it has a cycle, and CHECK_UNKNOWN if
  * memory ran out. The caller frees it with work_release. */
 enum check_verdict dag_make(struct work *work, enum rule rule, enum order order, struct dag *dag);
-/* Sorts the graph anew in that way. Returns false if it has a cycle. */
+/* Sorts the graph again as dag_make does. Returns false if it has a cycle. */
 bool dag_sort(struct dag *dag);
 /* Returns how many nodes would have to move to make room for an edge, or NONE if the edge would
  * close a cycle. */

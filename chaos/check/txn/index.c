@@ -53,7 +53,8 @@ static struct open_write *find_open(const struct open_writes *open, uint32_t key
     return &open->slots[at];
 }
 
-/* The unknown outcomes fill the table. The acknowledged ones then mark the values they share. */
+/* Records the writes of the transactions with this outcome. Those with an unknown outcome fill the
+ * table. A value that a second transaction also wrote is marked as having no unique writer. */
 static void note_writes(const struct txn_history *history, enum history_outcome outcome,
                         const struct open_writes *open)
 {

@@ -1,4 +1,5 @@
-/* Draws the connectivity and the leaders, with one picture for each time in which they held. */
+/* Draws the connectivity and the leaders, with one picture for each interval in which neither
+ * changed. */
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,9 +15,9 @@ enum {
 };
 #define BLINK 0.06 /* seconds */
 enum {
-    RADIUS = 15 /* the arc length per node */,
+    RADIUS = 15, /* the radius of a node */
     MARGIN = 18,
-    PLACE = 33 /* of a node on the circle */
+    PLACE = 33 /* the arc length per node on the circle */
 };
 
 struct stage {

@@ -98,7 +98,7 @@ struct generator_run {
     unsigned made, open;
 };
 
-/* The client whose next event is the earliest, and when. */
+/* Returns the client whose next event is the earliest, and stores the time of that event. */
 static struct generator_client *generator_next(struct generator_run *run, uint64_t *when_ns)
 {
     struct generator_client *earliest = &run->clients[0];

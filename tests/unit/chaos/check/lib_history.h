@@ -33,8 +33,9 @@ struct generator {
     unsigned gap_ns;    /* the longest pause between a client's operations */
 };
 
-/* A register that is really linearizable: each operation takes effect at one moment between call
- * and return (an unknown one perhaps never). At most GENERATOR_CLIENTS_MAX clients. */
+/* Generates a linearizable register history for at most GENERATOR_CLIENTS_MAX clients. Each
+ * operation takes effect at one moment between its call and return, or possibly never if its
+ * outcome is unknown. */
 void generate(const struct generator *generator, uint64_t seed, struct history *history);
 
 #endif

@@ -91,7 +91,8 @@ static void an_addition_may_be_seen_late(void **state)
     history_free(&history);
 }
 
-/* The 2 that were acknowledged at 60 are missing at 70 and at 90, and there at 95. */
+/* The addition of 2 is acknowledged at time 60. Reads lack it at 70 and 90, and include it at
+ * 95. */
 static void the_convergence_time_is_reported(void **state)
 {
     (void)state;

@@ -41,7 +41,7 @@ static void sides_follow_from_cut_links(void **state)
     sides("1331143115512332244225524334355345541221", "+++++", "mmmmm");
     sides("13311441155123322442255235533553", "+++++", "mmMMM");
     sides("13312332", "++++", "MMMM");         /* Node 3 is connected through node 4. */
-    sides("1331144123322442", "++++", "mmmm"); /* half is no majority */
+    sides("1331144123322442", "++++", "mmmm"); /* Half of the nodes are not a majority. */
     sides("", "+", "M");
 }
 
@@ -63,7 +63,7 @@ static void split_timeline(struct check_period *periods, struct check_timeline *
         .periods = periods, .count = 3, .nodes = names, .node_count = NODES};
 }
 
-/* One operation at node n (from 1), times in ms. */
+/* Adds one operation on a node. Nodes are numbered from 1, and times are in milliseconds. */
 static void at(struct history *history, uint32_t node, enum history_outcome outcome,
                uint64_t invoke_ms, uint64_t return_ms)
 {
@@ -188,7 +188,7 @@ static void a_pause_does_not_restart_the_deadline(void **state)
 }
 
 /* Recovery is timed from the restart, not from the node's first response. */
-static void recovery_counts_the_restart(void **state)
+static void recovery_time_includes_the_restart(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -207,7 +207,7 @@ static void recovery_counts_the_restart(void **state)
     check_expectation(&heals, &history, &timeline, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
     assert_non_null(strstr(result.summary, "7.20 s after the last heal"));
-    timeline.count = 2; /* it never came up: that counts, too */
+    timeline.count = 2; /* The run ends before the restarted node responds. */
     history.operations[0].outcome = HISTORY_UNKNOWN;
     check_expectation(&heals, &history, &timeline, &result);
     assert_int_equal(result.verdict, CHECK_FAIL);
@@ -481,7 +481,7 @@ int main(void)
         cmocka_unit_test(the_minority_must_stop_serving_by_the_deadline),
         cmocka_unit_test(a_second_fault_does_not_restart_the_deadline),
         cmocka_unit_test(a_pause_does_not_restart_the_deadline),
-        cmocka_unit_test(recovery_counts_the_restart),
+        cmocka_unit_test(recovery_time_includes_the_restart),
         cmocka_unit_test(a_single_response_is_not_a_recovery),
         cmocka_unit_test(every_live_node_must_recover_by_the_deadline),
         cmocka_unit_test(missed_operations_count_as_unavailable),

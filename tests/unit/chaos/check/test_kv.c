@@ -182,7 +182,8 @@ static void a_loss_among_equal_appends_is_explained_by_length(void **state)
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct text lines = {0}, string = {0};
         append_change(&lines, "a", cases[i][0], cases[i][1]);
-        int appends = i ? 210 : 2000; /* too many to list; to shrink them all would take minutes */
+        /* These are too many appends to list, and shrinking them all would take minutes. */
+        int appends = i ? 210 : 2000;
         for (int j = 0; j < appends; j++) {
             append_change(&lines, "a", "append", "x");
             text_append(&string, "%s", j ? "x" : cases[i][1]);
@@ -228,7 +229,7 @@ static enum check_verdict check_lines(struct text *lines,
     return verdict;
 }
 
-static void a_hard_key_does_not_hide_a_wrong_one(void **state)
+static void an_undecided_key_does_not_hide_a_failing_key(void **state)
 {
     (void)state;
     struct check_linearizable_limits limits = {.steps = 3000000};
@@ -304,7 +305,7 @@ int main(void)
         cmocka_unit_test(a_lost_append_has_a_small_counterexample),
         cmocka_unit_test(an_unwritten_string_is_explained),
         cmocka_unit_test(a_loss_among_equal_appends_is_explained_by_length),
-        cmocka_unit_test(a_hard_key_does_not_hide_a_wrong_one),
+        cmocka_unit_test(an_undecided_key_does_not_hide_a_failing_key),
         cmocka_unit_test(the_exceeded_limit_is_named),
         cmocka_unit_test(a_parallel_check_reports_the_first_failing_key),
     };

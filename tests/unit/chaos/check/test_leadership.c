@@ -107,7 +107,7 @@ static void a_leader_that_stops_running_is_not_blamed_for_leading(void **state)
            "n1 reported no other role for 4.00 s after it lost the majority (3 s allowed)");
 }
 
-static void no_election_is_due_without_a_majority_or_after_one(void **state)
+static void an_election_is_required_only_of_a_leaderless_majority(void **state)
 {
     (void)state;
     static const char excused[] = "not tested: when a leader was lost, the other nodes had no "
@@ -129,7 +129,7 @@ static void no_election_is_due_without_a_majority_or_after_one(void **state)
            "no other node led within 3 s after n1 was lost (7.00 s)");
 }
 
-static void a_killed_leader_is_lost_too(void **state)
+static void a_killed_leader_counts_as_a_lost_leader(void **state)
 {
     (void)state;
     struct check_period periods[3];
@@ -215,8 +215,8 @@ int main(void)
         cmocka_unit_test(a_leader_without_majority_steps_down),
         cmocka_unit_test(the_majority_must_elect_a_new_leader),
         cmocka_unit_test(a_leader_that_stops_running_is_not_blamed_for_leading),
-        cmocka_unit_test(no_election_is_due_without_a_majority_or_after_one),
-        cmocka_unit_test(a_killed_leader_is_lost_too),
+        cmocka_unit_test(an_election_is_required_only_of_a_leaderless_majority),
+        cmocka_unit_test(a_killed_leader_counts_as_a_lost_leader),
         cmocka_unit_test(a_slow_container_stop_makes_the_deadline_uncertain),
         cmocka_unit_test(term_increases_are_limited_per_phase),
         cmocka_unit_test(without_faults_nothing_is_tested),

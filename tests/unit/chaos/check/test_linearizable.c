@@ -96,7 +96,8 @@ static void generated(unsigned clients, unsigned operations, unsigned values, un
     assert_compare(result.checked, <=, history.count);
     check_linearizable_free(&result);
 
-    /* A late read of what was read, and since overwritten, in the first half. */
+    /* A late read returns a value from the first half of the history that has since been
+     * overwritten. */
     if (values == 0 && clients == 10) {
         size_t late = history.count - 1, early = history.count / 2;
         while (history.operations[late].function != HISTORY_READ)
@@ -158,7 +159,7 @@ static void a_failure_stands_when_shrinking_reaches_its_limit(void **state)
     history_free(&history);
 }
 
-static void large_histories_in_bounded_time(void **state)
+static void large_histories_are_checked_in_bounded_time(void **state)
 {
     (void)state;
     generated(10, 20000, 0, 1, 1, 400 * 20000);
@@ -356,8 +357,8 @@ static void failed_operations_and_unanswered_reads_are_ignored(void **state)
     history_free(&history);
 }
 
-/* Why an unknown write whose value nobody saw can't just be dropped. */
-static void an_unseen_unknown_write_explains_a_mismatch(void **state)
+/* A write with an unknown outcome cannot be dropped just because no read returned its value. */
+static void an_unacknowledged_write_can_explain_a_failed_cas(void **state)
 {
     (void)state;
     struct history history = {0};
@@ -371,7 +372,8 @@ static void an_unseen_unknown_write_explains_a_mismatch(void **state)
     history_free(&history);
 }
 
-/* Two hundred requests that timed out stay possible for ever; they must not cost 2^200. */
+/* Each of 200 timed-out requests may take effect at any time. The search must not try all
+ * subsets. */
 static void many_unknown_outcomes_are_checked_quickly(void **state)
 {
     (void)state;
@@ -422,14 +424,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(recorded_histories_have_their_known_verdicts),
-        cmocka_unit_test(large_histories_in_bounded_time),
+        cmocka_unit_test(large_histories_are_checked_in_bounded_time),
         cmocka_unit_test(a_failure_stands_when_shrinking_reaches_its_limit),
         cmocka_unit_test(one_wrong_read_is_found),
         cmocka_unit_test(an_exceeded_limit_gives_an_unknown_verdict),
         cmocka_unit_test(keys_are_checked_independently),
         cmocka_unit_test(a_history_without_observable_writes_is_unknown),
         cmocka_unit_test(failed_operations_and_unanswered_reads_are_ignored),
-        cmocka_unit_test(an_unseen_unknown_write_explains_a_mismatch),
+        cmocka_unit_test(an_unacknowledged_write_can_explain_a_failed_cas),
         cmocka_unit_test(many_unknown_outcomes_are_checked_quickly),
         cmocka_unit_test(fail_outranks_unknown_and_unknown_outranks_pass),
         cmocka_unit_test(operations_on_other_data_types_are_ignored),

@@ -122,7 +122,7 @@ static void many_polls_of_one_message_are_checked_quickly(void **state)
     history_free(&history);
 }
 
-static void ids_are_given_once(void **state)
+static void duplicate_ids_are_detected(void **state)
 {
     (void)state;
     static const struct expected cases[] = {
@@ -234,7 +234,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_log_has_one_order),
         cmocka_unit_test(many_polls_of_one_message_are_checked_quickly),
-        cmocka_unit_test(ids_are_given_once),
+        cmocka_unit_test(duplicate_ids_are_detected),
         cmocka_unit_test(an_echo_must_match_its_request),
         cmocka_unit_test(the_total_balance_must_stay_constant),
         cmocka_unit_test(the_worst_balances_are_shown),

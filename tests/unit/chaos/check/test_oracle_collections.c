@@ -113,7 +113,7 @@ static void draw_bank_operation(struct trial *trial, int64_t *balances, bool laz
     }
 }
 
-/* Tries every subset of the transfers. Returns whether one moves this much into or out of it. */
+/* Returns whether some subset of the transfers moves this amount into or out of the account. */
 static bool transfers_explain(const struct bank_operation *all, size_t count, size_t account,
                               int64_t balance)
 {
@@ -265,8 +265,8 @@ AGREES(behind)
 AGREES(order)
 AGREES(waits)
 
-/* Whatever a history says otherwise, it cannot pass with an operation that nobody checks. */
-static void a_foreign_operation_is_never_ignored(void **state)
+/* A history must not pass if it contains an operation that its checker does not understand. */
+static void an_operation_of_another_data_type_prevents_a_pass(void **state)
 {
     (void)state;
     static const struct {
@@ -304,7 +304,7 @@ int main(void)
         cmocka_unit_test(behind_agrees_with_its_oracle),
         cmocka_unit_test(order_agrees_with_its_oracle),
         cmocka_unit_test(waits_agrees_with_its_oracle),
-        cmocka_unit_test(a_foreign_operation_is_never_ignored),
+        cmocka_unit_test(an_operation_of_another_data_type_prevents_a_pass),
     };
     return cmocka_run_group_tests_name("oracle_collections", tests, NULL, NULL);
 }

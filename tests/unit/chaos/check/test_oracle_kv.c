@@ -281,7 +281,7 @@ static void verdicts_agree_with_brute_force(void **state)
 }
 
 /* Compares the fast path with the search on longer histories with repeated pieces. */
-static void agrees_with_the_search(void **state)
+static void the_fast_path_agrees_with_the_full_search(void **state)
 {
     (void)state;
     enum { OPERATIONS = 40 };
@@ -317,7 +317,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(verdicts_agree_with_brute_force),
-        cmocka_unit_test(agrees_with_the_search),
+        cmocka_unit_test(the_fast_path_agrees_with_the_full_search),
     };
     return cmocka_run_group_tests_name("oracle_kv", tests, NULL, NULL);
 }

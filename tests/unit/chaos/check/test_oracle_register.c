@@ -28,7 +28,7 @@ static void scatter(struct random_stream *random, struct history *history)
     history_sort(history);
 }
 
-/* A small history that is right, or right but for one value. */
+/* Generates a small linearizable history, and may then corrupt one value. */
 static void nearly_right(struct random_stream *random, uint64_t seed, struct history *history)
 {
     struct generator generator = {.clients = 2 + (unsigned)below(random, 3),
@@ -123,7 +123,7 @@ static void check_counterexample(const struct history *history,
     history_free(&piece);
 }
 
-/* Is there an acknowledged change, and another answer that could have shown it? */
+/* Returns whether another operation could have observed an acknowledged change. */
 static bool puts_to_the_test(const struct history *history)
 {
     for (size_t i = 0; i < history->count; i++)

@@ -10,7 +10,7 @@ static void rename_key(struct history *history, size_t from, const char *key)
         snprintf(history->operations[i].key, HISTORY_KEY_MAX, "%s", key);
 }
 
-/* From the last to the first, as if other threads had been faster. */
+/* Checks the keys in reverse order, as can happen with several threads. */
 static void backwards(void *context, size_t count, void (*piece)(void *argument, size_t i),
                       void *argument)
 {

@@ -215,7 +215,7 @@ static void a_queue_without_deliveries_is_unknown(void **state)
 }
 
 /* This must also hold after the history is written and read back. */
-static void an_unanswered_final_dequeue_excuses_one_message(void **state)
+static void an_unanswered_final_dequeue_explains_one_missing_message(void **state)
 {
     (void)state;
     static const char *const lines[] = {PUT, NULL};
@@ -383,7 +383,7 @@ int main(void)
         cmocka_unit_test(the_deadline_after_faults_counts_from_the_heal),
         cmocka_unit_test(lost_and_repeated_messages_are_counted),
         cmocka_unit_test(a_queue_without_deliveries_is_unknown),
-        cmocka_unit_test(an_unanswered_final_dequeue_excuses_one_message),
+        cmocka_unit_test(an_unanswered_final_dequeue_explains_one_missing_message),
         cmocka_unit_test(a_duplicate_delivery_is_detected),
         cmocka_unit_test(losses_are_unknown_without_a_final_read),
         cmocka_unit_test(an_undone_removal_counts_as_a_lost_write),

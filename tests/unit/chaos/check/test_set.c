@@ -139,7 +139,7 @@ static void losses_are_counted(void **state)
     release(&history);
 }
 
-/* A primary without its standbys still answers them. */
+/* A primary that is cut off from its standbys still answers read-only transactions. */
 static void transactions_that_only_read_need_not_wait(void **state)
 {
     (void)state;

@@ -19,7 +19,7 @@ static size_t operations_of(const struct history *history, struct register_opera
     return count;
 }
 
-/* Unique values; every so often one operation is changed so that it may be wrong. */
+/* Generates a history with unique values, and sometimes corrupts one operation. */
 static void draw(struct random_stream *random, uint64_t seed, struct history *history)
 {
     struct generator generator = {.clients = 1 + (unsigned)below(random, 6),
@@ -43,7 +43,7 @@ static void draw(struct random_stream *random, uint64_t seed, struct history *hi
     }
 }
 
-static void agrees_with_the_search(void **state)
+static void the_fast_path_agrees_with_the_full_search(void **state)
 {
     (void)state;
     const char *wanted = getenv("TRIALS");
@@ -153,7 +153,7 @@ static void a_wrongly_failed_cas_is_found_in_a_large_history(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(agrees_with_the_search),
+        cmocka_unit_test(the_fast_path_agrees_with_the_full_search),
         cmocka_unit_test(a_hundred_clients_on_one_key_need_few_steps),
         cmocka_unit_test(a_wrongly_failed_cas_is_found_in_a_large_history),
     };

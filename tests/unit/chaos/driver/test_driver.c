@@ -452,7 +452,7 @@ static void a_commit_with_a_warning_is_unknown(void **state)
     assert_compare(strlen(operation.reason), >, 0);
 }
 
-static void a_server_that_wants_a_password_is_quoted(void **state)
+static void an_authentication_error_is_quoted(void **state)
 {
     (void)state;
     static const char *const wants[] = {"NOAUTH Authentication required.",
@@ -491,7 +491,7 @@ int main(void)
         cmocka_unit_test(redis_is_ready_once_replicas_and_sentinels_connect),
         cmocka_unit_test(sqlstate_determines_the_outcome_of_an_insert),
         cmocka_unit_test(a_commit_with_a_warning_is_unknown),
-        cmocka_unit_test(a_server_that_wants_a_password_is_quoted),
+        cmocka_unit_test(an_authentication_error_is_quoted),
     };
     return cmocka_run_group_tests_name("driver", tests, NULL, NULL);
 }

@@ -29,7 +29,7 @@ static struct server {
     const char *refusal;
 } server;
 
-/* Requests arrive whole: clients send one and wait. */
+/* Answers one request. It arrives whole, because a client sends one request and then waits. */
 static void answer(int fd, const char *request)
 {
     char command[8] = "", key[8] = "", first[24] = "", second[24] = "", reply[64];
@@ -172,7 +172,7 @@ static bool is_watchdog(const struct history_operation *operation)
     return operation->client >= parameters.clients;
 }
 
-static void a_good_server_gives_a_good_history(void **state)
+static void a_correct_server_produces_a_valid_history(void **state)
 {
     (void)state;
     struct history history = run(SERVE, 200);
@@ -192,7 +192,7 @@ static void a_good_server_gives_a_good_history(void **state)
     history_free(&history);
 }
 
-static void refusals_are_failures_and_keep_the_process(void **state)
+static void a_refused_operation_fails_without_retiring_its_process(void **state)
 {
     (void)state;
     struct history history = run(REFUSE, 50);
@@ -338,7 +338,7 @@ static void missed_slots_are_recorded(void **state)
     history_free(&history);
 }
 
-static void abandoning_does_not_wait_for_answers(void **state)
+static void an_aborted_workload_does_not_wait_for_responses(void **state)
 {
     (void)state;
     struct driver_setup setup = setup_of();
@@ -375,10 +375,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(an_oversized_reply_names_the_limit_and_is_not_garbage,
                                         start_server, stop_server),
-        cmocka_unit_test_setup_teardown(a_good_server_gives_a_good_history, start_server,
+        cmocka_unit_test_setup_teardown(a_correct_server_produces_a_valid_history, start_server,
                                         stop_server),
-        cmocka_unit_test_setup_teardown(refusals_are_failures_and_keep_the_process, start_server,
-                                        stop_server),
+        cmocka_unit_test_setup_teardown(a_refused_operation_fails_without_retiring_its_process,
+                                        start_server, stop_server),
         cmocka_unit_test_setup_teardown(refused_operations_are_retried, start_server, stop_server),
         cmocka_unit_test_setup_teardown(a_refusal_is_summarized_by_its_code_or_its_text,
                                         start_server, stop_server),
@@ -387,8 +387,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_refused_connection_is_a_definite_failure, start_server,
                                         stop_server),
         cmocka_unit_test_setup_teardown(missed_slots_are_recorded, start_server, stop_server),
-        cmocka_unit_test_setup_teardown(abandoning_does_not_wait_for_answers, start_server,
-                                        stop_server),
+        cmocka_unit_test_setup_teardown(an_aborted_workload_does_not_wait_for_responses,
+                                        start_server, stop_server),
         cmocka_unit_test_setup_teardown(preparation_requires_an_empty_cluster, start_server,
                                         stop_server),
     };

@@ -15,7 +15,7 @@ static int parse(const char *text, struct history *history, struct error *error)
     return history_parse(text, strlen(text), "h.jsonl", history, error);
 }
 
-static void reads_every_outcome(void **state)
+static void every_kind_of_outcome_is_parsed(void **state)
 {
     (void)state;
     static const char text[] =
@@ -412,7 +412,7 @@ static void edn_discards_do_not_overflow_the_stack(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_every_outcome),
+        cmocka_unit_test(every_kind_of_outcome_is_parsed),
         cmocka_unit_test(parse_errors_name_the_line),
         cmocka_unit_test(the_final_read_must_be_a_single_list),
         cmocka_unit_test(histories_survive_a_round_trip),

@@ -15,7 +15,7 @@ static void assert_value(const struct kv_history *history, size_t operation, con
     assert_memory_equal(text_get(&history->bytes) + value->at, expected, value->length);
 }
 
-static void reads_every_outcome(void **state)
+static void every_kind_of_outcome_is_parsed(void **state)
 {
     (void)state;
     static const char text[] =
@@ -115,7 +115,7 @@ static void reads_the_history_of_a_run(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_every_outcome),
+        cmocka_unit_test(every_kind_of_outcome_is_parsed),
         cmocka_unit_test(reads_tagged_maps),
         cmocka_unit_test(reads_the_history_of_a_run),
     };

@@ -150,7 +150,7 @@ static void a_difference_must_match_the_previous_read(void **state)
 }
 
 /* Earlier releases wrote every answer in full. */
-static void a_large_whole_answer_is_still_read(void **state)
+static void a_large_set_read_stored_in_full_is_parsed(void **state)
 {
     (void)state;
     struct text text = {0};
@@ -178,7 +178,7 @@ int main(void)
         cmocka_unit_test(set_reads_survive_a_round_trip),
         cmocka_unit_test(a_growing_set_needs_linear_space),
         cmocka_unit_test(a_difference_must_match_the_previous_read),
-        cmocka_unit_test(a_large_whole_answer_is_still_read),
+        cmocka_unit_test(a_large_set_read_stored_in_full_is_parsed),
     };
     return cmocka_run_group_tests_name("reads", tests, NULL, NULL);
 }

@@ -139,7 +139,7 @@ static void junit_reports_ineffective_faults_and_run_errors(void **state)
     text_free(&xml);
 }
 
-static void a_restart_without_a_response_is_not_a_fault_without_effect(void **state)
+static void a_failed_restart_is_not_counted_as_an_ineffective_fault(void **state)
 {
     (void)state;
     struct fixture fixture;
@@ -324,7 +324,7 @@ static void shell_words_are_quoted(void **state)
     }
 }
 
-static void sides_are_summed(void **state)
+static void responses_are_summed_for_each_partition_side(void **state)
 {
     (void)state;
     static const uint8_t side[] = {CHECK_SIDE_MINORITY, CHECK_SIDE_MAJORITY, CHECK_SIDE_MAJORITY};
@@ -344,7 +344,7 @@ static void sides_are_summed(void **state)
     text_free(&out);
 }
 
-static void long_sides_are_cut_short(void **state)
+static void long_node_lists_are_abbreviated(void **state)
 {
     (void)state;
     static char many[12][RULESET_NAME_MAX];
@@ -383,7 +383,7 @@ static void one_unwritable_file_does_not_block_the_others(void **state)
     snprintf(path, sizeof(path), "%s/junit.xml", directory);
     assert_int_equal(rmdir(path), 0);
     assert_int_equal(report_write_files(&fixture.report, "story", &error), 0);
-    /* It overwrites them. */
+    /* A second call overwrites the files. */
     assert_int_equal(report_write_files(&fixture.report, "again", &error), 0);
     for (size_t i = 0; i < 3; i++) {
         snprintf(path, sizeof(path), "%s/%s", directory, names_of_files[i]);
@@ -401,7 +401,7 @@ int main(void)
         cmocka_unit_test(an_unchecked_run_never_passes),
         cmocka_unit_test(junit_has_one_case_per_expectation),
         cmocka_unit_test(junit_reports_ineffective_faults_and_run_errors),
-        cmocka_unit_test(a_restart_without_a_response_is_not_a_fault_without_effect),
+        cmocka_unit_test(a_failed_restart_is_not_counted_as_an_ineffective_fault),
         cmocka_unit_test(the_verdict_names_the_step_and_how_to_run_again),
         cmocka_unit_test(a_simulated_run_says_how_to_run_it_for_real),
         cmocka_unit_test(the_journal_is_valid_json_despite_invalid_utf8),
@@ -411,8 +411,8 @@ int main(void)
         cmocka_unit_test(the_times_of_the_cases_add_up_to_that_of_the_run),
         cmocka_unit_test(node_output_cannot_forge_report_lines),
         cmocka_unit_test(shell_words_are_quoted),
-        cmocka_unit_test(sides_are_summed),
-        cmocka_unit_test(long_sides_are_cut_short),
+        cmocka_unit_test(responses_are_summed_for_each_partition_side),
+        cmocka_unit_test(long_node_lists_are_abbreviated),
     };
     return cmocka_run_group_tests_name("report", tests, NULL, NULL);
 }

@@ -72,7 +72,7 @@ static void a_client_removes_only_elements_that_it_has_seen(void **state)
     history_free(&history);
 }
 
-static void the_mix_is_kept_and_values_are_unique(void **state)
+static void operations_follow_the_mix_and_write_unique_values(void **state)
 {
     (void)state;
     enum { CLIENTS = 4, EACH = 3000 };
@@ -359,7 +359,7 @@ int main(void)
         cmocka_unit_test(transactions_read_and_append),
         cmocka_unit_test(the_same_seed_chooses_the_same_operations),
         cmocka_unit_test(a_client_removes_only_elements_that_it_has_seen),
-        cmocka_unit_test(the_mix_is_kept_and_values_are_unique),
+        cmocka_unit_test(operations_follow_the_mix_and_write_unique_values),
         cmocka_unit_test(a_retry_repeats_the_operation_with_a_new_value),
         cmocka_unit_test(a_cas_expects_what_was_last_seen),
         cmocka_unit_test(slots_keep_the_rate_and_their_order),

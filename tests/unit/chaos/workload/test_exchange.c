@@ -320,7 +320,7 @@ static void a_resent_write_is_one_operation_and_never_fails(void **state)
     }
 }
 
-static void a_write_fails_if_it_has_no_session_and_the_next_one_opens_one(void **state)
+static void a_write_without_a_session_fails_and_the_next_write_opens_one(void **state)
 {
     (void)state;
     struct resender self;
@@ -347,7 +347,7 @@ int main(void)
         cmocka_unit_test(an_addition_is_retried_after_a_conflict),
         cmocka_unit_test(an_apkv_transfer_updates_one_account_at_a_time),
         cmocka_unit_test(a_resent_write_is_one_operation_and_never_fails),
-        cmocka_unit_test(a_write_fails_if_it_has_no_session_and_the_next_one_opens_one),
+        cmocka_unit_test(a_write_without_a_session_fails_and_the_next_write_opens_one),
     };
     return cmocka_run_group_tests_name("exchange", tests, NULL, NULL);
 }

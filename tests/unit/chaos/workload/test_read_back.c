@@ -19,7 +19,7 @@ static bool may_write(const struct read_back *keys, size_t node)
     return !operation.replaces_write;
 }
 
-static void only_a_successful_read_after_the_fault_frees_a_key(void **state)
+static void after_a_fault_a_key_is_overwritten_only_once_it_has_been_read(void **state)
 {
     (void)state;
     struct read_back keys = {0};
@@ -37,7 +37,7 @@ static void only_a_successful_read_after_the_fault_frees_a_key(void **state)
     read_back_free(&keys);
 }
 
-static void a_transaction_still_writes_keys_that_had_nothing_to_lose(void **state)
+static void a_transaction_writes_new_keys_without_reading_them_back(void **state)
 {
     (void)state;
     struct read_back keys = {0};
@@ -57,8 +57,8 @@ static void a_transaction_still_writes_keys_that_had_nothing_to_lose(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_successful_read_after_the_fault_frees_a_key),
-        cmocka_unit_test(a_transaction_still_writes_keys_that_had_nothing_to_lose),
+        cmocka_unit_test(after_a_fault_a_key_is_overwritten_only_once_it_has_been_read),
+        cmocka_unit_test(a_transaction_writes_new_keys_without_reading_them_back),
     };
     return cmocka_run_group_tests_name("read back", tests, NULL, NULL);
 }

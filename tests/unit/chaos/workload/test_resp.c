@@ -47,7 +47,7 @@ static void a_partial_reply_needs_more_bytes(void **state)
     }
 }
 
-static void the_next_reply_is_left_alone(void **state)
+static void parsing_stops_at_the_end_of_the_first_reply(void **state)
 {
     (void)state;
     struct resp_reply reply;
@@ -148,7 +148,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_reply_is_parsed),
         cmocka_unit_test(a_partial_reply_needs_more_bytes),
-        cmocka_unit_test(the_next_reply_is_left_alone),
+        cmocka_unit_test(parsing_stops_at_the_end_of_the_first_reply),
         cmocka_unit_test(malformed_replies_are_rejected),
         cmocka_unit_test(an_array_is_parsed_only_when_complete),
         cmocka_unit_test(an_oversized_reply_is_not_malformed),

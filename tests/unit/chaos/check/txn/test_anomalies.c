@@ -152,7 +152,7 @@ static void registers_may_start_with_a_value(void **state)
     }
 }
 
-static void an_open_compare_and_set_keeps_its_expected_value(void **state)
+static void a_cas_with_an_unknown_outcome_keeps_its_expected_value(void **state)
 {
     (void)state;
     struct history_operation operations[] = {{.key = "x",
@@ -216,7 +216,7 @@ int main(void)
         cmocka_unit_test(only_strong_models_forbid_stale_reads),
         cmocka_unit_test(untested_or_ambiguous_histories_are_unknown),
         cmocka_unit_test(registers_may_start_with_a_value),
-        cmocka_unit_test(an_open_compare_and_set_keeps_its_expected_value),
+        cmocka_unit_test(a_cas_with_an_unknown_outcome_keeps_its_expected_value),
         cmocka_unit_test(the_cycle_is_explained_in_words),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,7 +17,7 @@ static void assert_explanation(const char *txns, const char *expected)
     txn_history_free(&history);
 }
 
-static void both_reads_and_both_writes_are_named(void **state)
+static void a_long_fork_report_names_both_reads_and_both_writes(void **state)
 {
     (void)state;
     assert_explanation(
@@ -82,7 +82,7 @@ static void long_forks_are_found_without_false_positives(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_reads_and_both_writes_are_named),
+        cmocka_unit_test(a_long_fork_report_names_both_reads_and_both_writes),
         cmocka_unit_test(long_forks_are_found_without_false_positives),
     };
     return cmocka_run_group_tests_name("check/txn/fork", tests, NULL, NULL);

@@ -193,7 +193,7 @@ static struct txn_history make_skewed(void)
     return history;
 }
 
-static void a_search_that_gave_up_learns_from_stronger_models(void **state)
+static void an_undecided_model_passes_if_a_stronger_model_does(void **state)
 {
     (void)state;
     struct txn_history history = make_skewed();
@@ -231,7 +231,7 @@ int main(void)
         cmocka_unit_test(each_anomaly_is_found_among_many_transactions),
         cmocka_unit_test(unread_appends_follow_all_readers),
         cmocka_unit_test(memory_and_time_limits_give_unknown_verdicts),
-        cmocka_unit_test(a_search_that_gave_up_learns_from_stronger_models),
+        cmocka_unit_test(an_undecided_model_passes_if_a_stronger_model_does),
         cmocka_unit_test(a_patient_search_exceeds_the_effort_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -230,7 +230,7 @@ static void errors_that_differ_only_in_numbers_are_grouped(void **state)
     json_decref(journal);
 }
 
-/* How many times something is drawn in the stage that begins then. */
+/* Counts the occurrences of some markup in the stage that begins at the given time. */
 static size_t count_in_stage(const struct text *html, const char *begin, const char *what)
 {
     char mark[64];
