@@ -246,7 +246,8 @@ static double restart_ms(unsigned node)
         cluster_await(&cluster, node, OPERATION_READ, SMALL);
     }
     cluster_kill(&cluster, node);
-    load_wait_until(monotonic_now_ns() + NS_PER_S); /* The others now dial it least often. */
+    /* By then, its peers redial at their longest interval. */
+    load_wait_until(monotonic_now_ns() + NS_PER_S);
     uint64_t begin_ns = monotonic_now_ns();
     cluster_start(&cluster, node);
     cluster_await(&cluster, node, OPERATION_READ, SMALL);

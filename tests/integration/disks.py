@@ -224,7 +224,7 @@ def test_nothing_is_left_whoever_is_killed():
             assert Path(victim, 'a/data/file').read_text() == 'one\ntwo\n'
 
 
-def test_an_ordinary_user_needs_only_the_device():
+def test_an_ordinary_user_needs_only_dev_fuse():
     os.mkdir('devices')
     run('mount', '-t', 'tmpfs', 'none', 'devices')
     os.mknod('devices/fuse', stat.S_IFCHR | 0o600, os.stat('/dev/fuse').st_rdev)

@@ -262,7 +262,7 @@ def pause_ends_when_severd_is_killed(a, b):
 
 
 def a_watchdog_can_end_a_stopped_severd(a, b):
-    """Waiting for it would take 30 s. Only SIGKILL ends a stopped process."""
+    """Checks only that a SIGKILL timer exists, because the watchdog takes 30 s to fire."""
     timers = pathlib.Path(f'/proc/{h1.severd.pid}/timers')
     assert not timers.exists() or f'signal: {signal.SIGKILL:d}/' in timers.read_text()
 

@@ -31,7 +31,7 @@ int tear_down(void **state);
 
 /* --- severctl --- */
 
-/* severctl's command line as the fixture's user. */
+/* A command line that runs severctl as the fixture's user. */
 struct line {
     const char *words[ARGUMENTS_MAX];
     size_t count;
@@ -48,7 +48,7 @@ int ctl(struct fixture *fixture, struct text *output, const char *command);
 
 void must(struct fixture *fixture, const char *command);
 
-/* Starts this program in a role in the node. */
+/* Starts this program inside the node, in one of the roles of lab_roles.h. */
 void start(struct fixture *fixture, struct child *child, const char *node, const char *role);
 
 /* Reads a line that must begin with `wanted`, and returns the number that follows. */

@@ -223,7 +223,7 @@ def test_the_job_is_deleted_however_the_run_ends():
         assert (cluster.path / 'out/history.jsonl').exists() == (number == signal.SIGINT)
 
 
-def test_what_cannot_work_creates_nothing():
+def test_a_refused_run_creates_no_resources():
     for timeline, words, text in [
         ('{at: 0s, clock: {node: db-0, offset: +1s}}', ['run'], "can't be shifted"),
         ('{at: 0s, power-off: db-0}', ['run'], "can't have disk faults"),

@@ -145,7 +145,7 @@ void expect_code(int code, int expected, const struct text *output)
 {
     if (code == expected)
         return;
-    fprintf(stderr, "%s\n", text_get(output)); /* fail_msg would cut it */
+    fprintf(stderr, "%s\n", text_get(output)); /* fail_msg would truncate the output. */
     fail_msg("exit code %d instead of %d: its output is above", code, expected);
 }
 

@@ -24,7 +24,7 @@
 
 enum { PASS = 0, FAIL = 1, CANNOT_RUN = 2, UNKNOWN = 3, WAIT_LIMIT_S = 30 };
 
-/* Whether programs are started as an ordinary user, where this test is root. */
+/* If this is set and the test runs as root, programs are started as an ordinary user. */
 extern bool as_nobody;
 
 extern char sever[512];
@@ -118,7 +118,7 @@ int sever_tear_down(void **state);
 
 /* ---- users ---- */
 
-/* A test that is to run both ways: as whoever runs the tests, and as an ordinary user. */
+/* Registers a test twice, for the current user and for an ordinary user. */
 #define AS_BOTH(function)                                                                          \
     {#function, function, NULL, NULL, NULL},                                                       \
     {                                                                                              \

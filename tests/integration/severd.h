@@ -29,7 +29,7 @@ struct severd {
     struct wire_client *client;
 };
 
-/* Reads its log until a line has `wanted`. */
+/* Reads severd's log until a line contains `wanted`. */
 void severd_await_log(struct severd *severd, const char *wanted);
 
 /* Starts severd without waiting. `extra` is a NULL-terminated list of arguments, and `prepare` runs
@@ -37,7 +37,7 @@ void severd_await_log(struct severd *severd, const char *wanted);
 void severd_launch(struct severd *severd, const char *workers, const char *const *extra,
                    void (*prepare)(struct severd *severd));
 
-/* Starts it and waits until it is ready. */
+/* Starts severd and waits until it is ready. */
 void severd_start(struct severd *severd, const char *workers, const char *const *extra);
 
 /* Sends the signal, and checks that severd exits with 0 and removes its files. */

@@ -59,7 +59,7 @@ static int make_network(void **state)
     return 0;
 }
 
-/* The tests share one severd, for adopting and releasing take most of their time. */
+/* The tests share one severd, because adopting and releasing nodes is slow. */
 static int set_up(void **state)
 {
     (void)state;
@@ -141,7 +141,7 @@ static void a_fault_applies_once_to_each_packet(void **state)
         expect_copies(path->from, path->to, path->net, 2);
 }
 
-/* Load only ever adds to the time. */
+/* Returns whether a datagram is delayed exactly once. A busy machine can only make it later. */
 static bool is_delayed_once(const struct path *path, uint64_t delay_ns)
 {
     struct pair pair =
@@ -631,7 +631,7 @@ int main(int argc, char **argv)
         failed += run("ebpf", false);
     else
         print_message("skipped: eBPF needs root and Linux 6.6\n");
-    if (!sanitized) /* the next run takes the same paths */
+    if (!sanitized) /* The next run covers the same code under the sanitizers. */
         failed += run("nftables", false);
     failed += run("nftables", true);
     /* On what seems to be an old kernel, severd flags frames. New kernels allow that only to

@@ -469,7 +469,7 @@ static void expect_bypass(enum place at, struct pair pair, const char *reason)
     close_pair(pair);
 }
 
-static void one_datagram_around_a_cut_is_reported(void **state)
+static void one_datagram_that_bypasses_a_cut_is_reported(void **state)
 {
     (void)state;
     close_pair(greet(open_pair(A, C, service(C, 97), SOCK_DGRAM)));
@@ -547,7 +547,7 @@ static int run(const char *chosen, bool is_routed)
         TEST(a_cut_of_world_spares_the_services_of_nodes),
         TEST(a_cut_of_world_covers_the_clients_of_a_node_port),
         TEST(a_node_keeps_its_cuts_when_its_address_changes),
-        TEST(one_datagram_around_a_cut_is_reported),
+        TEST(one_datagram_that_bypasses_a_cut_is_reported),
         TEST(a_forwarded_port_is_reported),
         TEST(a_deleted_pod_is_not_a_fail_open_interval),
         TEST(a_single_severd_handles_both_directions),

@@ -233,7 +233,7 @@ static int count_sockets_and_namespaces(void)
     return (int)strtol(text_get(&printed), NULL, 10);
 }
 
-static void a_node_lasts_as_long_as_its_name(void **state)
+static void a_node_stays_adopted_while_its_target_exists(void **state)
 {
     (void)state;
     add_place(C, 1);
@@ -535,7 +535,7 @@ int main(int argc, char **argv)
         TEST(adoption_of_several_targets_is_atomic),
         TEST(a_project_is_adopted_as_it_grows_and_released_by_any_name),
         TEST(a_sidecar_needs_no_files_of_its_own),
-        TEST(a_node_lasts_as_long_as_its_name),
+        TEST(a_node_stays_adopted_while_its_target_exists),
         TEST(a_recreated_container_is_cut_before_it_runs),
         TEST(a_partition_covers_a_relayed_port),
         TEST(a_possible_bypass_is_reported),

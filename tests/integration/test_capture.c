@@ -435,7 +435,7 @@ static void no_checksum_is_broken(void **state)
     child_kill(&server);
 }
 
-/* Reads what there is, until nothing has come for two seconds. */
+/* Reads the child's output until it has been silent for two seconds. */
 static void drain(struct child *child)
 {
     static char buffer[1 << 16];

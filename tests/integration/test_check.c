@@ -341,7 +341,8 @@ static void resource_limits_also_cover_reading_the_file(void **state)
     expect_unknown_then_pass(
         "exec \"$0\" check --json --memory 32MiB \"$1\" \"$2\"", "huge",
         "\"verdict\":\"unknown\",\"reason\":\"ran out of 32 MiB of memory while reading");
-#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__) /* They need the addresses. */
+/* Sanitizers reserve too much memory. */
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
     expect_unknown_then_pass(
         "ulimit -v 200000; exec \"$0\" check --json \"$1\" \"$2\"", "huge",
         "\"verdict\":\"unknown\",\"reason\":\"ran out of memory while reading");

@@ -66,7 +66,7 @@ static void test_date_prints_the_shifted_time(void **state)
         int64_t seen = run_date(fixture->environment);
         assert_between(seen, &expected, before, moment_now(), 0);
         before = moment_now();
-        seen = run_date(NULL); /* no one else is shifted */
+        seen = run_date(NULL); /* A program without the library keeps true time. */
         assert_between(seen, &real, before, moment_now(), 0);
     }
 }
@@ -219,7 +219,7 @@ static void python_watch(struct child *python, const struct expected *expected, 
         ;
 }
 
-static void test_python_drifts(void **state)
+static void test_python_sees_clock_drift(void **state)
 {
     struct fixture *fixture = *state;
     struct child python;
@@ -420,7 +420,7 @@ static void test_every_function_is_shifted(void **state)
     assert_int_equal(child_finish(&probe, NULL), 0);
 }
 
-/* The best of many short rounds: a busy machine spoils most of them, not all. */
+/* The fastest of many short rounds is used, because a busy machine disturbs most of them. */
 enum { COST_ROUNDS = 300, COST_CALLS = 10000 };
 
 static int probe_cost(void)
@@ -482,7 +482,7 @@ int main(int argc, char **argv)
         cmocka_unit_test_setup_teardown(test_a_function_that_the_c_library_lacks_fails_cleanly,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_python_follows_live_changes, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_python_drifts, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(test_python_sees_clock_drift, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_redis_follows_live_changes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_raftkv_follows_live_changes, set_up, tear_down),
         cmocka_unit_test_setup_teardown(test_every_function_is_shifted, set_up, tear_down),

@@ -84,8 +84,8 @@ static void no_dynamic_program_stays_traced(void **state)
                   "TracerPid:\t0\nNoNewPrivs:\t0\nNoNewPrivs:\t0\n      4 TracerPid:\t0\n143\n");
 }
 
-/* The signal comes, and is taken, while the tracer is stopped. A read still ends with EINTR. */
-static void a_signal_fails_no_call_that_waits_for_the_tracer(void **state)
+/* The signal is delivered while the tracer is stopped. A read must still fail with EINTR. */
+static void calls_waiting_for_the_tracer_survive_a_signal(void **state)
 {
     expect_output(*state,
                   "export SEVER_CLOCK=vdso; mkfifo in out\n"
@@ -287,7 +287,7 @@ static void a_run_without_a_clock_step_leaves_its_programs_alone(void **state)
         "0\n3\ntraced\n");
 }
 
-static void the_dynamic_linker_is_no_static_program(void **state)
+static void the_dynamic_linker_does_not_count_as_static(void **state)
 {
     expect_output(*state,
                   "command=\"/lib64/ld-linux-x86-64.so.2 $programs/dynamic\"\n"
@@ -371,7 +371,7 @@ int main(void)
         LAB_TEST(a_clock_change_affects_the_next_reading),
         LAB_TEST(waits_last_as_long_as_asked),
         LAB_TEST(no_dynamic_program_stays_traced),
-        LAB_TEST(a_signal_fails_no_call_that_waits_for_the_tracer),
+        LAB_TEST(calls_waiting_for_the_tracer_survive_a_signal),
         LAB_TEST(tracing_does_not_change_the_effect_of_signals),
         LAB_TEST(threads_may_exec_at_once),
         cmocka_unit_test_setup_teardown(a_traced_node_can_be_paused, set_up, tear_down),
@@ -382,7 +382,8 @@ int main(void)
         LAB_TEST(process_1_has_no_child_to_wait_for),
         LAB_TEST(a_cleared_environment_still_gets_the_library),
         LAB_TEST(a_program_that_cannot_load_the_library_keeps_true_time),
-        cmocka_unit_test_setup_teardown(the_dynamic_linker_is_no_static_program, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(the_dynamic_linker_does_not_count_as_static, set_up,
+                                        tear_down),
         cmocka_unit_test_setup_teardown(a_wait_under_the_thread_sanitizer_is_converted, set_up,
                                         tear_down),
         cmocka_unit_test_setup_teardown(

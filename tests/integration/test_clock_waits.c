@@ -324,7 +324,7 @@ static void waits_last_as_long_as_asked(void **state)
         set_clock(fixture->page, offsets[i], 0, wall_now_ns());
         check_waits(fixture, 0);
     }
-    /* Half as fast, so 100 ms of its clock are 200 ms of ours. */
+    /* The clock runs at half speed, so a wait of 100 ms takes 200 ms of real time. */
     set_clock(fixture->page, HOUR, -500000000, wall_now_ns());
     check_waits(fixture, -500000000);
 }
@@ -369,8 +369,7 @@ static const char future_source[] =
     "    std::printf(\"%d\\n\", (int)waited.count());\n"
     "}\n";
 
-/* Compiles it, and runs it as expect_wait does. The language is the compiler's argument after -x.
- */
+/* Compiles a program and runs it as expect_wait does. The language is passed to -x. */
 static void expect_compiled_wait(struct fixture *fixture, const char *compiler, const char *package,
                                  const char *language, const char *source, int64_t low_ms)
 {
@@ -426,8 +425,9 @@ static void a_musl_program_waits_for_the_requested_time(void **state)
     expect_compiled_wait(*state, "musl-gcc", "musl-tools", "c", conditions_source, 1000);
 }
 
-/* Its dlsym answers as that of glibc before 2.36 does. The oldest timer_settime would set the first
- * timer, and the oldest pthread_cond_timedwait knows no monotonic clock. */
+/* This program's dlsym returns the oldest version of a symbol, as glibc did before 2.36. The oldest
+ * timer_settime would set the first timer, and the oldest pthread_cond_timedwait does not support
+ * the monotonic clock. */
 static const char oldest_source[] =
     "#define _GNU_SOURCE\n"
     "#include <dlfcn.h>\n"

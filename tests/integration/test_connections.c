@@ -323,8 +323,8 @@ static const char *const cuts[] = {"{\"links\": [\"a->b\"]}", "{\"links\": [\"b-
 
 static bool is_cut;
 
-/* Cuts are short and rare: TCP waits twice as long after each segment that is lost, and those that
- * meet one cut after the other would be here for minutes. */
+/* Cuts are short and rare. TCP doubles its timeout after each lost segment, so a connection that
+ * met several cuts in a row would stall for minutes. */
 static void change_partition(void)
 {
     if (is_cut)
@@ -383,7 +383,7 @@ static void remove_rules(void)
 
 /* --- counters --- */
 
-/* GET /metrics, which is no JSON. */
+/* Fetches /metrics, which is plain text. */
 static void get_metrics(struct text *page)
 {
     static const char request[] = "GET /metrics HTTP/1.0\r\nHost: localhost\r\n\r\n";

@@ -503,7 +503,7 @@ static void a_stuck_peer_delays_nobody(void **state)
     severd_stop(&severd);
 }
 
-/* A terminal that closes must not leave clocks shifted, nor end what was started under nohup. */
+/* Closing the terminal must not leave clocks shifted, or stop a severd that runs under nohup. */
 static void sighup_stops_severd_unless_it_is_ignored(void **state)
 {
     (void)state;

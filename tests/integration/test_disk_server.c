@@ -314,7 +314,7 @@ static void a_slow_operation_stalls_no_other(void **state)
 }
 
 /* The kernel's syncfs does not wait for the pages that it sends, so the server has to. */
-static void a_sync_of_everything_waits_for_delayed_writes(void **state)
+static void a_file_system_sync_waits_for_delayed_writes(void **state)
 {
     (void)state;
     start("ext4");
@@ -343,7 +343,7 @@ static void a_directory_that_is_in_use_is_refused(void **state)
     assert_string_equal(get("host/.sever-disk/2"), "data");
 }
 
-static void a_full_host_fails_the_server(void **state)
+static void the_server_fails_when_the_host_disk_is_full(void **state)
 {
     (void)state;
     need_fuse();
@@ -414,9 +414,9 @@ int main(void)
         TEST(errors_and_damage_reach_the_program),
         TEST(opening_a_file_keeps_its_cached_pages),
         TEST(a_slow_operation_stalls_no_other),
-        TEST(a_sync_of_everything_waits_for_delayed_writes),
+        TEST(a_file_system_sync_waits_for_delayed_writes),
         TEST(a_directory_that_is_in_use_is_refused),
-        TEST(a_full_host_fails_the_server),
+        TEST(the_server_fails_when_the_host_disk_is_full),
         TEST(a_file_with_a_hard_link_elsewhere_is_not_changed),
         TEST(files_are_not_written_back_into_a_mount),
     };

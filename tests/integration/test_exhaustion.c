@@ -285,7 +285,7 @@ static int await_refusal(struct severd *severd, struct text *printed)
     return WEXITSTATUS(status);
 }
 
-static void no_run_directory_is_an_error_at_the_start(void **state)
+static void startup_fails_without_a_run_directory(void **state)
 {
     (void)state;
     struct severd severd;
@@ -303,7 +303,7 @@ static void no_run_directory_is_an_error_at_the_start(void **state)
 }
 
 /* There is no room for the node's clock page. Everything else must keep working. */
-static void a_full_disk_refuses_nodes(void **state)
+static void adding_a_node_fails_on_a_full_disk(void **state)
 {
     (void)state;
     char ruleset[] = "/tmp/sever-ruleset-XXXXXX";
@@ -456,8 +456,8 @@ int main(void)
         cmocka_unit_test(datagrams_without_a_descriptor_are_counted),
         cmocka_unit_test(idle_api_clients_are_evicted),
         cmocka_unit_test(a_log_that_cannot_be_written_stops_nothing),
-        cmocka_unit_test(no_run_directory_is_an_error_at_the_start),
-        cmocka_unit_test(a_full_disk_refuses_nodes),
+        cmocka_unit_test(startup_fails_without_a_run_directory),
+        cmocka_unit_test(adding_a_node_fails_on_a_full_disk),
         cmocka_unit_test(a_blocked_connection_uses_bounded_memory),
         cmocka_unit_test(an_unresponsive_upstream_blocks_no_other_route),
     };

@@ -1,4 +1,4 @@
-/* `sever init`: what it writes runs as it is, with each type of client. */
+/* Checks that the files from `sever init` run unmodified, with each type of client. */
 #include "tests/integration/sever.h"
 
 #define RAFTKV                                                                                     \

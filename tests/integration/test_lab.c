@@ -103,7 +103,7 @@ static void a_one_way_cut_blocks_only_one_direction(void **state)
     assert_int_equal(count(fixture, "n1->n2", "units"), there);
 }
 
-static void loss_makes_tcp_send_again(void **state)
+static void loss_causes_tcp_retransmissions(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -124,7 +124,7 @@ static void loss_makes_tcp_send_again(void **state)
 }
 
 /* The delay must apply once. Load makes some round trips longer, but not all. */
-static void latency_is_added_to_each_way(void **state)
+static void latency_is_added_in_each_direction(void **state)
 {
     enum { LEAST_US = 80000, MOST_US = 400000, TRIES = 30 };
     struct fixture *fixture = *state;
@@ -284,7 +284,7 @@ static void lab_exec_behaves_like_a_local_command(void **state)
     text_free(&output);
 }
 
-static void a_clock_reaches_what_runs_in_a_node(void **state)
+static void programs_in_a_node_see_its_shifted_clock(void **state)
 {
     struct fixture *fixture = *state;
     struct text output = {0};
@@ -389,7 +389,7 @@ static void an_unknown_node_is_reported(void **state)
     text_free(&output);
 }
 
-static void without_severd_it_says_how_to_start_one(void **state)
+static void severctl_explains_how_to_start_a_missing_severd(void **state)
 {
     struct fixture fixture = *(struct fixture *)*state;
     struct text output = {0};
@@ -409,20 +409,20 @@ int main(int argc, char **argv)
         LAB_TEST(a_new_node_is_quiet_at_once),
         LAB_TEST(a_cut_stalls_connections_and_a_heal_resumes_them),
         LAB_TEST(a_one_way_cut_blocks_only_one_direction),
-        LAB_TEST(loss_makes_tcp_send_again),
-        LAB_TEST(latency_is_added_to_each_way),
+        LAB_TEST(loss_causes_tcp_retransmissions),
+        LAB_TEST(latency_is_added_in_each_direction),
         LAB_TEST(a_rejecting_link_refuses_connections),
         LAB_TEST(nodes_come_and_go_while_others_talk),
         LAB_TEST(a_port_of_the_host_reaches_a_node),
         LAB_TEST(connections_show_which_cut_holds_them),
         LAB_TEST(lab_exec_behaves_like_a_local_command),
-        LAB_TEST(a_clock_reaches_what_runs_in_a_node),
+        LAB_TEST(programs_in_a_node_see_its_shifted_clock),
         LAB_TEST(two_labs_are_independent),
         LAB_TEST(a_lab_may_do_without_ipv6),
         LAB_TEST(a_machine_without_ipv6_has_labs),
         LAB_TEST(lab_exec_leaks_no_descriptor_into_the_node),
         LAB_TEST(an_unknown_node_is_reported),
-        LAB_TEST(without_severd_it_says_how_to_start_one),
+        LAB_TEST(severctl_explains_how_to_start_a_missing_severd),
     };
     return cmocka_run_group_tests_name("integration/lab", tests, NULL, NULL);
 }

@@ -115,7 +115,7 @@ static void start_busy_lab(struct fixture *fixture, struct child *server, struct
     assert_false(no_process_left(traces));
 }
 
-static void severd_killed_leaves_nothing(void **state)
+static void killing_severd_removes_the_lab(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -132,7 +132,7 @@ static void severd_killed_leaves_nothing(void **state)
     assert_int_equal(files_remove_directory(fixture->severd.directory), 0);
 }
 
-static void severd_ended_leaves_nothing(void **state)
+static void stopping_severd_removes_the_lab(void **state)
 {
     struct fixture *fixture = *state;
     struct child server, client;
@@ -299,8 +299,8 @@ int main(int argc, char **argv)
     if (argc > 1)
         return role_main(argc, argv);
     const struct CMUnitTest tests[] = {
-        LAB_TEST(severd_killed_leaves_nothing),
-        LAB_TEST(severd_ended_leaves_nothing),
+        LAB_TEST(killing_severd_removes_the_lab),
+        LAB_TEST(stopping_severd_removes_the_lab),
         LAB_TEST(a_killed_supervisor_is_reported_and_leaves_nothing),
         LAB_TEST(a_killed_node_is_reported_and_the_others_continue),
         LAB_TEST(a_stopped_supervisor_blocks_no_other_request),

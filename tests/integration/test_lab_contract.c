@@ -180,7 +180,7 @@ struct round {
     uint64_t answered_ns, healing_ns; /* the cut's answer, and the heal's request */
 };
 
-/* A pipe that is full would stop severd. */
+/* Reads severd's log, because a full pipe would block severd. */
 static void drain_log(const struct severd *severd)
 {
     char ignored[4096];

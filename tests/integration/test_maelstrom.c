@@ -106,7 +106,7 @@ static void stray_output_is_named_and_logs_are_shown(void **state)
     assert_shown("recv {\"id\":1,");
 }
 
-static void json_is_a_line_for_each_run(void **state)
+static void json_output_has_one_line_per_run(void **state)
 {
     (void)state;
     expect(0, "[(1, 'valid'), (2, 'valid')]",
@@ -116,7 +116,7 @@ static void json_is_a_line_for_each_run(void **state)
     expect(0, "Please echo", "cat two/2/operations.jsonl");
 }
 
-static void exit_codes_are_maelstroms(void **state)
+static void exit_codes_match_maelstrom(void **state)
 {
     (void)state;
     expect(2, "unknown: not tested",
@@ -168,7 +168,7 @@ static void a_node_that_does_not_keep_up_is_named(void **state)
            "-w echo --rate 0 --time-limit 0.01 --bin sh -- -c 'cat flood; exec sleep 100'");
 }
 
-static void a_signal_waits_for_no_log_and_leaves_no_node(void **state)
+static void a_signal_stops_all_nodes_without_waiting_for_logs(void **state)
 {
     (void)state;
     struct child child;
@@ -235,12 +235,12 @@ int main(void)
         cmocka_unit_test(a_failure_has_an_explanation_and_a_diagram),
         cmocka_unit_test(a_killed_node_is_restarted_and_initialized_again),
         cmocka_unit_test(stray_output_is_named_and_logs_are_shown),
-        cmocka_unit_test(json_is_a_line_for_each_run),
-        cmocka_unit_test(exit_codes_are_maelstroms),
+        cmocka_unit_test(json_output_has_one_line_per_run),
+        cmocka_unit_test(exit_codes_match_maelstrom),
         cmocka_unit_test(results_are_shown_the_newest_first_and_as_text),
         cmocka_unit_test(a_path_that_nodes_do_not_find_is_named),
         cmocka_unit_test(a_node_that_does_not_keep_up_is_named),
-        cmocka_unit_test(a_signal_waits_for_no_log_and_leaves_no_node),
+        cmocka_unit_test(a_signal_stops_all_nodes_without_waiting_for_logs),
         cmocka_unit_test(the_manual_has_every_option_and_the_first_example),
         cmocka_unit_test(no_request_times_out_while_sever_is_held_up),
         cmocka_unit_test(a_clock_is_shifted_or_the_test_says_why_not),

@@ -3,7 +3,7 @@
 
 #define RUN "sever-results/lesson-half/run"
 
-/* A split brain is what that lesson is about: the run fails, the lesson does not. */
+/* The lesson demonstrates a split brain, so it succeeds although its run fails. */
 static void a_lesson_is_played(void **state)
 {
     (void)state;
@@ -35,7 +35,7 @@ static void all_lessons_are_tried_though_one_cannot_run(void **state)
 }
 
 /* The lesson must consume only the first of two typed lines, and leave the second for the shell. */
-static void on_a_terminal_it_waits_for_a_guess(void **state)
+static void a_lesson_waits_for_a_guess_on_a_terminal(void **state)
 {
     (void)state;
     struct text output = {0}, command = {0};
@@ -81,7 +81,7 @@ int main(void)
         cmocka_unit_test(a_lesson_is_played),
         cmocka_unit_test(all_lessons_are_tried_though_one_cannot_run),
         cmocka_unit_test(the_html_report_can_be_rebuilt_from_the_run_directory),
-        cmocka_unit_test(on_a_terminal_it_waits_for_a_guess),
+        cmocka_unit_test(a_lesson_waits_for_a_guess_on_a_terminal),
     };
     return cmocka_run_group_tests_name("page", tests, sever_set_up, sever_tear_down);
 }

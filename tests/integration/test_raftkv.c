@@ -318,7 +318,7 @@ static void clients_leave_descriptors_for_peers(void **state)
     await_reply(leader, "GET found", "room");
 }
 
-static void kill_any_node_loses_nothing(void **state)
+static void killing_any_node_loses_no_writes(void **state)
 {
     (void)state;
     start_all();
@@ -572,7 +572,7 @@ int main(int argc, char **argv)
         CLUSTER_TEST(any_node_serves),
         CLUSTER_TEST(redis_tools_work_as_clients),
         CLUSTER_TEST(clients_leave_descriptors_for_peers),
-        CLUSTER_TEST(kill_any_node_loses_nothing),
+        CLUSTER_TEST(killing_any_node_loses_no_writes),
         CLUSTER_TEST(killing_all_at_once_loses_nothing),
         CLUSTER_TEST(a_torn_tail_is_cut_and_corruption_refused),
         CLUSTER_TEST(a_stopped_leader_is_replaced),

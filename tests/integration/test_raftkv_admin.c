@@ -482,7 +482,7 @@ static void *play_old_node(void *context)
     return NULL;
 }
 
-static void nothing_new_begins_until_the_last_node_is_upgraded(void **state)
+static void new_features_wait_until_all_nodes_are_upgraded(void **state)
 {
     (void)state;
     static struct old_node old;
@@ -533,7 +533,7 @@ int main(int argc, char **argv)
         CLUSTER_TEST(a_rolling_restart_needs_no_election_timeout),
         CLUSTER_TEST(a_shutdown_does_not_wait_for_long),
         CLUSTER_TEST(a_second_signal_ends_the_shutdown),
-        CLUSTER_TEST(nothing_new_begins_until_the_last_node_is_upgraded),
+        CLUSTER_TEST(new_features_wait_until_all_nodes_are_upgraded),
     };
     files_find_built("bin/raftkv", program, sizeof(program));
     if (argc > 1)

@@ -58,7 +58,7 @@ static void write_ruleset(void)
     text_free(&text);
 }
 
-/* Starts argv with its output going to folder/NAME.log, so that a full pipe stops nobody. */
+/* Starts a program with its output in NAME.log, because a full pipe would block it. */
 static void start_logged(struct child *child, const char *name, struct text *command)
 {
     struct text line = {0};
@@ -263,7 +263,7 @@ static unsigned long term_of(int i)
     return strtoul(line + 6, NULL, 10);
 }
 
-/* 1 MB takes nearly three times an election timeout; at a follower it goes to the leader first. */
+/* Sending 1 MB takes nearly three election timeouts. A follower first forwards it to the leader. */
 static void large_values_over_slow_links_cost_no_election(void **state)
 {
     (void)state;

@@ -223,7 +223,7 @@ static void start_leaving(struct child *child, const char *name, const char *end
     text_free(&top);
 }
 
-static void a_minority_that_crashes_is_no_pass(void **state)
+static void a_minority_that_crashes_prevents_a_pass(void **state)
 {
     (void)state;
     static const char shuts_down[] = ", minority shuts down within 10s";
@@ -283,7 +283,7 @@ static void every_kind_of_step_has_evidence(void **state)
         assert_true(json_is_integer(json_object_get(step, "done_ns")));
         assert_compare(json_integer_value(json_object_get(step, "began_ns")), >=,
                        json_integer_value(json_object_get(step, "planned_ns")));
-        /* A run that falls behind adds ends of its own. */
+        /* A run that falls behind schedule inserts extra "end of" steps. */
         if (strncmp(json_string_value(json_object_get(step, "step")), "end of", 6) == 0)
             continue;
         written++;
@@ -297,7 +297,7 @@ static void every_kind_of_step_has_evidence(void **state)
     text_free(&output);
 }
 
-static void a_fault_without_effect_is_no_pass(void **state)
+static void a_fault_without_effect_prevents_a_pass(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -351,8 +351,8 @@ static void packet_only_faults_are_refused_on_routes(void **state)
     text_free(&output);
 }
 
-/* Real segments are lost where severd may filter its sockets; elsewhere the run says why not. */
-static void loss_is_real_or_refused(void **state)
+/* Packet loss needs socket filters. If they are forbidden, the run must report that. */
+static void a_loss_step_drops_segments_or_is_refused(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -388,7 +388,7 @@ static void expect_text(const struct text *output, const char *expected)
         fail_msg("nothing of '%s' in:\n%s", expected, text_get(output));
 }
 
-static void a_verdict_that_cannot_be_written_is_no_pass(void **state)
+static void a_verdict_that_cannot_be_written_prevents_a_pass(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -616,7 +616,7 @@ static void steps_reach_detached_processes(void **state)
 }
 
 /* This needs a kernel that reports the exit status of another process's child. */
-static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
+static void a_server_that_crashes_and_is_started_again_prevents_a_pass(void **state)
 {
     (void)state;
     bool reported = kernel_is_from(6, 15);
@@ -630,7 +630,7 @@ static void a_server_that_crashes_and_is_started_again_is_no_pass(void **state)
                  : "");
 }
 
-static void a_node_that_exits_unexpectedly_is_no_pass(void **state)
+static void a_node_that_exits_unexpectedly_prevents_a_pass(void **state)
 {
     (void)state;
     /* The node waits for its clock to change, which shows that the timeline has begun. */
@@ -643,7 +643,7 @@ static void a_node_that_exits_unexpectedly_is_no_pass(void **state)
 }
 
 /* The node exits while the final read of the set waits for it. */
-static void a_node_that_exits_after_the_timeline_is_no_pass(void **state)
+static void a_node_that_exits_after_the_timeline_prevents_a_pass(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -716,8 +716,8 @@ int main(void)
         cmocka_unit_test(usage_is_printed),
         cmocka_unit_test(a_bad_file_is_refused_with_the_error_location),
         cmocka_unit_test(packet_only_faults_are_refused_on_routes),
-        cmocka_unit_test(loss_is_real_or_refused),
-        cmocka_unit_test(a_verdict_that_cannot_be_written_is_no_pass),
+        cmocka_unit_test(a_loss_step_drops_segments_or_is_refused),
+        cmocka_unit_test(a_verdict_that_cannot_be_written_prevents_a_pass),
         cmocka_unit_test(an_ignored_signal_stays_ignored),
         cmocka_unit_test(a_failure_outranks_a_later_run_error),
         cmocka_unit_test(results_are_saved_before_the_checks),
@@ -726,16 +726,16 @@ int main(void)
         cmocka_unit_test(split_brain_passes_twice_at_the_same_time),
         cmocka_unit_test(the_half_quorum_bug_is_found),
         cmocka_unit_test(an_exiting_minority_counts_as_stopped),
-        cmocka_unit_test(a_minority_that_crashes_is_no_pass),
+        cmocka_unit_test(a_minority_that_crashes_prevents_a_pass),
         cmocka_unit_test(without_severd_the_run_ends),
         cmocka_unit_test(every_kind_of_step_has_evidence),
-        cmocka_unit_test(a_fault_without_effect_is_no_pass),
+        cmocka_unit_test(a_fault_without_effect_prevents_a_pass),
         cmocka_unit_test(an_interrupted_run_leaves_nothing),
         cmocka_unit_test(a_killed_run_leaves_nothing),
         cmocka_unit_test(steps_reach_detached_processes),
-        cmocka_unit_test(a_node_that_exits_unexpectedly_is_no_pass),
-        cmocka_unit_test(a_node_that_exits_after_the_timeline_is_no_pass),
-        cmocka_unit_test(a_server_that_crashes_and_is_started_again_is_no_pass),
+        cmocka_unit_test(a_node_that_exits_unexpectedly_prevents_a_pass),
+        cmocka_unit_test(a_node_that_exits_after_the_timeline_prevents_a_pass),
+        cmocka_unit_test(a_server_that_crashes_and_is_started_again_prevents_a_pass),
         cmocka_unit_test(runs_write_only_to_their_directories),
     };
     return cmocka_run_group_tests_name("run", tests, sever_set_up_in_memory, sever_tear_down);

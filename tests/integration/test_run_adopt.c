@@ -216,7 +216,7 @@ static void expect_no_pass(const char *adopt, const char *rest, const char *scri
     expect_end(&child, CANNOT_RUN, text);
 }
 
-static void a_node_that_ends_by_itself_is_no_pass(void **state)
+static void a_node_that_ends_by_itself_prevents_a_pass(void **state)
 {
     (void)state;
     start_cluster("");
@@ -225,7 +225,7 @@ static void a_node_that_ends_by_itself_is_no_pass(void **state)
                    "no step of the timeline caused this: n2 ended by itself, exit status 137");
 }
 
-static void a_server_that_a_script_starts_again_is_no_pass(void **state)
+static void a_server_that_a_script_starts_again_prevents_a_pass(void **state)
 {
     (void)state;
     static const char crash[] =
@@ -248,7 +248,7 @@ static void a_server_that_a_script_starts_again_is_no_pass(void **state)
 }
 
 /* The step `run` keeps the restart from overtaking the pause. */
-static void outside_interference_with_a_node_is_no_pass(void **state)
+static void outside_interference_with_a_node_prevents_a_pass(void **state)
 {
     (void)state;
     start_cluster("");
@@ -260,7 +260,7 @@ static void outside_interference_with_a_node_is_no_pass(void **state)
                    "n2 was disconnected from a network");
 }
 
-static void a_cut_that_failed_open_is_no_pass(void **state)
+static void a_cut_that_failed_open_prevents_a_pass(void **state)
 {
     (void)state;
     struct child child;
@@ -276,7 +276,7 @@ static void a_cut_that_failed_open_is_no_pass(void **state)
 
 /* severd admits a possible bypass for n2, which publishes too many ports. n1 connects to one of
  * them at an address that is not known as the host's. */
-static void a_connection_that_may_bypass_a_partition_is_no_pass(void **state)
+static void a_connection_that_may_bypass_a_partition_prevents_a_pass(void **state)
 {
     (void)state;
     struct child child, dialler;
@@ -338,11 +338,11 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_fault_that_cannot_be_undone_is_reported),
         cmocka_unit_test(an_interrupted_run_heals_while_the_runtime_hangs),
         cmocka_unit_test(container_steps_run_concurrently_and_do_not_delay_a_heal),
-        cmocka_unit_test(a_node_that_ends_by_itself_is_no_pass),
-        cmocka_unit_test(a_server_that_a_script_starts_again_is_no_pass),
-        cmocka_unit_test(outside_interference_with_a_node_is_no_pass),
-        cmocka_unit_test(a_cut_that_failed_open_is_no_pass),
-        cmocka_unit_test(a_connection_that_may_bypass_a_partition_is_no_pass),
+        cmocka_unit_test(a_node_that_ends_by_itself_prevents_a_pass),
+        cmocka_unit_test(a_server_that_a_script_starts_again_prevents_a_pass),
+        cmocka_unit_test(outside_interference_with_a_node_prevents_a_pass),
+        cmocka_unit_test(a_cut_that_failed_open_prevents_a_pass),
+        cmocka_unit_test(a_connection_that_may_bypass_a_partition_prevents_a_pass),
         cmocka_unit_test(unsupported_steps_are_refused_before_the_load),
     };
     inside = argc > 1 && getppid() == 1;

@@ -112,7 +112,7 @@ static void another_user_cannot_borrow_private_files(void **state)
 }
 
 /* Without PATH, the copy of sever finds no severd, so the lesson ends at once. */
-static void a_lesson_leaves_a_directory_that_others_can_change(void **state)
+static void a_lesson_avoids_a_directory_writable_by_others(void **state)
 {
     (void)state;
     expect_script(
@@ -145,7 +145,7 @@ int main(void)
         cmocka_unit_test(a_missing_report_is_not_named),
         cmocka_unit_test(an_unpacked_artifact_can_be_read),
         cmocka_unit_test(another_user_cannot_borrow_private_files),
-        cmocka_unit_test(a_lesson_leaves_a_directory_that_others_can_change),
+        cmocka_unit_test(a_lesson_avoids_a_directory_writable_by_others),
         cmocka_unit_test(a_simulation_without_memory_has_a_verdict),
     };
     return cmocka_run_group_tests_name("run directory", tests, sever_set_up, sever_tear_down);

@@ -86,7 +86,7 @@ static void every_kind_of_step_has_evidence(void **state)
     size_t i, proved = 0;
     json_array_foreach(json_object_get(journal, "timeline"), i, step) proved +=
         strcmp(json_string_value(json_object_get(step, "proof")), "proved") == 0;
-    assert_compare(i, >=, 11);   /* A run that falls behind adds ends of its own. */
+    assert_compare(i, >=, 11);   /* A late run inserts extra "end of" steps. */
     assert_int_equal(proved, 9); /* Clear and heal need no proof. */
     json_decref(journal);
     text_free(&output);
@@ -135,7 +135,7 @@ static void an_unready_cluster_is_reported_with_the_reason(void **state)
 }
 
 /* As is usual in containers, the servers listen on 0.0.0.0 and use host names. */
-static void servers_of_ipv4_find_each_other_by_name(void **state)
+static void ipv4_only_servers_find_each_other_by_name(void **state)
 {
     become_as_asked(state);
     char name[64];
@@ -237,7 +237,7 @@ int main(void)
         AS_BOTH(a_lab_gives_the_same_verdict_as_routes),
         AS_BOTH(every_kind_of_step_has_evidence),
         AS_BOTH(an_unready_cluster_is_reported_with_the_reason),
-        cmocka_unit_test(servers_of_ipv4_find_each_other_by_name),
+        cmocka_unit_test(ipv4_only_servers_find_each_other_by_name),
         AS_BOTH(an_orphan_lives_and_dies_with_its_node),
         AS_BOTH(an_ended_run_leaves_nothing),
         AS_BOTH(without_severd_the_run_ends),

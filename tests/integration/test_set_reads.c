@@ -30,7 +30,7 @@ static void expect_pass(const char *const argv[], struct text *output)
     expect_code(child_finish(&child, output), PASS, output);
 }
 
-static void a_simulation_records_differences(void **state)
+static void a_simulation_records_set_reads_as_differences(void **state)
 {
     (void)state;
     char file[512], directory[256], history[256];
@@ -50,7 +50,7 @@ static void a_simulation_records_differences(void **state)
     text_free(&output);
 }
 
-static void a_long_run_is_warned_of_at_its_start(void **state)
+static void a_long_run_starts_with_a_warning(void **state)
 {
     (void)state;
     char file[512];
@@ -67,8 +67,8 @@ static void a_long_run_is_warned_of_at_its_start(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_simulation_records_differences),
-        cmocka_unit_test(a_long_run_is_warned_of_at_its_start),
+        cmocka_unit_test(a_simulation_records_set_reads_as_differences),
+        cmocka_unit_test(a_long_run_starts_with_a_warning),
     };
     return cmocka_run_group_tests_name("set_reads", tests, sever_set_up, sever_tear_down);
 }

@@ -33,7 +33,7 @@ static void expect_the_same(const char *one, const char *other, const char *name
     free(b);
 }
 
-static void a_split_brain_passes(void **state)
+static void the_split_brain_example_passes(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -172,7 +172,7 @@ static void a_long_simulation_shows_its_progress(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_split_brain_passes),
+        cmocka_unit_test(the_split_brain_example_passes),
         cmocka_unit_test(a_failure_from_a_search_is_reproducible),
         cmocka_unit_test(seeds_that_all_pass_are_counted),
         cmocka_unit_test(an_experiment_that_cannot_be_simulated_is_refused),

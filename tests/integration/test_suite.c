@@ -132,7 +132,7 @@ static void one_failing_seed_shows_a_defect(void **state)
                   PASS, ": unknown\nEXPECTED FAIL\nverdict: pass");
 }
 
-static void a_run_that_takes_too_long_cannot_run(void **state)
+static void exceeding_the_time_limit_is_a_run_error(void **state)
 {
     (void)state;
     expect_script("experiment a.yaml 'expected: fail'\n"
@@ -231,7 +231,7 @@ int main(void)
         cmocka_unit_test(only_a_real_failure_is_an_expected_one),
         cmocka_unit_test(only_the_named_failure_is_an_expected_one),
         cmocka_unit_test(one_failing_seed_shows_a_defect),
-        cmocka_unit_test(a_run_that_takes_too_long_cannot_run),
+        cmocka_unit_test(exceeding_the_time_limit_is_a_run_error),
         cmocka_unit_test(random_faults_need_not_test_everything_in_every_seed),
         cmocka_unit_test(the_again_line_repeats_the_values),
         cmocka_unit_test(a_mistake_is_never_skipped),

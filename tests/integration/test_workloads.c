@@ -64,7 +64,7 @@ static void correct_stores_pass_and_faulty_stores_fail(void **state)
     }
 }
 
-/* A message that was taken out before the queue refused to go on is not lost. */
+/* A message that was dequeued before the queue refused a request must not count as lost. */
 static void a_queue_may_be_busy_while_it_is_emptied(void **state)
 {
     (void)state;

@@ -175,7 +175,7 @@ def test_the_clock_is_shifted():
     finish(ended, 0)
 
 
-def test_a_clock_that_is_not_used_is_no_pass():
+def test_a_clock_that_is_not_used_prevents_a_pass():
     os.environ['SEVER_CLOCK'] = 'library'
     # Sever inspects the processes once a second, which the command cannot observe.
     script = client('subprocess.Popen(["/bin/sleep", "600"], env={}); time.sleep(2.5)')
@@ -239,7 +239,7 @@ def test_an_idle_timeout_catches_a_pooled_connection():
     finish(brief, 2, 'had no effect')
 
 
-def test_a_fault_without_effect_is_no_pass():
+def test_a_fault_without_effect_prevents_a_pass():
     db, cache = serve(), serve()
     idle = start(f'--port db={db} --port cache={cache} --delay 1ms --loss cache,100% --cut cache',
                  client(f'echo({db})'))

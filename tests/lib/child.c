@@ -105,7 +105,7 @@ static size_t read_some(struct child *child, char *buffer, size_t size, const ch
         if (ready < 0 && errno == EINTR)
             continue;
         if (ready == 0) {
-            fprintf(stderr, "%s\n", so_far); /* fail_msg would cut it */
+            fprintf(stderr, "%s\n", so_far); /* fail_msg would truncate the output. */
             fail_msg("the child was silent for %u s; what it had said is above", timeout_s);
         }
         ssize_t got = read(child->output, buffer, size);

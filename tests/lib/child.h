@@ -1,5 +1,5 @@
-/* Programs that a test starts, talks to through pipes, and never leaves behind: a child dies with
- * the test, whatever becomes of the test. Functions fail the running test on any error. */
+/* Starts child processes and communicates with them through pipes. A child is killed when the test
+ * exits for any reason. These functions fail the running test on any error. */
 #ifndef SEVER_TESTS_LIB_CHILD_H
 #define SEVER_TESTS_LIB_CHILD_H
 

@@ -1,4 +1,4 @@
-/* What every cmocka test includes, in the order cmocka wants. */
+/* Includes cmocka and the headers that it requires, in the right order. */
 #ifndef SEVER_TESTS_LIB_TEST_H
 #define SEVER_TESTS_LIB_TEST_H
 

@@ -1,4 +1,4 @@
-/* Histories of transactions for tests and benchmarks: written out, or made from a seed. */
+/* Builds transaction histories for tests and benchmarks, from text or from a seed. */
 #ifndef SEVER_TESTS_LIB_TXNS_H
 #define SEVER_TESTS_LIB_TXNS_H
 

@@ -405,7 +405,7 @@ static void expire_request(struct replica *replica, struct walk *walk, uint64_t 
         walk->timeout_ns *= 2;
 }
 
-/* Records for each key range since when all reachable peers have agreed on it. */
+/* Records, for each key range, the time since which all reachable peers have agreed on it. */
 static void note_agreement(struct replica *replica, uint64_t now_ns)
 {
     uint64_t own[REPLICA_RANGES], differences[REPLICA_RANGES] = {0};

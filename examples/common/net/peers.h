@@ -44,14 +44,16 @@ struct dialer {
 };
 
 struct peers_handler {
-    bool (*take)(struct incoming *incoming, const struct frame *frame); /* False closes it. */
+    /* Returning false closes the connection. */
+    bool (*take)(struct incoming *incoming, const struct frame *frame);
     void (*refuse)(struct incoming *incoming, const char *problem); /* Reports a damaged frame. */
     void (*connected)(struct dialer *dialer);
     /* The remaining functions are optional. */
     /* Returns the number of a node that need not be listed, or INCOMING_UNKNOWN to refuse it. */
     uint8_t (*identify)(struct peers *peers, const char *name);
     void (*greeted)(struct incoming *incoming);
-    void (*acknowledged)(struct dialer *dialer, uint64_t received); /* The count is not set yet. */
+    /* This is called before dialer->acknowledged is updated. */
+    void (*acknowledged)(struct dialer *dialer, uint64_t received);
     bool (*refill)(struct dialer *dialer); /* Puts one frame into the empty `out`, if it has one. */
     void (*closed)(struct dialer *dialer);
     bool announces_parts; /* Incoming connections first get an ACK of 0. */

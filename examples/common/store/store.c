@@ -273,7 +273,8 @@ static int read_snapshot(struct store *store, struct recovery *recovery, struct 
     return code;
 }
 
-/* Gives a new directory its identity. A log with data but without an identity may be anybody's. */
+/* Writes the identity file of a new directory. A log that has data but no identity file is refused,
+ * because its owner is unknown. */
 static int identify(struct store *store, struct error *error)
 {
     struct store_directory *directory = &store->directory;

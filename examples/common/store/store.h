@@ -65,10 +65,10 @@ struct store_visitor {
 };
 
 struct store_report {
-    uint64_t batches;     /* So many intact batches were read. */
+    uint64_t batches;     /* the number of intact batches that were read */
     uint64_t torn_at;     /* A torn write was truncated at this offset, unless it is 0. */
     uint64_t torn_bytes;  /* This was its length. */
-    uint64_t incarnation; /* The directory has recorded this. */
+    uint64_t incarnation; /* the incarnation that the directory records */
 };
 
 /* Opens or creates the directory (one level, mode 0700) for this node of this cluster, and passes
@@ -98,7 +98,7 @@ int store_sync(struct store *store, struct error *error);
 /* Writes the batch without syncing it. Only a planted bug relies on that. */
 int store_write(struct store *store, struct error *error);
 
-/* Migrates the directory to format 2, unless it has that. Call it before storing a snapshot. */
+/* Migrates the directory to format 2 if necessary. Call it before storing a snapshot. */
 int store_migrate(struct store *store, struct error *error);
 /* Returns the size of both log files together. */
 uint64_t store_log_bytes(const struct store *store);
@@ -109,7 +109,7 @@ bool store_is_rotated(const struct store *store, uint64_t *index);
 /* Records durably that the snapshot with this index is durable, and that the log continues it up to
  * `last_index`. If the two are equal, all entries are discarded. */
 int store_checkpoint(struct store *store, uint64_t index, uint64_t last_index, struct error *error);
-/* Returns true, and fills in the job that empties the older file, if a checkpoint covers that. */
+/* If a checkpoint covers the older log file, fills in a job to empty it and returns true. */
 bool store_begin_recycling(const struct store *store, struct store_job *job);
 /* Call this when that job has succeeded. */
 void store_end_recycling(struct store *store);

@@ -239,8 +239,9 @@ static bool is_from_leader(const struct raft_message *message)
     return message->type == RAFT_MESSAGE_APPEND || message->type == RAFT_MESSAGE_SNAPSHOT;
 }
 
-/* A removed node must not depose a working leader with its term (thesis 4.2.3). A leader or its
- * successor is always heard, because this node's membership may be out of date. */
+/* Returns whether to ignore a non-member's message, whose term could depose a working leader
+ * (thesis 4.2.3). Messages from a leader or its successor are always accepted, because this node's
+ * membership may be out of date. */
 static bool is_disruptive(const struct raft *raft, const struct raft_message *message,
                           uint64_t now_ns)
 {

@@ -29,7 +29,7 @@
 enum {
     RAFT_NODES_MAX = 9,    /* The members of a cluster at one time, including learners. */
     RAFT_NUMBERS_MAX = 32, /* Node numbers are less than this. See raft_meet. */
-    RAFT_SOMEBODY = 254,   /* The stored form of a vote for a node that is no founder. */
+    RAFT_SOMEBODY = 254,   /* A vote for a non-founding member is stored as this. */
     RAFT_NONE = 255,       /* There is no vote, or no known leader. */
     RAFT_NAME_MAX = 32,
     RAFT_ADDRESS_MAX = 127,
@@ -37,7 +37,7 @@ enum {
     RAFT_APPEND_ENTRIES_MAX = 512,   /* The entries of one AppendEntries message. */
     RAFT_APPEND_BYTES_MAX = 1 << 20, /* A message takes no further entry after this many bytes. */
     RAFT_WINDOW_ENTRIES = 4096,      /* The unacknowledged entries of one follower. */
-    RAFT_WINDOW_BYTES = 4 << 20,     /* No further entry is sent after this many such bytes. */
+    RAFT_WINDOW_BYTES = 4 << 20,     /* Sending pauses at this many unacknowledged bytes. */
     RAFT_CHUNK_BYTES = 256 << 10,    /* The default size of the chunks of a snapshot. */
     RAFT_BACKLOG_BYTES = 8 << 20,    /* So many bytes of chunks may wait for a follower's disk. */
     RAFT_LOG_ENTRIES_MAX = 1 << 24,
@@ -119,12 +119,12 @@ struct raft_entry {
 struct raft_member {
     char name[RAFT_NAME_MAX + 1];
     char address[RAFT_ADDRESS_MAX + 1]; /* It is empty for a founder, which every node knows. */
-    bool voter;                         /* A member that is no voter is a learner. */
+    bool voter;                         /* This is false for a learner. */
     uint8_t node;                       /* This is the local number, which is never encoded. */
     uint64_t incarnation;               /* It is valid for a voter. See raft_config. */
 };
 
-/* The thesis calls this a configuration. */
+/* The members of the cluster. The thesis calls this a configuration. */
 struct raft_membership {
     uint64_t index; /* The index of its entry, or 0 for the founders before the first entry. */
     uint8_t count;
@@ -140,7 +140,7 @@ struct raft_change {
     char address[RAFT_ADDRESS_MAX + 1]; /* Only RAFT_ADD has one. */
 };
 
-/* The core never sees a snapshot's bytes. */
+/* Describes a snapshot. The core never sees the snapshot's content. */
 struct raft_snapshot {
     uint64_t index, term;            /* These describe the last entry that it covers. */
     uint64_t size;                   /* It has at least one byte. */
@@ -180,7 +180,7 @@ struct raft_message {
     };
     bool in_order;        /* It should not overtake earlier messages. This is not transmitted. */
     uint64_t term;        /* This is the sender's term, or in a pre-vote the next one. */
-    uint64_t incarnation; /* This is the sender's. */
+    uint64_t incarnation; /* This is the sender's incarnation. */
     /* (PRE_)VOTE: the last index of the log. APPEND: the index before the entries. APPEND_REPLY:
      * the last index that matches, or the rejected one. READ_INDEX_REPLY: the read index.
      * PROPOSE_REPLY: the new entry's index. SNAPSHOT and its reply: the snapshot's index. CHANGE:
@@ -372,7 +372,7 @@ struct raft_config {
      * node_count - 1. If this node is no founder, `self` equals node_count. */
     uint8_t self;
     uint8_t node_count; /* It is between 1 and RAFT_NODES_MAX. */
-    /* These are the sorted names of the founders, and then this node's if it is none of them. */
+    /* These are the founders' names, sorted, followed by this node's name if it joined later. */
     const char *names[RAFT_NODES_MAX + 1];
     /* The node reports that it supports snapshots, membership changes and transfers. When all
      * founders have done so, the leader appends the first membership entry. This needs `names`. */
@@ -432,7 +432,7 @@ struct raft_status {
     /* On a leader, a quorum has responded within an election timeout. A follower hears its leader.
      * A node without a leader has recently heard enough voters for an election to succeed. */
     bool quorum;
-    uint8_t reachable; /* These voters were counted for that. A follower counts none. */
+    uint8_t reachable; /* the number of voters counted for `quorum`, or 0 on a follower */
     bool lease;        /* The leader held a lease at its last step, which counts as a quorum. */
     bool transferring; /* The leader is handing over, and refuses proposals. */
 };

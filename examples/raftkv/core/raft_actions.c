@@ -113,8 +113,8 @@ void raft_add_transition(struct raft *raft, struct raft_actions *actions, enum r
         .from = from, .to = raft->role, .cause = cause, .term = raft->term, .leader = raft->leader};
 }
 
-/* Only founders keep their numbers across a restart. Safety requires no more than that the node
- * does not vote for a second candidate in the term. */
+/* Returns the vote in its stored form. Only founders keep their numbers across a restart, but for
+ * safety it is enough that the node does not vote for a second candidate in the term. */
 uint8_t raft_stored_vote(const struct raft *raft)
 {
     bool lasting = raft->vote < raft->config.node_count || raft->vote == RAFT_NONE;

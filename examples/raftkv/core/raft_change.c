@@ -15,9 +15,10 @@
 
 #include "examples/raftkv/core/raft_state.h"
 
-/* The previous change must be committed. So must an entry of this term, because an earlier leader
- * may have left a competing change on some other node. That node could otherwise still be elected,
- * by a majority that does not overlap ours (Ongaro's correction on raft-dev, July 2015). */
+/* Returns whether the leader may begin a membership change. The previous change must be committed.
+ * So must an entry of this term, because an earlier leader may have left a competing change on
+ * another node. That node could otherwise still be elected, by a majority that does not overlap
+ * ours (Ongaro's correction on raft-dev, July 2015). */
 static bool may_change(const struct raft *raft)
 {
     if (!raft_membership_is_committed(raft) && !raft_has_bug(raft, RAFT_BUG_TWO_CHANGES_AT_ONCE))

@@ -16,7 +16,7 @@ struct raft_log {
 /* This is a snapshot on its way to a follower. Its index is 0 if there is none. */
 struct raft_outgoing_snapshot {
     uint64_t index, term, size;
-    uint64_t acked, sent; /* These are offsets. */
+    uint64_t acked, sent; /* These are byte offsets into the snapshot. */
     bool probing;         /* The leader waits for the follower to confirm where to continue. */
     bool probe_sent;
 };
@@ -40,7 +40,7 @@ struct raft_progress {
     struct raft_outgoing_snapshot snapshot;
 };
 
-/* Every node knows this about every node that has a number. */
+/* The state that a node keeps about each node that it knows. */
 struct raft_peer {
     bool member, voter;
     bool replaced; /* It is a voter, but its last message came from another incarnation. */
@@ -103,7 +103,7 @@ struct raft {
     uint64_t round;            /* This is the newest heartbeat round. */
     struct raft_pending_read *reads;
     size_t read_count, read_capacity;
-    uint64_t transfer_end_ns; /* A transfer is aborted then. */
+    uint64_t transfer_end_ns; /* A leadership transfer is aborted at this time. */
     uint64_t handover_due_ns; /* TimeoutNow may be sent, or sent again, then. */
     uint8_t successor;        /* It is RAFT_NONE unless a transfer is in progress. */
     bool lease_revoked;       /* TimeoutNow has been sent in this term. */

@@ -59,7 +59,8 @@ static void list_members(const struct node *node, struct bytes *reply)
     }
 }
 
-/* The leader would dial such a node under two names, and each connection would close the other. */
+/* Returns whether another member has the requested address. The leader would dial that node under
+ * two names, and each connection would close the other. */
 static bool is_address_taken(const struct node *node, const struct raft_change *change)
 {
     const struct raft_membership *membership = raft_get_membership(node->raft);

@@ -52,11 +52,11 @@ void kv_encode(struct bytes *out, enum kv_operation operation,
  * happens and the reply is a null array. Otherwise all commands run, even if some fail, and the
  * reply is the array of their replies. */
 void kv_encode_watch(struct bytes *watches, const struct resp_argument *key, uint64_t version);
-/* Decodes the first watched key. Returns the number of bytes that it takes, or 0 if it is cut. */
+/* Decodes the first watched key. Returns its encoded size, or 0 if it is truncated. */
 size_t kv_decode_watch(const uint8_t *watches, size_t length, struct resp_argument *key,
                        uint64_t *version);
 
-/* Runs an encoded command and appends its reply in RESP2. If the bytes are no command, it changes
+/* Runs an encoded command and appends its reply in RESP2. If the command is invalid, this changes
  * nothing, appends an error and returns false. */
 bool kv_apply(struct kv *kv, const uint8_t *command, size_t length, struct bytes *reply);
 

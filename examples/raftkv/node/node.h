@@ -89,10 +89,10 @@ struct node {
     uint64_t commands_processed;
     uint64_t retry_ns;      /* After a rejection, requests wait until then or for a new leader. */
     uint64_t look_again_ns; /* Unanswered read requests are checked at this time. */
-    bool check_overwritten; /* The leader has changed while writes were open. */
+    bool check_overwritten; /* The leader has changed while writes were pending. */
     uint64_t large_ns;      /* A part of a large message was last in transit at this time. */
 
-    struct admin_command *admin_commands; /* These are the open RAFT commands. */
+    struct admin_command *admin_commands; /* These are the pending RAFT commands. */
     struct node_shutdown shutdown;
     uint64_t logged_membership; /* This is the index of the membership that was logged last. */
 

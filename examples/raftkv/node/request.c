@@ -284,8 +284,8 @@ static void respond_unknown(struct node *node, struct request *request, const ch
     finish(node, request);
 }
 
-/* Waiting is pointless once the node has lacked a majority for longer than a short delay, or than
- * the start of a cluster takes. */
+/* Returns whether the node has lacked a quorum for so long that requests should fail at once. A
+ * node that has never had a quorum waits longer, because its cluster may still be starting. */
 static bool knows_no_quorum(const struct node *node)
 {
     const struct raftkv_options *options = node->options;
@@ -325,7 +325,7 @@ static void request_read_index(struct node *node, uint64_t batch, struct raft_ac
     node_step(node, event, actions);
 }
 
-/* Only a follower needs this, because a leader's own requests for a read index are never lost. */
+/* Repeats unanswered requests for a read index. A leader's own requests are never lost. */
 static void repeat_lost_reads(struct node *node, struct raft_actions *actions)
 {
     uint64_t now = node->now_ns;
@@ -384,7 +384,7 @@ bool requests_has_work(const struct node *node)
     return node->waiting_count > 0 && can_reach_leader(node, &room) && room > 0;
 }
 
-/* The node that was asked is not the leader. The next heartbeat will show which one is. */
+/* Delays requests after a rejection, until the next heartbeat can show which node leads. */
 static void hold_back(struct node *node)
 {
     node->retry_ns = node->now_ns + node->options->heartbeat_ns;

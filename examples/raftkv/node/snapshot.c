@@ -83,7 +83,7 @@ void snapshot_finish_job(struct node *node)
     snapshots->recycling = false;
 }
 
-/* Starts a job that appends `out` to the file, if that has enough bytes or the last ones. */
+/* Starts a job that appends `out` to the file, once `out` is large enough or complete. */
 static void write_out(struct node *node)
 {
     struct snapshots *snapshots = &node->snapshots;
@@ -217,7 +217,8 @@ static void begin_taking(struct node *node)
                         node->options->bugs);
 }
 
-/* The snapshot grows at least as fast as the log, or heavy writes could keep it from ending. */
+/* Encodes the next part of the snapshot. The snapshot must grow at least as fast as the log, or
+ * heavy writes could keep it from finishing. */
 static void take_slice(struct node *node)
 {
     struct snapshots *snapshots = &node->snapshots;

@@ -10,9 +10,9 @@ struct node;
 enum snapshot_phase {
     SNAPSHOT_IDLE,
     SNAPSHOT_TAKING,
-    SNAPSHOT_TAKEN, /* The last job of the node's own snapshot has been started. */
+    SNAPSHOT_TAKEN, /* The final write of the node's own snapshot has begun. */
     SNAPSHOT_RECEIVING,
-    SNAPSHOT_RECEIVED, /* The last job of the leader's snapshot has been started. */
+    SNAPSHOT_RECEIVED, /* The final write of the leader's snapshot has begun. */
 };
 
 /* A snapshot stays open while it is needed, even after a newer one has taken its name. */
@@ -43,7 +43,7 @@ struct snapshots {
     /* The rest describes the one snapshot that is being taken or received. */
     enum snapshot_phase phase;
     int file;         /* It is valid once `written` is not 0. */
-    uint64_t written; /* So many bytes have been given to jobs. */
+    uint64_t written; /* the number of bytes passed to background jobs */
     struct bytes out; /* These bytes follow them. */
     bool complete;    /* No further bytes will be added to `out`. */
     struct raft_snapshot taking;
@@ -65,7 +65,7 @@ void snapshot_close(struct node *node);
 
 /* Returns whether a log of this length calls for a snapshot. `minimum` is --snapshot-bytes. */
 bool snapshot_is_log_long(uint64_t entries, uint64_t bytes, uint64_t minimum, uint64_t last_size);
-/* Asks for a snapshot of all that has been applied. It exists when snapshots.index says so. */
+/* Requests a snapshot of all applied entries. It is done when snapshots.index covers them. */
 void snapshot_request(struct node *node);
 /* Does a bounded amount of work, after the actions of a turn have been performed. Returns true if
  * it has added actions, which must be performed at once. */

@@ -1,4 +1,4 @@
-"""A time server that says 1000 s, once (serve HOST), and its client (HOST PORT)."""
+"""An NTP server that reports the time 1000 s once (serve HOST), and its client (HOST PORT)."""
 import socket
 import struct
 import sys

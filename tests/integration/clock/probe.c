@@ -126,7 +126,7 @@ static void execute_in_a_race(int argc, char **argv)
 {
     pthread_t thread;
     argv[argc - 1] = NULL;
-    for (int i = 0; i < 6;) /* Linux makes no thread while another one is in execve */
+    for (int i = 0; i < 6;) /* pthread_create fails while another thread is in execve. */
         i += pthread_create(&thread, NULL, i < 4 ? fail_to_execute : execute, argv) == 0;
     fail_to_execute(argv);
 }

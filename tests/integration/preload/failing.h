@@ -1,6 +1,6 @@
-/* A page that a test shares with a program under libsever-failing.so: which call is to fail, and
- * whether it has. The library is loaded by LD_PRELOAD; the page is the file that
- * SEVER_FAILING_PAGE names. For tests only. */
+/* A test shares this memory page with a program that preloads libsever-failing.so. The page selects
+ * the call that must fail, and records whether it has failed. SEVER_FAILING_PAGE names the page's
+ * file. */
 #ifndef SEVER_TESTS_INTEGRATION_FAILING_H
 #define SEVER_TESTS_INTEGRATION_FAILING_H
 

@@ -382,7 +382,7 @@ static void insert(struct insert *insert, int64_t value)
     "'SyncRep'"
 
 /* If the wait is cancelled, the server reports success with a warning. */
-static void a_commit_that_no_standby_has_is_unknown(struct postgres *postgres)
+static void an_unreplicated_commit_has_an_unknown_outcome(struct postgres *postgres)
 {
     struct insert one = {.postgres = postgres, .timeout_ns = WAIT_LIMIT_NS};
     one.client = driver_postgres.open(&postgres->place);
@@ -396,7 +396,7 @@ static void a_commit_that_no_standby_has_is_unknown(struct postgres *postgres)
 }
 
 /* Repeated timeouts leave at most one session on the server, and none after the client closes. */
-static void sessions_that_are_given_up_end(struct postgres *postgres)
+static void abandoned_sessions_are_closed(struct postgres *postgres)
 {
     struct insert late = {.postgres = postgres, .timeout_ns = NS_PER_S};
     late.client = driver_postgres.open(&postgres->place);
@@ -447,8 +447,8 @@ static void postgres_waits_for_a_standby(void **state)
     ask(postgres.control, "ALTER SYSTEM SET synchronous_standby_names = 'nobody'");
     ask(postgres.control, "SELECT pg_reload_conf()");
     await_value(postgres.control, "SHOW synchronous_standby_names", "nobody");
-    a_commit_that_no_standby_has_is_unknown(&postgres);
-    sessions_that_are_given_up_end(&postgres);
+    an_unreplicated_commit_has_an_unknown_outcome(&postgres);
+    abandoned_sessions_are_closed(&postgres);
     PQfinish(postgres.control);
     kill(postgres.server.pid, SIGINT); /* SIGKILL would leak its shared memory. */
     child_finish(&postgres.server, NULL);

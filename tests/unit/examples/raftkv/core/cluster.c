@@ -5,7 +5,7 @@ struct raft_status status_at(const struct cluster *cluster, int node)
     return raft_get_status(cluster->nodes[node].raft, cluster->now);
 }
 
-/* Each node encodes a snapshot differently, so that a mixture of chunks shows. */
+/* Each node encodes a snapshot differently, so chunks from different nodes can be told apart. */
 static uint8_t snapshot_byte(uint64_t index, int author, uint64_t offset)
 {
     if (offset < 3)

@@ -39,7 +39,7 @@ struct cluster {
     size_t queued, held_count;
     struct raft_snapshot snapshots[INDEXES]; /* They are stored by index. */
     uint64_t committed[INDEXES];             /* These are the terms of the committed entries. */
-    int leaders[INDEXES];                    /* Each term has its leader plus 1. */
+    int leaders[INDEXES];                    /* the leader's number plus 1, indexed by term */
     bool unsafe; /* Two nodes have led in one term, or have committed different entries. */
 };
 

@@ -57,7 +57,7 @@ static void all_members_can_be_replaced_through_a_follower(void **state)
     end_cluster(cluster, true);
 }
 
-static void a_learner_counts_for_no_quorum(void **state)
+static void a_learner_does_not_count_towards_a_quorum(void **state)
 {
     (void)state;
     for (int bug = 0; bug <= 1; bug++) {
@@ -400,7 +400,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_first_membership_entry_waits_for_every_founder),
         cmocka_unit_test(all_members_can_be_replaced_through_a_follower),
-        cmocka_unit_test(a_learner_counts_for_no_quorum),
+        cmocka_unit_test(a_learner_does_not_count_towards_a_quorum),
         cmocka_unit_test(a_learner_is_promoted_only_after_a_quick_round),
         cmocka_unit_test(a_learner_votes_but_does_not_campaign),
         cmocka_unit_test(only_one_change_is_uncommitted),

@@ -165,7 +165,7 @@ static void a_vote_counts_once(void **state)
     }
 }
 
-static void old_replies_do_not_elect(void **state)
+static void stale_vote_replies_are_ignored(void **state)
 {
     (void)state;
     for (unsigned bug = 0; bug < 2; bug++) {
@@ -660,7 +660,7 @@ int main(void)
         cmocka_unit_test(pre_vote_changes_no_term),
         cmocka_unit_test(a_candidate_persists_its_vote_before_requesting_votes),
         cmocka_unit_test(a_vote_counts_once),
-        cmocka_unit_test(old_replies_do_not_elect),
+        cmocka_unit_test(stale_vote_replies_are_ignored),
         cmocka_unit_test(one_vote_per_term_and_it_is_durable),
         cmocka_unit_test(the_vote_not_persisted_bug_skips_the_write),
         cmocka_unit_test(only_an_up_to_date_log_wins),

@@ -456,7 +456,7 @@ static void invalid_session_commands_are_refused(void **state)
 }
 
 /* The node may learn the index of a forwarded write before or after it gets the snapshot. */
-static void a_write_that_a_snapshot_covers_is_unknown(void **state)
+static void a_write_covered_by_a_snapshot_has_an_unknown_outcome(void **state)
 {
     struct fixture *fixture = *state;
     struct node *node = &fixture->server.node;
@@ -496,7 +496,7 @@ int main(void)
         CLIENT_TEST(a_refused_exec_ends_the_transaction),
         CLIENT_TEST(a_session_runs_writes_and_transactions_once),
         CLIENT_TEST(invalid_session_commands_are_refused),
-        CLIENT_TEST(a_write_that_a_snapshot_covers_is_unknown),
+        CLIENT_TEST(a_write_covered_by_a_snapshot_has_an_unknown_outcome),
     };
     return cmocka_run_group_tests_name("examples/raftkv/transaction", tests, NULL, NULL);
 }
