@@ -1,6 +1,6 @@
-/* Processes eight bytes at a time ("slicing by 8"), because startup and large values wait for it.
- * table[k][b] is the effect of byte b after k more bytes. The reflected polynomial is
- * 0x82f63b78. */
+/* Processes eight bytes at a time ("slicing by 8"), because checksums limit the speed of raftkv's
+ * startup and of large values. table[k][b] is the effect of byte b after k more bytes. The
+ * reflected polynomial is 0x82f63b78. */
 #include "proxy/base/crc32c.h"
 
 #include <stdbool.h>

@@ -7,7 +7,7 @@
 
 /* Returns the checksum of `bytes`, continuing from `crc` (0 to start). */
 uint32_t crc32c(uint32_t crc, const void *bytes, size_t length);
-/* Computes the same checksum as on processors without a CRC instruction. */
+/* Computes crc32c with lookup tables, the fallback for processors without a CRC instruction. */
 uint32_t crc32c_by_table(uint32_t crc, const void *bytes, size_t length);
 
 #endif

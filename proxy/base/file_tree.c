@@ -16,7 +16,8 @@
 
 enum { DEPTH_MAX = 256 };
 
-/* Returns -1 if the ID is unknown. statx reports it only since Linux 5.8. */
+/* Returns the descriptor's mount ID, or -1 if it is unknown. It reads /proc, because statx reports
+ * the ID only since Linux 5.8. */
 static long mount_id(int fd)
 {
     char path[48], info[256];

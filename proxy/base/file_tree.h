@@ -8,8 +8,8 @@
  * descriptor or -errno, which is -EXDEV for a mount and -ENOTDIR for a link on the way. */
 int file_tree_open(int root, const char *path, int flags);
 
-/* Removes as much as it can from such a directory, but not the directory itself. Mounts stay, with
- * their contents. Returns 0 if the directory is now empty, and the first -errno otherwise. */
+/* Deletes as much as it can inside the directory `path` below `root`. Mounts and their contents are
+ * kept. Returns 0 if the directory is now empty, and the first -errno otherwise. */
 int file_tree_empty(int root, const char *path);
 
 /* Describes an error code of these functions. */

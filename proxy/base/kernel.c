@@ -28,7 +28,8 @@ bool kernel_lacks(int code)
     return code == ENOSYS || code == EPERM;
 }
 
-/* If two filters return an errno, the later filter wins. */
+/* Adds a seccomp filter that fails the system call with ENOSYS. This overrides the errno of any
+ * earlier filter. */
 static void fail_with_enosys(unsigned call)
 {
     struct sock_filter instructions[] = {
@@ -50,7 +51,7 @@ void kernel_let_libc_fall_back(void)
     enum { CLONE3 = 435, FACCESSAT2 = 439, FCHMODAT2 = 452 };
     static const unsigned calls[] = {CLONE3, FACCESSAT2, FCHMODAT2};
     for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++)
-        /* If allowed, it gives EINVAL. */
+        /* A permitted call fails with EINVAL for these arguments, so EPERM comes from seccomp. */
         if (syscall(calls[i], -1L, 0L, -1L, -1L) < 0 && errno == EPERM)
             fail_with_enosys(calls[i]);
 }

@@ -39,7 +39,7 @@ void log_write(enum log_level level, const char *format, ...) __attribute__((for
 uint64_t log_number(void);
 void log_write_numbered(uint64_t number, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
-/* Works like log_debug, with the number in front. */
+/* Works like log_debug, and begins the line with the object's number. */
 #define log_report(number, ...)                                                                    \
     do {                                                                                           \
         if (log_shows(LOG_LEVEL_DEBUG))                                                            \

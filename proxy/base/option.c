@@ -86,7 +86,8 @@ static int take_letter(struct option_scanner *scanner, const char *letters,
     return take_value(scanner, value, error);
 }
 
-/* Where long options may have one dash, "-debug" is a misspelt one and does not mean "-d ebug". */
+/* Returns whether the word looks like a long option with one dash. For example, "-debug" is then
+ * reported as unknown instead of being read as "-d ebug". */
 static bool looks_like_name(const struct option_syntax *syntax, const char *word)
 {
     const struct option_row *row = find_letter(syntax, word[0]);

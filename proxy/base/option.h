@@ -95,7 +95,8 @@ int option_parse(const struct option_syntax *syntax, int argc, char **argv, void
 /* Appends a line for each visible option. The descriptions start in this column. */
 void option_append_help(const struct option_row *rows, size_t column, struct text *out);
 
-/* A program that must act between the two steps of option_parse calls them itself. */
+/* Holds the parser's position, for programs that call option_next and option_store themselves
+ * instead of option_parse. */
 struct option_scanner {
     const struct option_syntax *syntax;
     char **next, **end;  /* the words that have not been read */

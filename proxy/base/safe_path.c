@@ -19,7 +19,8 @@ static bool others_can_write(const struct stat *status)
            (status->st_mode & S_IWGRP && status->st_gid != status->st_uid);
 }
 
-/* Root is the owner of the root directory, because its ID differs in a user namespace. */
+/* Returns whether this user or root owns the file. Root's ID is taken from the owner of "/",
+ * because it differs in a user namespace. */
 static bool is_own_or_roots(const struct stat *status)
 {
     struct stat root;

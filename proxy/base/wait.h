@@ -10,7 +10,8 @@
 /* Waits for poll events. The deadline and `abort_fd` take precedence over a ready descriptor, so a
  * peer that keeps sending cannot prolong a loop of waits. */
 int wait_ready(int fd, short events, int abort_fd, uint64_t deadline_ns);
-/* Waits for input. Input that has already arrived counts even after the deadline or an abort. */
+/* Waits for input. If input has already arrived, it succeeds even after the deadline or an
+ * abort. */
 int wait_input(int fd, int abort_fd, uint64_t deadline_ns);
 
 #endif

@@ -112,7 +112,8 @@ static void unit_release(struct datagram_flow *flow, struct datagram_unit *unit)
     pool_give(pool, unit);
 }
 
-/* Copies the datagrams for the next address of the upstream, as far as there is room. */
+/* Saves copies of the datagrams, while there is room, so that they can be resent to the upstream's
+ * next address. */
 static void keep_copies(struct datagram_flow *flow, const struct datagram_view *views,
                         unsigned count)
 {

@@ -59,7 +59,7 @@ struct datagram_flow {
     bool single; /* UDP_SEGMENT has failed, so datagrams are sent individually. */
 };
 
-/* A session's search among the addresses of a named upstream (upstream.c). */
+/* Tracks which addresses of the upstream's host name a session has tried (upstream.c). */
 struct datagram_trial {
     struct loop_timer timer;
     struct datagram_unit *copies[DATAGRAM_WAITING_MAX];
@@ -170,7 +170,7 @@ struct datagram_plane {
     unsigned leaving_count;
 };
 
-/* Describes the change that is about to become active. */
+/* Describes the plan and the route table that are about to become active. */
 struct datagram_change {
     const struct fault_plan *plan;
     const struct route_table *table;
@@ -185,8 +185,8 @@ void datagram_count_received(struct datagram_plane *plane, uint16_t route_slot, 
 /* Returns whether the new plan and table heal a link that is currently cut. */
 bool datagram_plane_heals(const struct datagram_plane *plane, const struct datagram_change *change,
                           uint16_t from, uint16_t to);
-/* Drains the datagrams that are already waiting in a socket, without following a sender that
- * continues. `read` reads one batch and returns its size. */
+/* Reads the datagrams that are already waiting in a socket, and stops even if more keep arriving.
+ * `read` reads one batch and returns its size. */
 void datagram_plane_drain(int fd, unsigned (*read)(void *context), void *context);
 
 /* batch.c */
@@ -251,9 +251,9 @@ void datagram_upstream_resolve(struct datagram_session *session);
 void datagram_upstream_await_refusal(struct datagram_session *session);
 /* Handles an ICMP port unreachable error from the upstream. */
 void datagram_upstream_refused(struct datagram_session *session);
-/* The upstream has replied, so the session stays with this address. */
+/* Fixes the session's upstream address. Call it when the upstream has replied. */
 void datagram_upstream_settle(struct datagram_session *session);
-/* Closes the socket and releases the copies. */
+/* Closes the upstream socket, and frees the datagrams that were saved for resending. */
 void datagram_upstream_end(struct datagram_session *session);
 
 /* relay_port.c */
@@ -286,7 +286,7 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
 void datagram_flow_resume(struct datagram_flow *flow);
 /* Drops the datagrams that wait for the upstream socket. */
 void datagram_flow_drop_waiting(struct datagram_flow *flow, enum fault_cause cause);
-/* Sends the trial's copies to the current address. They were counted when they were first sent. */
+/* Resends the saved datagrams to the upstream's current address, without counting them again. */
 void datagram_flow_send_copies(struct datagram_flow *flow);
 void datagram_flow_release_copies(struct datagram_flow *flow);
 /* Returns whether the flow holds a datagram that is scheduled for release. */

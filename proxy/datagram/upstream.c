@@ -174,7 +174,7 @@ void datagram_upstream_await_refusal(struct datagram_session *session)
         loop_timer_set(loop, &session->trial.timer, loop_now_ns(loop) + TRIAL_NS);
 }
 
-/* The timer changes the socket, because the caller may be in the middle of using it. */
+/* A timer replaces the upstream socket later, because the caller may still be using it. */
 void datagram_upstream_refused(struct datagram_session *session)
 {
     struct loop *loop = session->plane->loop;

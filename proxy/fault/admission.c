@@ -5,8 +5,8 @@
 #include "proxy/fault/reach.h"
 #include "proxy/fault/stage/stage.h"
 
-/* Returns whether after_ns is over. Without after_ns the time is not compared, because a turn's
- * timestamp may predate the fault. */
+/* Returns whether the fault's start delay (after_ns) has elapsed. A fault without one has always
+ * started, even if the event loop's cached time predates it. */
 static bool has_started(const struct fault_entry *entry, const struct fault_flow *flow,
                         uint64_t now_ns)
 {

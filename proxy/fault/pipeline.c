@@ -70,7 +70,7 @@ enum stage_verdict pipeline_push_stage(const struct fault_pipeline *pipeline,
     return verdict;
 }
 
-/* A unit that the stage's fault does not apply to passes. */
+/* Returns the stage's verdict on the unit, which is STAGE_PASS if the fault does not apply. */
 static enum stage_verdict decide(const struct fault_pipeline *pipeline, struct fault_stage *stage,
                                  struct fault_unit *unit, struct stage_outcome *outcome)
 {

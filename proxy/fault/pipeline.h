@@ -307,15 +307,16 @@ static inline uint32_t fault_path_mtu(const struct ruleset_fault *spec, bool is_
  * pipeline. */
 bool fault_pipeline_is_needed(const struct fault_pipeline *pipeline);
 
-/* Describes a flow's faults for the log, as in "a partition, lag, loss-1".
- * `pipeline` may be NULL. Returns false if *reported, initially 0, already stands for that text. */
+/* Describes a flow's faults for the log, as in "a partition, lag, loss-1". `pipeline` may be NULL.
+ * *reported starts at 0 and identifies the last description. Returns false if the description is
+ * unchanged. */
 enum { FAULT_SUMMARY_MAX = 256 };
 bool fault_pipeline_report(const struct fault_pipeline *pipeline, bool cut, uint64_t *reported,
                            char summary[FAULT_SUMMARY_MAX]);
 
-/* The caller sets unit->bytes and ->segments, and this sets at_ns to now_ns. It may call the sink.
- * now_ns may be later than the turn's time that run and apply get, because a unit that was read
- * late in a turn has arrived late. */
+/* Adds a unit that arrived at now_ns to the pipeline, and may call the sink. The caller must set
+ * unit->bytes and unit->segments. now_ns is the actual time of reading, so it may be later than the
+ * event loop's cached time, which run and apply receive. */
 void fault_pipeline_push(struct fault_pipeline *pipeline, struct fault_unit *unit, uint64_t now_ns);
 
 /* Returns the time at which fault_pipeline_run is next needed, or FAULT_NEVER. */

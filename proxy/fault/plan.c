@@ -71,7 +71,8 @@ struct fault_plan {
     struct fault_lists lists;
 };
 
-/* A change of open_now makes a new fault, so that "now" is the moment of that change. */
+/* Returns whether two faults have the same type and target. They must also agree in open_now, so
+ * that enabling it selects the connections that are open at that moment. */
 static bool same_target(const struct ruleset_fault *a, const struct ruleset_fault *b)
 {
     return a->type == b->type && a->both_ways == b->both_ways && a->direction == b->direction &&

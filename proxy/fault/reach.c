@@ -19,7 +19,8 @@ static uint32_t number_of_opposite(const struct fault_entry *entry, const struct
     return FAULT_REACH_UNCOUNTED;
 }
 
-/* This compares versions, because a turn of the loop has one timestamp but may see two plans. */
+/* Compares plan versions instead of times, because two plans may be applied in one iteration of the
+ * event loop, and then have the same timestamp. */
 bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry *entry)
 {
     return flow->states &&
@@ -28,7 +29,7 @@ bool fault_flow_is_later(const struct fault_flow *flow, const struct fault_entry
                                     memory_order_relaxed);
 }
 
-/* The counter stops far above every first_connections, so that it never wraps. */
+/* The connection counter saturates far above the limit of first_connections, so it never wraps. */
 uint32_t fault_reach_take_number(struct fault_state *state)
 {
     static_assert(RULESET_CONNECTIONS_MAX < FAULT_REACH_UNCOUNTED / 2,

@@ -322,7 +322,7 @@ struct ruleset_partition *ruleset_add_partition(struct ruleset *ruleset,
                                                 const struct ruleset_partition *partition);
 /* Replaces the table of that name, or adds it. */
 struct ruleset_table *ruleset_set_table(struct ruleset *ruleset, const struct ruleset_table *table);
-/* Replaces the node's clock, or adds it. A clock of true time is removed. */
+/* Sets the node's clock rule. A rule that means true time removes the node's entry. */
 void ruleset_set_clock(struct ruleset *ruleset, const struct ruleset_clock *clock);
 
 /* These return NULL if the name is not found. */

@@ -59,7 +59,7 @@ struct fault_type {
     const struct stage_operations *stage; /* the per-unit operations, or NULL */
 };
 
-/* Never returns NULL. */
+/* Returns the description of a fault type, which is never NULL. */
 const struct fault_type *fault_type_of(enum ruleset_fault_type type);
 
 /* Serves as takes_whole for a type that treats all segments of a GSO packet alike. */

@@ -13,11 +13,10 @@
 #define BUSY_POLL_NS UINT64_C(100000)
 /* The polling thread yields the core at the start, and then at this interval. */
 #define BUSY_POLL_YIELD_NS UINT64_C(5000)
-/* A thread that keeps the core for longer is not about to reply, so the attempt has failed. A woken
- * thread has a better claim to the core than one that polls. */
+/* A polling attempt fails if another thread preempts it for longer than this. That thread is not
+ * about to reply, and the scheduler favours a thread that has slept over one that polls. */
 #define BUSY_POLL_PREEMPTED_NS UINT64_C(30000)
-/* A thread that keeps the core this long would do so in later attempts too, so the round has
- * failed. */
+/* A preemption of this length is likely to recur, so it fails the whole round of attempts. */
 #define BUSY_POLL_CONTENDED_NS UINT64_C(500000)
 enum {
     /* A round has this many attempts, which gives the scheduler time to move threads to separate

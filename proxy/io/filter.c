@@ -256,7 +256,8 @@ static void emit_tree(struct assembler *to, const struct host *hosts, size_t cou
     }
 }
 
-/* The shared draw follows all chunks. Jumps to it have k = PASS until its position is known. */
+/* Emits code that drops the packet or, for partial loss, jumps to the shared random draw. The
+ * jump's offset is the placeholder PASS until emit_shared_draw resolves it. */
 static void emit_verdict(struct assembler *to, uint32_t loss_ppb)
 {
     uint64_t bound = threshold(loss_ppb);
@@ -268,7 +269,7 @@ static void emit_verdict(struct assembler *to, uint32_t loss_ppb)
     emit(to, BPF_JMP | BPF_JA, PASS);
 }
 
-/* All hosts must have the same family and loss. */
+/* Emits the address tests and the verdict for hosts that have the same family and loss rate. */
 static void emit_chunk(struct assembler *to, const struct host *hosts, size_t count)
 {
     size_t begin = to->length;
@@ -286,7 +287,7 @@ static void emit_chunk(struct assembler *to, const struct host *hosts, size_t co
     }
 }
 
-/* All hosts must have the same family. */
+/* Emits the code for all hosts of one address family, in chunks of equal loss rate. */
 static void emit_hosts(struct assembler *to, const struct host *hosts, size_t count,
                        uint32_t others_ppb)
 {
@@ -325,7 +326,7 @@ static void emit_shared_draw(struct assembler *to)
     emit(to, BPF_RET | BPF_K, 0);
 }
 
-/* The hosts must be sorted, with IPv4 first. */
+/* Emits the program that filters by source address. The hosts must be sorted, with IPv4 first. */
 static void emit_sources(struct assembler *to, const struct host *hosts, size_t count,
                          size_t ip4_count, uint32_t others_ppb)
 {

@@ -75,7 +75,7 @@ int filter_compile_sources(const struct filter_source *sources, size_t count, ui
 /* Loads the program with bpf(2), once for all sockets. This fails with -EPERM for an ordinary user
  * and in a user namespace. The program then still works, but attaching it is slower. */
 int filter_load(struct filter_program *program);
-/* Sockets to which the program is attached keep it. */
+/* Frees the program. It remains active on the sockets to which it is attached. */
 void filter_free(struct filter_program *program);
 
 /* Replaces the socket's filter immediately. On a listener it applies to new clients, and survives

@@ -373,7 +373,8 @@ static int sleep_until(struct loop *loop, uint64_t deadline_ns)
     return count;
 }
 
-/* Polls at least once, so that events are handled before a timer that is already due. */
+/* Busy-polls until due_ns or an event. It polls at least once, so that events are handled before a
+ * timer that is already due. */
 static int spin_until(struct loop *loop, uint64_t due_ns)
 {
     uint64_t begin_ns = monotonic_now_ns(), now_ns = begin_ns, gap_ns = 0;

@@ -158,7 +158,7 @@ static void slab_leave(struct pool *pool, int index)
     list_push(pool, &pool->idle_cold, index);
 }
 
-/* The pool's thread is the only writer. */
+/* Adds to used_bytes. Only the pool's thread writes it, so a load and a store suffice. */
 static void note_used(struct pool *pool, uint64_t more)
 {
     uint64_t used = atomic_load_explicit(&pool->used_bytes, memory_order_relaxed);

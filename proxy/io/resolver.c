@@ -89,8 +89,8 @@ static const struct addrinfo *find_family(const struct addrinfo *list, int famil
     return list;
 }
 
-/* Takes the two families in turn, beginning with that of the first address, and omits duplicates.
- */
+/* Copies the addresses without duplicates, alternating between IPv4 and IPv6. The first address
+ * stays first. */
 static size_t take_addresses(const struct addrinfo *list, struct address *addresses)
 {
     const struct addrinfo *next[] = {find_family(list, AF_INET6), find_family(list, AF_INET)};
@@ -219,7 +219,8 @@ static struct resolver_lookup *lookup_for(struct resolver *resolver, const char 
     return lookup;
 }
 
-/* The lookup is on neither list meanwhile, so a callback that waits again gets a new answer. */
+/* Passes the result to each waiter. The lookup is on neither the busy nor the idle list meanwhile,
+ * so a callback that resolves the name again starts a new lookup. */
 static void notify_waiters(struct resolver *resolver, struct resolver_lookup *lookup)
 {
     while (lookup->first) {

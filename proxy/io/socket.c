@@ -78,7 +78,8 @@ int socket_listen(const struct address *address, bool share_port, struct address
     return fd;
 }
 
-/* Any other socket could bind the port of one that has SO_REUSEADDR and is not listening. */
+/* Sets or clears SO_REUSEADDR. It must be off while the socket is not listening, or another socket
+ * could bind the same port. */
 static void set_reuse(int fd, int on)
 {
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));

@@ -135,7 +135,7 @@ bool ipv6_rewrite(const char *expression, uint8_t protocol, char out[IPV6_TEXT_M
     char only[32];
     size_t length = (size_t)snprintf(only, sizeof(only), "ip6 proto %u", protocol);
     if (protocol == IPPROTO_ICMPV6 && has_word(expression, "icmp6"))
-        return false; /* The expression distinguishes the two itself. */
+        return false; /* The expression already distinguishes ICMP from ICMPv6. */
     put(&text, only, length);
     put(&text, " and (", 6);
     bool changed = rewrite(expression, protocol, &text);

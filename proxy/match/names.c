@@ -119,7 +119,8 @@ static bool is_size(const char *word)
     return word[0] == ':' && word[1 + strspn(word + 1, DIGITS)] == '\0';
 }
 
-/* `before` is the preceding word. */
+/* Returns whether libpcap can parse the word without a name lookup. `before` is the preceding
+ * word. */
 static bool is_allowed(const char *word, const char *before)
 {
     if (strcmp(before, "portrange") == 0) /* Elsewhere, 80-90 would be a host name. */

@@ -84,7 +84,8 @@ static bool are_partitioned(const struct packet_plane *plane, uint16_t a, uint16
     return fault_plan_is_cut(plane->plan, a, b) || fault_plan_is_cut(plane->plan, b, a);
 }
 
-/* A node gets no reply about an address behind its own port, whose owner hears the query itself. */
+/* Returns the Ethernet address with which to answer a neighbour query, or NULL. An address behind
+ * the querying node's own port gets no answer, because its owner receives the query directly. */
 static const unsigned char *look_up(const void *context, const unsigned char *address,
                                     uint32_t size)
 {

@@ -22,7 +22,7 @@ static inline uint32_t bypass_of(enum bypass_kind kind, uint16_t port)
     return (uint32_t)kind << 16 | port;
 }
 
-/* Returns the bypass that this flow of the cable may be, or 0. */
+/* Returns an encoded reason why this flow may bypass the faults, or 0 if there is none. */
 uint32_t bypass_find(const struct packet_cables *cables, const struct packet_cable_spec *cable,
                      const struct nat_peer *peer);
 

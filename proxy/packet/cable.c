@@ -70,7 +70,8 @@ static struct far_end find_far_end(const struct packet_tap *tap, const struct pa
     far.connects = peer.connects;
     if (tap->spec->bypass)
         far.bypass = bypass_find(plane->cables, tap->spec, &peer);
-    /* The client of a NodePort is masqueraded as host, but must not escape a cut of world. */
+    /* Masquerading makes a NodePort's external client look like the node "host", but a partition
+     * from the node "world" must still block it. */
     bool external_client = plane->cables->clustered && peer.self.hidden && !peer.self.opened;
     if (external_client || !packet_cables_is_beyond(plane->cables, real.node)) {
         far.owner = real;
@@ -88,8 +89,9 @@ static void note_bypass(const struct packet_tap *tap, const struct far_end *far)
         relaxed_store(tap->spec->bypass, far->bypass);
 }
 
-/* A ClusterIP looks like world until the host has translated it, so a first SYN may cross a cut of
- * world. No program notices that, provided that the reply from world is dropped. */
+/* Returns whether a first SYN may cross a partition from the node "world". Its destination may be a
+ * ClusterIP, which looks external until the host translates it. If it really is external, the reply
+ * is dropped, so no application notices. */
 static bool may_try_service(const struct packet_plane *plane, uint16_t near,
                             const struct far_end *far)
 {
@@ -99,13 +101,15 @@ static bool may_try_service(const struct packet_plane *plane, uint16_t near,
            fault_plan_is_cut(plane->plan, world, near);
 }
 
-/* Returns false if the frame is to pass without faults. Sets *opens if it may open a flow. */
+/* Applies the link's faults to the frame, or returns false if the frame is exempt from them. Sets
+ * *opens if the frame may be the first of a flow. */
 static bool apply_faults(const struct packet_tap *tap, const struct packet_frame *frame,
                          bool *opens)
 {
     struct packet_plane *plane = tap->reader.plane;
     bool out = tap->direction == PACKET_OUT;
-    /* Dropped kernel traffic would count as evidence of a cut that no application has noticed. */
+    /* The kernel's own traffic is exempt, because its drops would wrongly suggest that a partition
+     * had affected the application. */
     if ((out && frame_is_group(frame->bytes)) ||
         neighbour_is_resolution(frame->bytes, frame->length) ||
         neighbour_is_control_traffic(frame->bytes, frame->length))
@@ -147,8 +151,9 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
     return true;
 }
 
-/* The host knows where a flow leads once its first packet has been sent. A single datagram may be
- * the whole flow, so the lookup is not left to the next packet. */
+/* Checks whether the flows that this batch opened bypass the faults. The host knows a flow's
+ * destination once its first packet is sent. The check cannot wait for a second packet, because
+ * there may be none. */
 static void inspect_opened(const struct packet_tap *tap, const bool *opens, unsigned count)
 {
     struct packet_plane *plane = tap->reader.plane;

@@ -26,7 +26,8 @@ static size_t aligned(size_t length)
     return (length + 3) / 4 * 4;
 }
 
-/* For a nested attribute, size covers the attributes that follow and value is NULL. */
+/* Writes a netlink attribute, and returns the position for the next one. For a nested attribute,
+ * `value` is NULL and `size` covers the attributes inside it. */
 static unsigned char *put(unsigned char *at, int type, const void *value, size_t size)
 {
     const struct nlattr attribute = {(uint16_t)(ATTRIBUTE_HEADER + size),
@@ -80,7 +81,8 @@ static bool get(struct span list, int type, void *value, size_t size)
     return found.length == size;
 }
 
-/* The tuple already has the right protocol and the right kind of addresses. */
+/* Reads the addresses and ports into *tuple, whose protocol and address size must be set
+ * already. */
 static bool read_tuple(struct span nested, struct conntrack_tuple *tuple)
 {
     size_t size = tuple->address_size, skipped = sizeof(struct packet_key) - size;

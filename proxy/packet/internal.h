@@ -118,8 +118,8 @@ struct packet_cable {
     struct packet_tap taps[PACKET_DIRECTIONS];
 };
 
-/* This is on its way to the receiver: a frame from the port, a unit, or several units that are
- * adjacent segments of one GSO packet. */
+/* Describes output that is queued for sending: a frame from the port, a unit, or several units that
+ * are adjacent segments of one GSO packet. */
 struct packet_leaving {
     struct packet_link *link;
     struct packet_unit *first; /* This is NULL for a frame that is sent from the port's buffer. */
@@ -222,8 +222,8 @@ const struct packet_port *packet_tap_reply_port(const struct packet_tap *tap, un
 
 /* address.c */
 
-/* Replies on behalf of the node that the frame asks for. Returns false if it is not such a
- * query. */
+/* Answers an ARP request or neighbour solicitation on behalf of its target. Returns false if it did
+ * not answer the frame. */
 bool packet_respond_neighbour(struct packet_node *node, const struct packet_frame *frame);
 
 /* link.c */

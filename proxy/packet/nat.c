@@ -70,7 +70,7 @@ static size_t source_offset(size_t address_size)
     return address_size == 4 ? IPV4_SOURCE : IPV6_SOURCE;
 }
 
-/* ports is NULL if the packet has none. */
+/* Builds the packet's connection tracking tuple. `ports` is NULL if the packet has no ports. */
 static struct conntrack_tuple read_tuple(const struct frame *frame, const unsigned char *ip,
                                          const unsigned char *ports, uint8_t protocol)
 {

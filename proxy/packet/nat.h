@@ -36,18 +36,19 @@ struct nat_peer {
     struct nat_self self;
 };
 
-/* Takes fd, a NETLINK_NETFILTER socket in the namespace that translates, or a -errno. Without a
- * readable table, every address is taken to be real. */
+/* Creates a cache of address translations, which takes ownership of fd. That is a NETLINK_NETFILTER
+ * socket in the namespace that performs NAT, or a -errno. If the connection tracking table cannot
+ * be read, all addresses are treated as untranslated. */
 struct nat *nat_create(int fd);
 void nat_destroy(struct nat *nat); /* Accepts NULL. */
 /* Returns 0, or the -errno that prevents reading the table. Any thread may call this. */
 int nat_problem(const struct nat *nat);
 
-/* Returns false if the frame is neither TCP nor UDP. */
+/* Finds the real peer of the frame's flow. Returns false if the frame is neither TCP nor UDP. */
 bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsigned char *bytes,
                    uint32_t length, uint64_t now_ns, struct nat_peer *peer);
-/* The answer is a TCP reset or an ICMP error from the node. If its flow is translated, this
- * rewrites it as the host would, so that it can be delivered directly to the peer. */
+/* Applies the host's address translation, if any, to a TCP reset or ICMP error from the node, so
+ * that it can be delivered directly to the peer. */
 void nat_translate_response(const struct nat *nat, unsigned char *answer, uint32_t length);
 
 #endif

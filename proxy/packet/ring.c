@@ -426,8 +426,9 @@ static unsigned receive_count(const struct queue *queue, unsigned room)
     return count < room ? count : room;
 }
 
-/* An error is reported once, and concerns the device or a dropped frame without a virtio-net header
- * (EINVAL). It does not concern the frames that are waiting. */
+/* Receives a batch of frames, and retries after an error. The kernel reports each error once. It
+ * concerns the device or a dropped frame without a virtio-net header (EINVAL), so the waiting
+ * frames are still readable. */
 static int receive(struct ring *large, struct mmsghdr *messages, unsigned count)
 {
     int got = -1;
@@ -485,8 +486,8 @@ static bool comes_first(const struct ring *small, uint64_t large_ns)
     return ring_has_frame(small) && arrival_of(slot_at(small, small->taken)) <= large_ns;
 }
 
-/* Takes both kinds of frames when the large ones are in a queue. It takes all received frames,
- * except those that older small frames leave no room for, which the next call takes. */
+/* Merges small frames from the ring with large ones from the socket's queue. If older small frames
+ * fill the batch, the remaining large frames are left for the next call. */
 static unsigned take_with_queue(struct packet_port *port, struct packet_frame *frames,
                                 unsigned room)
 {

@@ -74,7 +74,7 @@ unsigned packet_port_take(struct packet_port *port, struct packet_frame *frames,
 void packet_port_release(struct packet_port *port); /* Releases all frames that were read. */
 /* Returns the total number of frames dropped for lack of buffer space. Any thread may call this. */
 uint64_t packet_port_lost(struct packet_port *port);
-void packet_port_lose(struct packet_port *port); /* Adds one to that number. */
+void packet_port_lose(struct packet_port *port); /* Counts one more frame as dropped. */
 
 /* Describes a frame to send. Its first bytes directly follow the header, and the rest may be
  * elsewhere. */

@@ -54,7 +54,8 @@ static void give_up(struct stream_connection *connection, const char *reason)
 
 /* --- attempts --- */
 
-/* An end of the race has a descriptor beyond the two that each connection reserves. */
+/* Closes a connection attempt. A parallel attempt also returns its descriptor to the budget,
+ * because it is additional to the two that each connection reserves. */
 static void attempt_close(struct stream_end *end)
 {
     if (end->fd >= 0 && end != server_of(end->connection))
@@ -68,7 +69,7 @@ static void attempt_on_event(struct loop_watch *watch, uint32_t events)
     stream_end_dialled(loop_container(watch, struct stream_end, watch));
 }
 
-/* Returns 0, or -errno with the end closed. */
+/* Starts connecting to the address. Returns 0, or closes the socket and returns -errno. */
 static int attempt_start(struct stream_connection *connection, struct stream_end *end,
                          const struct address *address)
 {
@@ -254,7 +255,7 @@ void stream_connection_dial(struct stream_connection *connection)
     advance(connection);
 }
 
-/* Makes an end of the race the server end. Returns 0 or -errno. */
+/* Makes the winning parallel attempt the connection's server socket. Returns 0 or -errno. */
 static int promote(struct stream_end *end)
 {
     struct stream_end *server = server_of(end->connection);

@@ -189,7 +189,8 @@ static void start_probing(struct stream_end *end)
     end->probing_prepared = end->probing = true;
 }
 
-/* No peer could reply during a cut. This runs long before the first probe is due. */
+/* Probes must stop during a cut, because the peer cannot answer them. This function runs long
+ * before the first probe is due. */
 void stream_end_stop_probing(struct stream_end *end)
 {
     if (end->probing)
@@ -298,7 +299,7 @@ static void end_filter(struct stream_end *end)
     }
 }
 
-/* Attempts that race with the server end need the same filter. */
+/* Parallel connection attempts get the same filter as the server socket. */
 void stream_end_filter(struct stream_end *end)
 {
     struct stream_race *race = end->connection->race;
@@ -387,8 +388,8 @@ static size_t list_nodes(struct stream_filters *filters, const uint64_t nodes[FA
     return count;
 }
 
-/* Works like list_sources in the common case of cuts without loss. The cut nodes stand for their
- * sources, which are listed and counted only for a new program. */
+/* Works like list_sources in the common case of cuts without loss. The cache key is computed from
+ * the unreachable nodes, so their addresses are listed only if the program is not cached. */
 static size_t list_cut_sources(struct stream_listener *listener, struct program_key *key)
 {
     struct stream_filters *filters = listener->plane->filters;

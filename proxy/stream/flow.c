@@ -79,7 +79,7 @@ static bool sink_flip(void *context, struct fault_unit *unit, uint64_t bit)
     return true;
 }
 
-/* A reset wins over a close. */
+/* Records that a fault wants to end the connection. A reset takes precedence over a close. */
 static void sink_end(void *context, enum fault_end how, uint16_t fault_slot)
 {
     struct stream_connection *connection = ((struct stream_flow *)context)->connection;

@@ -313,7 +313,7 @@ void stream_flow_check_slow(struct stream_flow *flow);
  * were `consumed`, the copies are released. */
 void stream_flow_restore(struct stream_flow *flow, unsigned char *bytes, size_t length,
                          bool consumed);
-/* These release the copies of one flow, or of all flows. */
+/* These free the saved copies of unread bytes, for one flow or for all flows. */
 void stream_flow_release_copies(struct stream_flow *flow);
 void stream_plane_release_copies(struct stream_plane *plane);
 
@@ -365,7 +365,7 @@ void stream_plane_on_accept_timer(struct loop_timer *timer);
 
 /* filters.c */
 
-/* Returns NULL if memory runs out. */
+/* Creates the plane's cache of filter programs. Returns NULL if memory runs out. */
 struct stream_filters *stream_filters_create(struct stream_plane *plane);
 void stream_filters_destroy(struct stream_filters *filters); /* Accepts NULL. */
 /* Sets the socket's filter according to the cut and the packet loss of end->in. */
@@ -384,7 +384,7 @@ void stream_listener_unfilter(struct stream_listener *listener);
  * says whether the plan has any loss fault. The second function restores the default MSS. */
 void stream_listener_announce(struct stream_listener *listener, bool losses);
 void stream_listener_unannounce(struct stream_listener *listener);
-/* Announces the segment size on an end that is about to be connected. */
+/* Sets Ethernet's MSS on a socket that is about to connect, if packet loss may affect it. */
 void stream_end_announce(struct stream_end *end);
 /* Returns the segment size in bytes for which the socket's filter makes one loss decision. */
 uint32_t stream_end_segment_bytes(const struct stream_end *end);

@@ -1,18 +1,4 @@
-/* Keeps a copy of bytes that have been sent but not read yet.
- *
- * Theory of operation. Most bytes that a fault, a cut or a slow sink holds back stay in the
- * source's socket, because that applies backpressure to the sender. Over loopback or a Unix socket,
- * they may be references to a file's pages (sendfile, splice), which the sender may overwrite once
- * TCP has acknowledged them. A flow that is not reading therefore peeks at its input, and the copy
- * replaces the same bytes when they are finally read. The bytes still wait in the socket and count
- * against its buffer.
- *
- * A peek starts after the bytes that are already kept. If the kernel cannot do that (TCP before
- * Linux 6.10), those bytes are peeked again into the plane's scratch buffer. Like a read, a peek
- * stops at the urgent-data mark.
- *
- * Copies may use as much of the pool as they leave free, and are released first. They count as free
- * memory for flows, and all of them are released when a flow cannot get a block. */
+/* Keeps a copy of the bytes that a peer has sent and that severd has not read yet. */
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/uio.h>

@@ -66,7 +66,7 @@ void stream_listener_unannounce(struct stream_listener *listener)
     announce(listener, false);
 }
 
-/* A loss from the active plan may apply here before the listener has been updated. */
+/* The flow's own loss rate is checked too, because the listener may not reflect a new plan yet. */
 void stream_end_announce(struct stream_end *end)
 {
     struct stream_connection *connection = end->connection;

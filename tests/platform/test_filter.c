@@ -161,7 +161,7 @@ static void connect_pair(int *client, int *server)
 
 /* A filtered IPv4, IPv6 or dual-stack listener ignores SYNs and counts them as dropped. connect()
  * hangs, and succeeds once the filter is removed. */
-static void a_cut_listener_answers_no_syn(void **state)
+static void a_listener_ignores_syns_during_a_partition(void **state)
 {
     (void)state;
     static const char *const addresses[] = {"127.0.0.1:0", "[::1]:0", "[::]:0"};
@@ -230,7 +230,7 @@ static void a_cut_connection_makes_the_peer_back_off(void **state)
     }
 }
 
-static void a_cut_hides_fin_and_reset(void **state)
+static void a_drop_all_filter_also_drops_fin_and_rst(void **state)
 {
     (void)state;
     int forms = forms_or_skip();
@@ -538,7 +538,7 @@ static void assert_refused(const struct address *bound)
 /* shutdown(SHUT_RD) on a listener resets the waiting clients, refuses new ones, and makes epoll
  * report EPOLLHUP continuously. The port stays reserved if it was bound explicitly, as
  * socket_listen always does. listen() restores the listener with its filter. */
-static void a_shut_listener_refuses_until_it_listens_again(void **state)
+static void shutdown_makes_a_listener_refuse_connections_until_listen(void **state)
 {
     (void)state;
     struct address bound;
@@ -575,7 +575,7 @@ static void a_shut_listener_refuses_until_it_listens_again(void **state)
 
 /* shutdown() releases a port that the kernel chose (bind to port 0). Another socket may then bind
  * it, and listen() picks a new one. */
-static void a_shut_listener_releases_an_ephemeral_port(void **state)
+static void shutdown_releases_the_ephemeral_port_of_a_listener(void **state)
 {
     (void)state;
     struct address bound, moved = {.length = sizeof(moved.storage)};
@@ -725,17 +725,17 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(refused_filters_give_permission_errors),
-        cmocka_unit_test(a_cut_listener_answers_no_syn),
+        cmocka_unit_test(a_listener_ignores_syns_during_a_partition),
         cmocka_unit_test(a_cut_connection_makes_the_peer_back_off),
-        cmocka_unit_test(a_cut_hides_fin_and_reset),
+        cmocka_unit_test(a_drop_all_filter_also_drops_fin_and_rst),
         cmocka_unit_test(a_filter_attached_before_connect_drops_the_syn_ack),
         cmocka_unit_test(accepted_sockets_inherit_the_listener_filter),
         cmocka_unit_test(a_listener_filter_selects_hosts_by_address),
         cmocka_unit_test(a_dual_stack_listener_filter_selects_hosts_by_address),
         cmocka_unit_test(loss_causes_retransmits_and_keeps_the_stream_intact),
         cmocka_unit_test(kept_segments_follow_a_geometric_distribution),
-        cmocka_unit_test(a_shut_listener_refuses_until_it_listens_again),
-        cmocka_unit_test(a_shut_listener_releases_an_ephemeral_port),
+        cmocka_unit_test(shutdown_makes_a_listener_refuse_connections_until_listen),
+        cmocka_unit_test(shutdown_releases_the_ephemeral_port_of_a_listener),
         cmocka_unit_test(loaded_programs_attach_faster),
     };
     return cmocka_run_group_tests_name("platform/filter", tests, NULL, NULL);

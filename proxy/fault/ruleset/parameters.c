@@ -10,7 +10,7 @@ bool ruleset_parameter_applies(const struct ruleset_parameter *parameter,
     return parameter->models == 0 || (parameter->models >> fault->loss.model & 1);
 }
 
-/* Fields are read and written by copying, whatever their alignment and type. */
+/* Returns the size of the parameter's field, so that it can be copied whatever its type. */
 static size_t size_of(const struct ruleset_parameter *parameter)
 {
     switch (parameter->kind) {

@@ -20,7 +20,7 @@ struct addresses {
     uint32_t ipv4_bytes, ipv6_bytes; /* Each is 0 if the address is absent. */
 };
 
-/* Returns DNS_NOERROR for any other word. */
+/* Converts "servfail", "nxdomain" or "refused" to its code, and any other word to DNS_NOERROR. */
 static unsigned parse_rcode(const char *word)
 {
     return strcasecmp(word, "servfail") == 0   ? DNS_SERVFAIL

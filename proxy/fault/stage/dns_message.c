@@ -23,8 +23,8 @@ static void put16(unsigned char *bytes, unsigned value)
     bytes[1] = (unsigned char)value;
 }
 
-/* The question has the first name of a message, which therefore cannot be compressed. A dot or a
- * NUL within a label becomes '?', so that the text has the same labels as the name. */
+/* Parses the question section. Its name is the first in the message, so it cannot be compressed. A
+ * dot or a NUL within a label becomes '?', which preserves the label boundaries. */
 static bool read_question(const unsigned char *bytes, uint32_t length,
                           struct dns_response *response)
 {

@@ -10,7 +10,7 @@ enum { DNS_TYPE_A = 1, DNS_TYPE_AAAA = 28 };
 /* A replacement is at most one AAAA record longer than the response that it replaces. */
 enum { DNS_NAME_MAX = 255, DNS_GROWTH_MAX = 28 };
 
-/* This is what a replacement keeps of a response. */
+/* Holds the parts of a DNS response that are needed to write its replacement. */
 struct dns_response {
     char name[DNS_NAME_MAX]; /* The question's name has no final dot, so the root is "". */
     uint16_t type;           /* This is the question's type. */

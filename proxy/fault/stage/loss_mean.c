@@ -8,7 +8,8 @@ static uint32_t ratio_ppb(unsigned __int128 part, unsigned __int128 whole)
     return whole == 0 ? 0 : (uint32_t)(part * RANDOM_PPB_ONE / whole);
 }
 
-/* The model starts in the good state, and never leaves it if to_bad is 0. */
+/* Returns the mean loss rate of a Gilbert-Elliott model. If to_bad is 0, the model stays in its
+ * initial good state. */
 static uint32_t gilbert_elliott_ppb(const struct ruleset_fault *spec)
 {
     uint64_t to_bad = spec->loss.to_bad_ppb, to_good = spec->loss.to_good_ppb;

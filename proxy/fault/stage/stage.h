@@ -40,7 +40,7 @@ struct stage_operations {
      * Units come in arrival order, and everything due by then has left the queue. */
     enum stage_verdict (*push)(struct fault_stage *stage, const struct fault_pipeline *pipeline,
                                struct fault_unit *unit, struct stage_outcome *outcome);
-    /* Replaces push for a type that is on_segments. It gets only TCP segments. */
+    /* Processes a TCP segment. It replaces push for fault types that set on_segments. */
     enum stage_verdict (*push_segment)(const struct fault_stage *stage, struct fault_unit *unit,
                                        const struct stage_segment *segment,
                                        struct stage_outcome *outcome);
@@ -64,7 +64,8 @@ struct stage_operations {
     uint64_t (*queue_limit)(const struct fault_stage *stage);
 };
 
-/* Never returns NULL, even for a type without a stage. */
+/* Returns the fault type's operations. The result is never NULL, even for a type without a
+ * stage. */
 const struct stage_operations *stage_operations_of(enum ruleset_fault_type type);
 /* Returns whether the stage's fault can act on this flow's medium, even if the stage is idle. */
 bool stage_acts(const struct fault_stage *stage, const struct fault_pipeline *pipeline);

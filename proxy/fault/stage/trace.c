@@ -76,8 +76,9 @@ static uint64_t carry(struct fault_stage *stage, const struct fault_unit *unit, 
     return bytes == 0 ? at_ns : time_of(stage, stage->trace.next);
 }
 
-/* The default is the capacity of the trace's busiest second. A smaller queue would run empty during
- * a burst of opportunities, and a distant sender could not refill it in time. */
+/* Returns the queue limit in bytes, which defaults to the capacity of the trace's busiest second. A
+ * smaller queue would run empty during a burst, and a distant sender could not refill it in
+ * time. */
 static uint64_t queue_limit(const struct fault_stage *stage)
 {
     uint64_t limit = stage->spec->trace.queue_bytes;
@@ -89,7 +90,8 @@ static uint64_t queue_limit(const struct fault_stage *stage)
     return limit;
 }
 
-/* For datagrams, a limit in packets replaces the default. */
+/* Returns whether the datagram would overflow the queue. A limit in packets replaces the default
+ * limit in bytes. */
 static bool is_full(const struct fault_stage *stage, const struct fault_unit *unit)
 {
     uint32_t packets = stage->spec->trace.queue_packets;

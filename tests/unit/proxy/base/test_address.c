@@ -57,7 +57,7 @@ static void invalid_addresses_are_refused(void **state)
     assert_int_equal(address_parse(path, &address, NULL), -EINVAL);
 }
 
-static void hosts_compare_without_port(void **state)
+static void host_comparison_ignores_the_port(void **state)
 {
     (void)state;
     struct address a, b, mapped, other, un;
@@ -138,7 +138,7 @@ static void hosts_are_formatted_without_the_port(void **state)
     assert_string_equal(address_format_host(&address, text), "");
 }
 
-static void host_bytes_are_read(void **state)
+static void ip_addresses_are_extracted_as_bytes(void **state)
 {
     (void)state;
     struct address address, none = {0};
@@ -173,12 +173,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(addresses_round_trip_through_text),
         cmocka_unit_test(invalid_addresses_are_refused),
-        cmocka_unit_test(hosts_compare_without_port),
+        cmocka_unit_test(host_comparison_ignores_the_port),
         cmocka_unit_test(host_names_other_than_localhost_are_refused),
         cmocka_unit_test(loopback_addresses_are_detected),
         cmocka_unit_test(a_port_can_be_set_only_on_ip_addresses),
         cmocka_unit_test(hosts_are_formatted_without_the_port),
-        cmocka_unit_test(host_bytes_are_read),
+        cmocka_unit_test(ip_addresses_are_extracted_as_bytes),
         cmocka_unit_test(wildcard_addresses_are_detected),
     };
     return cmocka_run_group_tests_name("proxy/base/address", tests, NULL, NULL);

@@ -9,7 +9,7 @@ struct pair {
     size_t index, square;
 };
 
-static void append_keeps_the_items_and_evaluates_the_value_before_counting(void **state)
+static void append_keeps_existing_items_and_increments_the_count_last(void **state)
 {
     (void)state;
     struct pair *pairs = NULL;
@@ -47,7 +47,7 @@ static void reserve_doubles_the_capacity_or_grows_to_the_request(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(append_keeps_the_items_and_evaluates_the_value_before_counting),
+        cmocka_unit_test(append_keeps_existing_items_and_increments_the_count_last),
         cmocka_unit_test(reserve_doubles_the_capacity_or_grows_to_the_request),
     };
     return cmocka_run_group_tests_name("array", tests, NULL, NULL);

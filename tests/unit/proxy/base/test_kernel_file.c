@@ -7,7 +7,7 @@
 
 #include "proxy/base/kernel_file.h"
 
-static void a_read_is_truncated_to_the_buffer_and_empty_without_a_file(void **state)
+static void long_files_are_truncated_and_missing_files_read_as_empty(void **state)
 {
     (void)state;
     char path[] = "/tmp/sever-kernel-file-XXXXXX", text[16];
@@ -23,7 +23,7 @@ static void a_read_is_truncated_to_the_buffer_and_empty_without_a_file(void **st
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_is_truncated_to_the_buffer_and_empty_without_a_file),
+        cmocka_unit_test(long_files_are_truncated_and_missing_files_read_as_empty),
     };
     return cmocka_run_group_tests_name("kernel_file", tests, NULL, NULL);
 }

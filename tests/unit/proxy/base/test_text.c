@@ -31,7 +31,7 @@ static void text_grows_and_clears(void **state)
     assert_null(text.data);
 }
 
-static void errors_carry_place_and_message(void **state)
+static void errors_have_a_location_and_a_message(void **state)
 {
     (void)state;
     struct error error = {0};
@@ -149,7 +149,7 @@ int main(void)
         cmocka_unit_test(decimal_formatting_matches_printf),
         cmocka_unit_test(formatted_text_is_never_truncated),
         cmocka_unit_test(text_grows_and_clears),
-        cmocka_unit_test(errors_carry_place_and_message),
+        cmocka_unit_test(errors_have_a_location_and_a_message),
         cmocka_unit_test(log_lines_have_time_and_level),
         cmocka_unit_test(sleeping_ends_at_the_deadline),
     };

@@ -90,7 +90,7 @@ static void durations_with_jitter_are_parsed(void **state)
     assert_compare(units_parse_duration_spread("±1s", &ns, &spread, NULL), <, 0);
 }
 
-static void offsets_have_signs(void **state)
+static void signed_time_offsets_are_parsed(void **state)
 {
     (void)state;
     int64_t ns;
@@ -224,7 +224,7 @@ int main(void)
         cmocka_unit_test(invalid_durations_are_refused_with_advice),
         cmocka_unit_test(durations_with_jitter_are_parsed),
         cmocka_unit_test(a_number_followed_by_a_unit_word_is_recognized),
-        cmocka_unit_test(offsets_have_signs),
+        cmocka_unit_test(signed_time_offsets_are_parsed),
         cmocka_unit_test(probabilities_are_parsed_and_formatted),
         cmocka_unit_test(a_share_of_1_without_a_unit_is_refused),
         cmocka_unit_test(rates_and_sizes_are_parsed),

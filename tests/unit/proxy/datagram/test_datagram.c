@@ -84,7 +84,7 @@ static void a_cut_drops_and_counts_datagrams(void **state)
     rig_close(&rig);
 }
 
-static void a_cut_link_opens_no_session(void **state)
+static void no_session_is_created_across_a_partition(void **state)
 {
     (void)state;
     struct rig rig;
@@ -191,7 +191,7 @@ static void loss_is_counted(void **state)
     rig_close(&rig);
 }
 
-static void a_rate_queue_drops_its_tail(void **state)
+static void a_full_rate_limit_queue_drops_new_datagrams(void **state)
 {
     (void)state;
     struct rig rig;
@@ -328,12 +328,12 @@ int main(void)
         cmocka_unit_test(replies_reach_the_client_of_their_session),
         cmocka_unit_test(datagrams_of_all_sizes_arrive_unchanged),
         cmocka_unit_test(a_cut_drops_and_counts_datagrams),
-        cmocka_unit_test(a_cut_link_opens_no_session),
+        cmocka_unit_test(no_session_is_created_across_a_partition),
         cmocka_unit_test(a_cut_drops_delayed_datagrams),
         cmocka_unit_test(a_plan_change_drains_only_healed_links),
         cmocka_unit_test(latency_delays_datagrams),
         cmocka_unit_test(loss_is_counted),
-        cmocka_unit_test(a_rate_queue_drops_its_tail),
+        cmocka_unit_test(a_full_rate_limit_queue_drops_new_datagrams),
         cmocka_unit_test(a_session_survives_a_closed_upstream_port),
         cmocka_unit_test(a_route_survives_a_closed_client_port),
         cmocka_unit_test(sessions_are_bounded_and_expire),

@@ -199,7 +199,7 @@ static bool run_compare(struct run *run)
     return run->compared == run->oracle->delivered_count;
 }
 
-/* Sends `count` more, and waits until each is delivered or dropped as the oracle says. */
+/* Sends `count` datagrams, and waits until each is delivered or dropped as the oracle predicts. */
 static void run_send(struct run *run, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {

@@ -26,7 +26,7 @@ struct ruleset_fault fault_of(const char *name, enum ruleset_fault_type type);
 
 void add_node(struct ruleset *ruleset, const char *name);
 
-/* from and to may be "". */
+/* Adds a route between two nodes. Either node's name may be "". */
 void add_route(struct ruleset *ruleset, const char *name, const char *from, const char *to);
 
 /* Returns a latency fault. `target` is a link such as "n1->n2", or the name of a route. */

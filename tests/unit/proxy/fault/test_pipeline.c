@@ -1,7 +1,7 @@
 /* Tests the exact timing of the pipeline in virtual time. */
 #include "tests/unit/proxy/fault/harness.h"
 
-static void an_empty_pipeline_passes_at_once(void **state)
+static void an_empty_pipeline_delivers_data_immediately(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -84,7 +84,7 @@ static void a_rate_limit_spaces_chunks_by_their_size(void **state)
     harness_free(harness);
 }
 
-static void rate_loses_nothing_by_rounding(void **state)
+static void rounding_errors_do_not_accumulate_in_a_rate_limit(void **state)
 {
     (void)state;
     enum { UNITS = 30000 };
@@ -172,7 +172,7 @@ static void a_full_queue_drops_datagrams_at_its_tail(void **state)
     harness_free(harness);
 }
 
-static void the_default_queue_is_a_second_or_64_kib(void **state)
+static void the_default_queue_holds_one_second_of_data_and_at_least_64_kib(void **state)
 {
     (void)state;
     static const struct {
@@ -586,7 +586,8 @@ static void clear_at_first_delivery(void *context, struct fault_unit *unit)
     fault_pipeline_clear(&harness->pipeline, FAULT_CAUSE_CUT);
 }
 
-/* A relay does this when its peer has closed. The delivery may come from run, push or apply. */
+/* A relay clears its pipeline when its peer has closed. The test's deliver callback may be called
+ * from run, push or apply. */
 static void clear_may_be_called_from_deliver(void **state)
 {
     (void)state;
@@ -615,7 +616,7 @@ static void clear_may_be_called_from_deliver(void **state)
     }
 }
 
-static void chunks_are_ten_milliseconds_of_the_lowest_rate(void **state)
+static void a_chunk_holds_10_ms_of_data_at_the_lowest_rate(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 2);
@@ -646,15 +647,15 @@ static void drop_causes_have_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_empty_pipeline_passes_at_once),
+        cmocka_unit_test(an_empty_pipeline_delivers_data_immediately),
         cmocka_unit_test(the_touched_callback_is_optional),
         cmocka_unit_test(latency_delays_each_unit_from_its_arrival),
         cmocka_unit_test(zero_latency_is_not_counted_as_an_effect),
         cmocka_unit_test(a_rate_limit_spaces_chunks_by_their_size),
-        cmocka_unit_test(rate_loses_nothing_by_rounding),
+        cmocka_unit_test(rounding_errors_do_not_accumulate_in_a_rate_limit),
         cmocka_unit_test(a_burst_passes_and_refills_at_the_rate),
         cmocka_unit_test(a_full_queue_drops_datagrams_at_its_tail),
-        cmocka_unit_test(the_default_queue_is_a_second_or_64_kib),
+        cmocka_unit_test(the_default_queue_holds_one_second_of_data_and_at_least_64_kib),
         cmocka_unit_test(the_default_queue_is_capped_at_one_gibibyte),
         cmocka_unit_test(streams_are_never_dropped),
         cmocka_unit_test(full_loss_drops_every_datagram_and_zero_loss_drops_none),
@@ -674,7 +675,7 @@ int main(void)
         cmocka_unit_test(a_flushed_stage_forgets_its_last_due_time),
         cmocka_unit_test(clear_drops_all_held_datagrams_in_order),
         cmocka_unit_test(clear_may_be_called_from_deliver),
-        cmocka_unit_test(chunks_are_ten_milliseconds_of_the_lowest_rate),
+        cmocka_unit_test(a_chunk_holds_10_ms_of_data_at_the_lowest_rate),
         cmocka_unit_test(drop_causes_have_names),
     };
     return cmocka_run_group_tests_name("proxy/fault/pipeline", tests, NULL, NULL);

@@ -145,7 +145,7 @@ static void a_freed_slot_is_reused_at_once_if_no_other_is_free(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_fault_keeps_its_slot_while_type_and_target_stay(void **state)
+static void a_fault_keeps_its_slot_unless_its_type_or_target_changes(void **state)
 {
     (void)state;
     struct ruleset ruleset = three_nodes();
@@ -586,7 +586,7 @@ int main(void)
         cmocka_unit_test(lookups_in_an_empty_plan_find_nothing),
         cmocka_unit_test(names_keep_their_slots),
         cmocka_unit_test(a_freed_slot_is_reused_at_once_if_no_other_is_free),
-        cmocka_unit_test(a_fault_keeps_its_slot_while_type_and_target_stay),
+        cmocka_unit_test(a_fault_keeps_its_slot_unless_its_type_or_target_changes),
         cmocka_unit_test(slots_stay_stable_and_unique_under_random_changes),
         cmocka_unit_test(a_link_is_open_only_if_no_partition_cuts_it),
         cmocka_unit_test(the_cut_matrix_is_the_union_of_all_partitions),

@@ -86,7 +86,7 @@ static void a_plan_survives_any_failed_allocation(void **state)
     ruleset_free(&ruleset);
 }
 
-static void a_check_survives_any_failed_allocation(void **state)
+static void ruleset_validation_handles_every_allocation_failure(void **state)
 {
     (void)state;
     struct ruleset ruleset = example();
@@ -111,7 +111,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_plan_survives_any_failed_allocation),
-        cmocka_unit_test(a_check_survives_any_failed_allocation),
+        cmocka_unit_test(ruleset_validation_handles_every_allocation_failure),
     };
     return cmocka_run_group_tests_name("proxy/fault/plan_memory", tests, NULL, NULL);
 }

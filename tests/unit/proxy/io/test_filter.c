@@ -299,7 +299,7 @@ static void each_source_host_gets_its_own_loss_rate(void **state)
     filter_free(&program);
 }
 
-/* That loss may be higher or lower than a listed host's. */
+/* The default loss rate may be higher or lower than that of a listed host. */
 static void unlisted_hosts_get_the_default_loss_rate(void **state)
 {
     (void)state;

@@ -106,7 +106,7 @@ static void remove_all_others(struct fixture *f, int index)
             loop_watch_remove(&f->watches[i]);
 }
 
-static void a_removed_watch_gets_no_event_of_this_turn(void **state)
+static void removing_a_watch_discards_its_pending_event(void **state)
 {
     (void)state;
     fixture.on_call = remove_all_others;
@@ -264,7 +264,7 @@ static void on_repeat(struct loop_timer *timer)
     loop_timer_set(fixture.loop, timer, loop_now_ns(fixture.loop));
 }
 
-static void a_timer_armed_for_now_by_a_timer_runs_next_turn(void **state)
+static void a_due_timer_set_by_a_timer_callback_runs_in_the_next_iteration(void **state)
 {
     (void)state;
     clear_timers();
@@ -281,7 +281,7 @@ static void a_timer_armed_for_now_by_a_timer_runs_next_turn(void **state)
     loop_timer_cancel(&repeat);
 }
 
-static void the_deadline_ends_a_turn(void **state)
+static void loop_turn_returns_at_its_deadline(void **state)
 {
     (void)state;
     uint64_t begin_ns = monotonic_now_ns();
@@ -507,14 +507,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(every_event_is_delivered_once),
-        TEST(a_removed_watch_gets_no_event_of_this_turn),
+        TEST(removing_a_watch_discards_its_pending_event),
         TEST(a_watch_added_again_gets_its_event_in_the_next_turn),
         TEST(a_watch_may_remove_itself),
         TEST(modifying_a_watch_changes_its_events),
         TEST(timers_run_in_order_of_due_time),
         TEST(a_cancelled_timer_never_runs),
-        TEST(a_timer_armed_for_now_by_a_timer_runs_next_turn),
-        TEST(the_deadline_ends_a_turn),
+        TEST(a_due_timer_set_by_a_timer_callback_runs_in_the_next_iteration),
+        TEST(loop_turn_returns_at_its_deadline),
         TEST(busy_polling_continues_until_an_event_arrives),
         TEST(busy_polling_yields_periodically),
         TEST(busy_polling_stops_on_a_contended_core),

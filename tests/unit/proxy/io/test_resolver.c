@@ -205,7 +205,7 @@ static void localhost_needs_no_lookup(void **state)
     assert_string_equal(other.hosts, "127.0.0.9 ");
 }
 
-static void families_alternate_and_duplicates_are_omitted(void **state)
+static void resolved_addresses_are_unique_and_alternate_in_ip_version(void **state)
 {
     struct bench *bench = *state;
     struct wait six = {0}, four = {0};
@@ -267,7 +267,7 @@ int main(void)
         TEST(waiters_for_the_same_name_share_one_lookup),
         TEST(hanging_lookups_do_not_delay_other_names),
         TEST(localhost_needs_no_lookup),
-        TEST(families_alternate_and_duplicates_are_omitted),
+        TEST(resolved_addresses_are_unique_and_alternate_in_ip_version),
         TEST(a_cancelled_waiter_gets_no_callback),
         TEST(a_callback_may_cancel_waiters_and_start_a_lookup),
         TEST(destroy_does_not_wait_for_a_hanging_lookup),

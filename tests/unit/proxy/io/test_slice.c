@@ -22,7 +22,7 @@ struct attributes {
     uint64_t slice_ns, deadline_ns, period_ns;
 };
 
-/* Returns all zeros on failure. */
+/* Returns the thread's scheduling attributes, or all zeros on failure. */
 static struct attributes read_attributes(void)
 {
     struct attributes now = {0};
@@ -103,7 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(shortening_the_time_slice_keeps_policy_and_nice_value),
         cmocka_unit_test(a_sched_idle_thread_is_unchanged),
-        cmocka_unit_test(an_already_shorter_time_slice_is_kept), /* last: of this thread */
+        cmocka_unit_test(an_already_shorter_time_slice_is_kept), /* This test must be last. */
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,7 +29,7 @@ static void listen_on(const char *text, bool share_port, struct address *bound, 
 }
 
 /* This must hold for both explicit and kernel-assigned ports. */
-static void a_refusing_listener_keeps_its_port(void **state)
+static void a_listener_keeps_its_port_while_it_refuses_connections(void **state)
 {
     (void)state;
     static const char *const hosts[] = {"127.0.0.1", "[::1]"};
@@ -79,7 +79,7 @@ static void refusing_resets_connections_in_the_accept_queue(void **state)
     close(fd);
 }
 
-static void a_unix_listener_cannot_refuse(void **state)
+static void socket_refuse_is_unsupported_on_unix_sockets(void **state)
 {
     (void)state;
     struct address bound;
@@ -126,9 +126,9 @@ static void a_listener_announces_its_configured_mss(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_refusing_listener_keeps_its_port),
+        cmocka_unit_test(a_listener_keeps_its_port_while_it_refuses_connections),
         cmocka_unit_test(refusing_resets_connections_in_the_accept_queue),
-        cmocka_unit_test(a_unix_listener_cannot_refuse),
+        cmocka_unit_test(socket_refuse_is_unsupported_on_unix_sockets),
         cmocka_unit_test(a_listener_announces_its_configured_mss),
     };
     return cmocka_run_group_tests_name("proxy/io socket", tests, NULL, NULL);

@@ -159,7 +159,7 @@ static void an_expression_matches_ipv4_and_ipv6_alike(void **state)
     }
 }
 
-/* They are skipped like IPv4 options. Only the first fragment contains the ports. */
+/* Extension headers are skipped like IPv4 options. Only the first fragment contains the ports. */
 static void ipv6_extension_headers_are_skipped(void **state)
 {
     (void)state;

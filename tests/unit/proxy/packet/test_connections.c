@@ -148,7 +148,7 @@ static void a_start_delay_is_measured_per_connection(void **state)
     rig_close(&rig);
 }
 
-static void reset_ends_both_sides_when_it_is_due(void **state)
+static void reset_peer_resets_both_endpoints_after_its_timeout(void **state)
 {
     (void)state;
     for (size_t i = 0; i < 4; i++) {
@@ -251,7 +251,7 @@ int main(void)
         cmocka_unit_test(first_connections_counts_only_matching_connections),
         cmocka_unit_test(toxicity_is_drawn_once_for_both_directions),
         cmocka_unit_test(a_start_delay_is_measured_per_connection),
-        cmocka_unit_test(reset_ends_both_sides_when_it_is_due),
+        cmocka_unit_test(reset_peer_resets_both_endpoints_after_its_timeout),
         cmocka_unit_test(a_reset_that_waits_for_data_loses_only_the_response),
         cmocka_unit_test(an_idle_timeout_drops_or_resets_a_connection),
         cmocka_unit_test(open_now_leaves_later_connections_alone),

@@ -76,7 +76,7 @@ static void arp_requests_are_answered(void **state)
         assert_int_equal(respond_to_prefix(length), 0);
 }
 
-static void other_arp_packets_are_not_answered(void **state)
+static void only_valid_arp_requests_for_another_node_are_answered(void **state)
 {
     (void)state;
     static const struct {
@@ -308,7 +308,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(arp_requests_are_answered),
-        cmocka_unit_test(other_arp_packets_are_not_answered),
+        cmocka_unit_test(only_valid_arp_requests_for_another_node_are_answered),
         cmocka_unit_test(solicitations_are_answered),
         cmocka_unit_test(invalid_and_unknown_solicitations_are_not_answered),
         cmocka_unit_test(vlan_tagged_requests_are_not_answered),

@@ -90,7 +90,7 @@ static void rejected_tcp_segments_get_a_reset(void **state)
     assert_int_equal(reject(), 0);
 }
 
-static void other_protocols_get_port_unreachable(void **state)
+static void rejected_non_tcp_packets_get_icmp_port_unreachable(void **state)
 {
     (void)state;
     static const int protocols[] = {IPPROTO_UDP, 132, 47};
@@ -240,7 +240,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(rejected_tcp_segments_get_a_reset),
-        cmocka_unit_test(other_protocols_get_port_unreachable),
+        cmocka_unit_test(rejected_non_tcp_packets_get_icmp_port_unreachable),
         cmocka_unit_test(packets_leaving_the_lab_get_network_prohibited),
         cmocka_unit_test(replies_keep_vlan_tags),
         cmocka_unit_test(icmp_errors_get_no_reply),

@@ -321,7 +321,7 @@ static void a_hanging_connect_does_not_delay_other_connections(void **state)
     struct rig rig;
     int fillers[8], answered = 0, client, server, far;
     rig_open(&rig, 16, 8 << 20);
-    /* The queue holds one, and further SYNs are ignored. */
+    /* The accept queue holds one connection, and further SYNs are ignored. */
     assert_int_equal(listen(rig.upstream, 0), 0);
     for (int i = 0; i < 8; i++)
         fillers[i] = rig_connect(&rig);

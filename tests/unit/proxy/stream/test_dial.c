@@ -8,7 +8,7 @@
 #include "proxy/io/filter.h"
 #include "tests/lib/names.h"
 
-/* In these tests, a name is the list of its addresses. */
+/* This mock resolver reads the host name itself as a list of IP addresses. */
 int __wrap_getaddrinfo(const char *name, const char *service, const struct addrinfo *hints,
                        struct addrinfo **list)
 {
@@ -94,7 +94,7 @@ static int silence(struct rig *rig, int listener)
     return filler;
 }
 
-static void the_sixth_address_is_tried(void **state)
+static void the_sixth_upstream_address_is_tried_after_five_failures(void **state)
 {
     (void)state;
     struct rig rig;
@@ -236,7 +236,7 @@ static void a_cut_postpones_a_pending_connect(void **state)
     rig_close_ends(&rig, client, server);
 }
 
-static void a_refusal_waits_for_the_heal(void **state)
+static void an_upstream_refusal_reaches_the_client_only_after_the_heal(void **state)
 {
     (void)state;
     struct rig rig;
@@ -296,14 +296,14 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_lookup_outlives_its_route_table),
         cmocka_unit_test(a_cut_during_a_lookup_postpones_the_connect),
-        cmocka_unit_test(the_sixth_address_is_tried),
+        cmocka_unit_test(the_sixth_upstream_address_is_tried_after_five_failures),
         cmocka_unit_test(localhost_may_be_ipv6),
         cmocka_unit_test(an_unresponsive_address_falls_back_to_the_next),
         cmocka_unit_test(a_slow_address_is_not_abandoned),
         cmocka_unit_test(a_cut_cancels_parallel_connection_attempts),
         cmocka_unit_test(failures_reset_the_client_and_are_logged_once),
         cmocka_unit_test(a_cut_postpones_a_pending_connect),
-        cmocka_unit_test(a_refusal_waits_for_the_heal),
+        cmocka_unit_test(an_upstream_refusal_reaches_the_client_only_after_the_heal),
         cmocka_unit_test(close_unreached_closes_the_client_of_a_refusing_upstream),
         cmocka_unit_test(an_immediate_upstream_reset_is_not_a_failed_connect),
     };

@@ -154,7 +154,7 @@ static void removing_an_exceeded_limit_does_not_resume_the_stream(void **state)
 }
 
 /* A FIN before the limit is forwarded normally, so the response still arrives. */
-static void half_close_survives_a_limit(void **state)
+static void half_close_works_under_a_data_limit(void **state)
 {
     (void)state;
     struct rig rig;
@@ -455,7 +455,7 @@ int main(void)
         cmocka_unit_test(limit_data_delivers_exactly_its_limit),
         cmocka_unit_test(a_data_limit_can_be_changed_and_removed),
         cmocka_unit_test(removing_an_exceeded_limit_does_not_resume_the_stream),
-        cmocka_unit_test(half_close_survives_a_limit),
+        cmocka_unit_test(half_close_works_under_a_data_limit),
         cmocka_unit_test(a_lingering_close_times_out),
         cmocka_unit_test(a_timeout_discards_data_and_then_closes),
         cmocka_unit_test(removing_a_timeout_closes_its_connections),

@@ -101,7 +101,7 @@ static uint64_t give_pattern(int client, uint64_t from)
 /* A filter drops whole segments, including the ACKs for the other direction. That direction
  * therefore stalls once its window is full, so the client sends zero-window probes. It resumes
  * after the heal. */
-static void the_open_direction_stalls_without_acks(void **state)
+static void a_one_way_cut_stalls_the_reverse_direction_by_dropping_acks(void **state)
 {
     (void)state;
     struct rig rig;
@@ -122,7 +122,7 @@ static void the_open_direction_stalls_without_acks(void **state)
 }
 
 /* A cut in either direction prevents the handshake. */
-static void a_cut_listener_answers_no_syn(void **state)
+static void a_listener_ignores_syns_during_a_partition(void **state)
 {
     (void)state;
     for (int way = 0; way < 2; way++) {
@@ -196,7 +196,7 @@ static void a_shared_listener_drops_only_the_syns_of_the_cut_node(void **state)
     rig_close_ends(&rig, fine_server, server);
 }
 
-/* This holds even while the filter has a stricter rule for a node. */
+/* The route's loss must apply even while the same filter drops all SYNs from a partitioned node. */
 static void route_loss_drops_syns_of_clients_that_are_not_nodes(void **state)
 {
     (void)state;
@@ -333,7 +333,8 @@ static void accepting_removes_an_outdated_inherited_filter(void **state)
         rig_turn(&rig);
     }
     await(&rig, rig_has_bytes(server, SEGMENTS));
-    /* The loss would cause about 25. A few are allowed for tail loss probes on a busy machine. */
+    /* The old filter would cause about 25 retransmissions. A few are allowed for tail loss probes
+     * on a busy machine. */
     assert_in_range(info_of(client).tcpi_total_retrans - again, 0, 9);
     rig_close_ends(&rig, client, server);
 }
@@ -495,8 +496,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_cut_connection_is_silent_both_ways),
         cmocka_unit_test(a_one_way_cut_leaves_the_other_direction_open),
-        cmocka_unit_test(the_open_direction_stalls_without_acks),
-        cmocka_unit_test(a_cut_listener_answers_no_syn),
+        cmocka_unit_test(a_one_way_cut_stalls_the_reverse_direction_by_dropping_acks),
+        cmocka_unit_test(a_listener_ignores_syns_during_a_partition),
         cmocka_unit_test(a_shared_listener_drops_only_the_syns_of_the_cut_node),
         cmocka_unit_test(dropped_segments_are_retransmitted_and_the_stream_is_intact),
         cmocka_unit_test(route_loss_drops_syns_of_clients_that_are_not_nodes),

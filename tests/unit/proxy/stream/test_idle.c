@@ -38,7 +38,7 @@ static void an_expired_idle_connection_is_silent_until_the_fault_is_removed(void
 }
 
 /* The shortest interval of keep-alives is one second. */
-static void keep_alives_prevent_the_reset(void **state)
+static void keep_alives_prevent_an_idle_timeout(void **state)
 {
     (void)state;
     struct rig rig;
@@ -109,7 +109,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_expired_idle_connection_is_silent_until_the_fault_is_removed),
-        cmocka_unit_test(keep_alives_prevent_the_reset),
+        cmocka_unit_test(keep_alives_prevent_an_idle_timeout),
         cmocka_unit_test(reject_with_open_now_never_resets_later_connections),
         cmocka_unit_test(a_packet_level_reject_does_not_affect_streams),
     };

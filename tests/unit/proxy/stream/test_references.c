@@ -138,7 +138,7 @@ static void data_beyond_the_flow_limit_survives_overwriting(void **state)
 }
 
 /* The pool still has free memory in this case. */
-static void a_flow_at_its_limit_does_not_evict_copies_of_other_flows(void **state)
+static void a_flow_at_its_memory_limit_does_not_evict_another_flows_data(void **state)
 {
     (void)state;
     struct rig rig;
@@ -252,7 +252,7 @@ int main(void)
         cmocka_unit_test(data_held_by_a_fault_survives_overwriting),
         cmocka_unit_test(data_held_by_a_cut_survives_overwriting),
         cmocka_unit_test(data_beyond_the_flow_limit_survives_overwriting),
-        cmocka_unit_test(a_flow_at_its_limit_does_not_evict_copies_of_other_flows),
+        cmocka_unit_test(a_flow_at_its_memory_limit_does_not_evict_another_flows_data),
         cmocka_unit_test(data_in_a_large_receive_buffer_survives_overwriting),
         cmocka_unit_test(data_sent_before_the_upstream_connects_survives_overwriting),
         cmocka_unit_test(data_for_a_slow_reader_survives_overwriting),

@@ -147,7 +147,7 @@ static void a_reset_is_forwarded_as_a_reset(void **state)
     }
 }
 
-static void bytes_before_a_reset_arrive(void **state)
+static void data_sent_before_a_reset_is_delivered(void **state)
 {
     (void)state;
     struct rig rig;
@@ -282,7 +282,7 @@ int main(void)
         cmocka_unit_test(bytes_stay_intact_while_faults_change),
         cmocka_unit_test(a_half_closed_connection_still_relays_the_other_direction),
         cmocka_unit_test(a_reset_is_forwarded_as_a_reset),
-        cmocka_unit_test(bytes_before_a_reset_arrive),
+        cmocka_unit_test(data_sent_before_a_reset_is_delivered),
         cmocka_unit_test(a_response_arrives_when_a_write_detects_the_reset),
         cmocka_unit_test(a_refused_upstream_resets_the_client),
         cmocka_unit_test(latency_delays_data_and_fin),

@@ -353,7 +353,7 @@ static void too_many_entries_are_refused(void **state)
     ruleset_free(&ruleset);
 }
 
-static void links_are_limited_over_all_partitions(void **state)
+static void the_total_number_of_partitioned_links_is_limited(void **state)
 {
     (void)state;
     struct ruleset ruleset = full_ruleset();
@@ -385,7 +385,7 @@ int main(void)
         cmocka_unit_test(an_unknown_node_error_lists_the_known_nodes),
         cmocka_unit_test(boundary_values_are_accepted),
         cmocka_unit_test(too_many_entries_are_refused),
-        cmocka_unit_test(links_are_limited_over_all_partitions),
+        cmocka_unit_test(the_total_number_of_partitioned_links_is_limited),
     };
     return cmocka_run_group_tests_name("proxy/fault/ruleset/check", tests, make_good, free_good);
 }

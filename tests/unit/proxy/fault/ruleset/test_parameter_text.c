@@ -15,7 +15,7 @@ static int write_text(struct ruleset_fault *fault, const char *name, const char 
     return ruleset_parameter_write(row, fault, text, &error);
 }
 
-static void names_are_keys_without_their_unit(void **state)
+static void parameter_names_omit_the_unit_suffix(void **state)
 {
     (void)state;
     static const struct {
@@ -146,7 +146,7 @@ static void a_probability_of_1_without_a_unit_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_keys_without_their_unit),
+        cmocka_unit_test(parameter_names_omit_the_unit_suffix),
         cmocka_unit_test(type_specific_parameters_are_listed_first),
         cmocka_unit_test(parsed_values_are_stored_in_the_fault),
         cmocka_unit_test(an_invalid_value_leaves_the_fault_unchanged),

@@ -278,7 +278,7 @@ static void a_split_separates_the_groups_both_ways(void **state)
     ruleset_free(&ruleset);
 }
 
-static void bad_splits_change_nothing(void **state)
+static void an_invalid_split_leaves_the_partition_unchanged(void **state)
 {
     (void)state;
     struct ruleset ruleset = five_nodes();
@@ -481,7 +481,7 @@ int main(void)
         cmocka_unit_test(links_are_added_in_bulk_and_removed_with_their_node),
         cmocka_unit_test(partitions_are_compared_by_node_names),
         cmocka_unit_test(a_split_separates_the_groups_both_ways),
-        cmocka_unit_test(bad_splits_change_nothing),
+        cmocka_unit_test(an_invalid_split_leaves_the_partition_unchanged),
         cmocka_unit_test(isolation_cuts_the_links_to_every_other_member),
         cmocka_unit_test(comparison_ignores_who_set_an_entry_and_when),
         cmocka_unit_test(links_are_parsed_and_formatted),

@@ -144,7 +144,7 @@ static void reordered_datagrams_are_overtaken_by_later_ones(void **state)
     harness_free(harness);
 }
 
-static void a_shorter_delay_overtakes_a_longer_one(void **state)
+static void a_datagram_with_a_shorter_delay_overtakes_an_earlier_one(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_DATAGRAM, 0, 4);
@@ -238,7 +238,7 @@ static void datagram_faults_do_not_affect_streams(void **state)
     harness_free(harness);
 }
 
-/* A duplicate inherits the mark. */
+/* A duplicate inherits the repair flag of its original. */
 static void only_changed_datagrams_are_marked_for_checksum_repair(void **state)
 {
     (void)state;
@@ -267,7 +267,7 @@ int main(void)
         cmocka_unit_test(duplication_is_skipped_when_memory_runs_out),
         cmocka_unit_test(the_duplication_rate_matches_the_probability),
         cmocka_unit_test(reordered_datagrams_are_overtaken_by_later_ones),
-        cmocka_unit_test(a_shorter_delay_overtakes_a_longer_one),
+        cmocka_unit_test(a_datagram_with_a_shorter_delay_overtakes_an_earlier_one),
         cmocka_unit_test(removing_reorder_releases_held_datagrams),
         cmocka_unit_test(only_datagrams_above_the_size_are_truncated),
         cmocka_unit_test(truncate_and_reject_rates_match_the_probability),

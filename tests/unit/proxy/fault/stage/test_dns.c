@@ -41,7 +41,7 @@ static struct ruleset_fault dns_fault(const char *pattern, const char *rcode, co
     return fault;
 }
 
-/* `wanted` is NULL if the response must be dropped. */
+/* Checks that the fault turns the response into `wanted`, or drops it if `wanted` is NULL. */
 static void expect_response(struct ruleset_fault fault, const char *sent, uint32_t length,
                             const char *wanted, uint32_t wanted_length)
 {

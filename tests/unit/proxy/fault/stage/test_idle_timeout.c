@@ -88,7 +88,7 @@ static void only_a_new_handshake_revives_a_connection(void **state)
     assert_true(passes(link, 1, FAULT_PACKET_DATA, 23 * SECOND));
 }
 
-static void an_older_connection_is_idle_since_the_fault_was_set(void **state)
+static void idle_time_of_existing_connections_starts_when_the_fault_is_set(void **state)
 {
     struct harness *link = open_link(*state, "n1", "n2");
     set_timeout(*state, true);
@@ -99,7 +99,7 @@ static void an_older_connection_is_idle_since_the_fault_was_set(void **state)
     assert_true(passes(link, 1, FAULT_PACKET_DATA, 16 * SECOND));
 }
 
-static void a_stream_is_checked_until_it_expires(void **state)
+static void a_stream_is_polled_for_traffic_until_its_idle_timeout(void **state)
 {
     struct harness *stream = world_begin(*state, FAULT_STREAM, 0, 1);
     struct fault_pipeline *pipeline = &stream->pipeline;
@@ -157,8 +157,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_connection_expires_exactly_at_the_timeout),
         TEST(only_a_new_handshake_revives_a_connection),
-        TEST(an_older_connection_is_idle_since_the_fault_was_set),
-        TEST(a_stream_is_checked_until_it_expires),
+        TEST(idle_time_of_existing_connections_starts_when_the_fault_is_set),
+        TEST(a_stream_is_polled_for_traffic_until_its_idle_timeout),
         TEST(open_now_spares_later_connections),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/idle_timeout", tests, NULL, NULL);

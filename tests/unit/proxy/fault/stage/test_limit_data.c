@@ -112,7 +112,7 @@ static void lowering_the_limit_below_the_count_closes_the_connection(void **stat
     harness_free(harness);
 }
 
-static void each_direction_has_its_own_count(void **state)
+static void each_direction_has_its_own_byte_count(void **state)
 {
     (void)state;
     struct world *world = world_create(1);
@@ -157,7 +157,7 @@ int main(void)
         cmocka_unit_test(a_limit_of_zero_closes_at_the_first_chunk),
         cmocka_unit_test(the_byte_count_survives_a_change_of_the_limit),
         cmocka_unit_test(lowering_the_limit_below_the_count_closes_the_connection),
-        cmocka_unit_test(each_direction_has_its_own_count),
+        cmocka_unit_test(each_direction_has_its_own_byte_count),
         cmocka_unit_test(the_last_chunk_keeps_its_mark_through_later_stages),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/limit_data", tests, NULL, NULL);

@@ -114,7 +114,7 @@ static void a_zero_rate_preserves_the_tokens_in_the_bucket(void **state)
     world_free(world);
 }
 
-static void a_stopped_queue_drops_datagrams_above_its_limit(void **state)
+static void a_zero_rate_drops_datagrams_above_the_queue_limit(void **state)
 {
     (void)state;
     for (int shared = 0; shared < 2; shared++) {
@@ -426,7 +426,7 @@ int main(void)
         cmocka_unit_test(raising_a_zero_rate_sends_the_backlog),
         cmocka_unit_test(pausing_and_resuming_a_rate_loses_no_bytes),
         cmocka_unit_test(a_zero_rate_preserves_the_tokens_in_the_bucket),
-        cmocka_unit_test(a_stopped_queue_drops_datagrams_above_its_limit),
+        cmocka_unit_test(a_zero_rate_drops_datagrams_above_the_queue_limit),
         cmocka_unit_test(a_shared_rate_limits_the_total_of_all_flows),
         cmocka_unit_test(each_direction_has_its_own_shared_rate),
         cmocka_unit_test(changing_a_shared_rate_rescales_the_backlog_once),

@@ -107,7 +107,7 @@ static void pieces_are_separated_by_the_delay(void **state)
     harness_free(harness);
 }
 
-static void an_average_of_zero_slices_nothing(void **state)
+static void an_average_size_of_zero_disables_slicing(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 8);
@@ -154,7 +154,7 @@ static void changing_the_delay_reschedules_held_pieces(void **state)
 }
 
 /* The change must apply even if no piece is queued at the time. */
-static void the_next_piece_has_the_new_pause(void **state)
+static void a_changed_slicer_delay_applies_to_the_next_piece(void **state)
 {
     (void)state;
     struct harness *harness = harness_create(FAULT_STREAM, 0, 4);
@@ -191,9 +191,9 @@ int main(void)
         cmocka_unit_test(pieces_have_the_configured_size),
         cmocka_unit_test(piece_sizes_still_vary_after_a_latency_stage),
         cmocka_unit_test(pieces_are_separated_by_the_delay),
-        cmocka_unit_test(an_average_of_zero_slices_nothing),
+        cmocka_unit_test(an_average_size_of_zero_disables_slicing),
         cmocka_unit_test(changing_the_delay_reschedules_held_pieces),
-        cmocka_unit_test(the_next_piece_has_the_new_pause),
+        cmocka_unit_test(a_changed_slicer_delay_applies_to_the_next_piece),
         cmocka_unit_test(the_smallest_chunk_size_of_all_stages_applies),
     };
     return cmocka_run_group_tests_name("proxy/fault/stage/slicer", tests, NULL, NULL);

@@ -34,7 +34,7 @@ static struct world *world_with_trace(const int32_t *values, size_t count, uint6
     return world;
 }
 
-static void each_opportunity_carries_1500_bytes(void **state)
+static void each_trace_entry_delivers_1500_bytes(void **state)
 {
     (void)state;
     static const int32_t values[] = {0, 10, 10, 30};
@@ -63,7 +63,7 @@ static void each_opportunity_carries_1500_bytes(void **state)
     world_free(world);
 }
 
-static void unused_opportunities_are_lost(void **state)
+static void unused_trace_capacity_does_not_accumulate(void **state)
 {
     (void)state;
     static const int32_t values[] = {5, 10};
@@ -341,8 +341,8 @@ static void the_longest_trace_does_not_overflow(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_opportunity_carries_1500_bytes),
-        cmocka_unit_test(unused_opportunities_are_lost),
+        cmocka_unit_test(each_trace_entry_delivers_1500_bytes),
+        cmocka_unit_test(unused_trace_capacity_does_not_accumulate),
         cmocka_unit_test(departure_times_match_a_reference_model),
         cmocka_unit_test(a_full_queue_drops_datagrams),
         cmocka_unit_test(the_default_queue_holds_the_busiest_second_of_the_trace),
