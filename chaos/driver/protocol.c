@@ -253,22 +253,27 @@ json_t *protocol_build_txn(const struct txn_history *txns, size_t index)
 }
 
 /* Stores HISTORY_GARBAGE and returns false if the value is not a number. */
-static bool take_number(const json_t *value, int64_t *number)
+static bool take_number(const json_t *value, int64_t *number, struct history_operation *operation)
 {
     bool is_valid = read_number(value, number);
     *number = is_valid ? *number : HISTORY_GARBAGE;
+    if (!is_valid && value && !operation->is_garbage)
+        set_garbage(operation, value);
     return is_valid;
 }
 
 /* Returns false if the list contains garbage. A value that is not a list counts as one such
  * element. */
-static bool take_list(const json_t *list, struct txn_history *txns, struct txn_operation *read)
+static bool take_list(const json_t *list, struct txn_history *txns, struct txn_operation *read,
+                      struct history_operation *operation)
 {
     bool is_valid = json_is_array(list) || json_is_null(list);
     size_t count = is_valid ? json_array_size(list) : 1;
     int64_t *elements = memory_allocate_zeroed(count + 1, sizeof(*elements));
     for (size_t i = 0; i < count; i++)
-        is_valid &= take_number(json_array_get(list, i), &elements[i]);
+        is_valid &= take_number(json_array_get(list, i), &elements[i], operation);
+    if (!is_valid && list && !operation->is_garbage)
+        set_garbage(operation, list);
     read->first = txn_add_elements(txns, elements, count);
     read->length = (uint32_t)count;
     free(elements);
@@ -284,7 +289,8 @@ static const json_t *found_by(const json_t *response, const struct txn_history *
 }
 
 /* Returns false if a result is malformed. An account that the response omits counts as missing. */
-static bool take_reads(const json_t *response, struct txn_history *txns)
+static bool take_reads(const json_t *response, struct txn_history *txns,
+                       struct history_operation *operation)
 {
     const struct txn *txn = &txns->txns[txns->count - 1];
     struct txn_operation *steps = &txns->operations[txn->operation];
@@ -295,11 +301,11 @@ static bool take_reads(const json_t *response, struct txn_history *txns)
         if (steps[i].length == TXN_WRITES)
             continue;
         if (txns->lists) {
-            is_valid &= take_list(found, txns, &steps[i]);
+            is_valid &= take_list(found, txns, &steps[i], operation);
             continue;
         }
         steps[i].length = !missing;
-        is_valid &= missing ? found != NULL : take_number(found, &steps[i].value);
+        is_valid &= missing ? found != NULL : take_number(found, &steps[i].value, operation);
     }
     return is_valid;
 }
@@ -332,7 +338,8 @@ void protocol_interpret_txn(struct history_operation *operation, bool sent, cons
     size_t returned = json_array_size(json_object_get(response, txns->balances ? "value" : "txn"));
     if (returned > txn->count || (returned < txn->count && !txns->balances))
         operation->outcome = HISTORY_UNKNOWN; /* It committed, but its reads are unknown. */
-    if (operation->outcome != HISTORY_OK || !take_reads(response, txns))
+    if (operation->outcome != HISTORY_OK ||
+        (!take_reads(response, txns, operation) && !operation->is_garbage))
         set_garbage(operation, response);
 }
 
@@ -348,8 +355,8 @@ static size_t count_numbers(const json_t *value)
 static void take_numbers(const json_t *value, int64_t *numbers, size_t *count,
                          struct history_operation *read)
 {
-    if (!json_is_array(value) && !take_number(value, &numbers[(*count)++]) && !read->is_garbage)
-        set_garbage(read, value);
+    if (!json_is_array(value))
+        take_number(value, &numbers[(*count)++], read);
     for (size_t i = 0; i < json_array_size(value); i++)
         take_numbers(json_array_get(value, i), numbers, count, read);
 }

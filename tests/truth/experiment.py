@@ -78,8 +78,11 @@ def load(cell):
         probe = request(cell.client, 'echo/1', cell.behaviour)
         probe = {'shell': probe} if cell.client == 'shell' else probe
         return {'probes': {'echo': probe | {'every': '50ms', 'timeout': timeout}}}
+    options = WORKLOADS[cell.workload].options
+    if (cell.behaviour, cell.workload) == ('loses-all', 'register'):
+        options = {'mix': {'read': 5, 'write': 95}}  # A write is then likely to hide the loss.
     return {'workload': {'kind': cell.workload, 'clients': len(nodes(cell)), 'rate': rate(cell),
-                         'timeout': timeout} | WORKLOADS[cell.workload].options}
+                         'timeout': timeout} | options}
 
 
 def faults(cell):

@@ -25,7 +25,10 @@ class Run:
         self.defect = next(iter(self.find('defect')), None)
         self.dead = self.shows(*DEAD)
         self.wrong = [each for each in self.operations if each.wrong]
-        self.garbled = [each for each in self.answered if each.falsified and self.shows(*GARBLING)]
+        # The write with which Sever ends its audit only has to succeed.
+        self.checked = [each for each in self.answered if not each.direct or each.name == 'dequeue'
+                        or not each.wrote and each.name != 'echo']
+        self.garbled = [each for each in self.checked if each.falsified and self.shows(*GARBLING)]
 
     def find(self, *events, node=None):
         return [each for each in self.events if each.event in events and node in (None, each.node)]
@@ -34,7 +37,7 @@ class Run:
         return self.defect is not None and self.cell.behaviour in behaviours
 
     def results(self, name):
-        return [each.result for each in self.answered
+        return [each.result for each in self.checked
                 if each.name == name and each.result is not None]
 
     def lost_writes(self):
@@ -60,7 +63,8 @@ class Run:
         first_s = next((at for at, _, _ in self.fault.steps if at), 0.6)
         limit = min([self.begin + first_s - 0.2]
                     + [each.at - 0.1 for each in self.find('restart', 'resume')])
-        return sum(each.at < limit for each in self.writes) >= (1 if self.fault.random else 2)
+        needed = 1 if self.fault.random or self.cell.workload == 'probes' else 2
+        return sum(each.at < limit for each in self.writes) >= needed
 
     def served_after_faults(self, node):
         """Says whether the node served the workload, and read a write if the workload reads."""

@@ -117,8 +117,8 @@ def recovers(run):
 
 
 def availability(run):
-    if run.fault.random:
-        return UNTESTED | HELD  # Nothing is owed until the cluster has had 2 s without faults.
+    if run.fault.random:  # Only the operations after 2 s without faults count, if there are any.
+        return NO_FAILURE if run.share_served() > 0.65 and not run.dead else ANY
     return in_time(run, run.share_served() < 0.35 and len(run.work) >= 10,
                    run.share_served() > 0.65)
 
@@ -209,7 +209,7 @@ def judge(run, name):
         if run.garbled:
             return VIOLATED if is_proven_garbage(run) else ANY
         if not run.shows('reverses'):
-            return ANY  # A kill came between the garbage and the record of its response.
+            return ANY  # Sever may not have received the garbage.
     if EXPECTATIONS[name].subject == 'data' and lacks_data_for_good(run):
         return NO_PASS if run.shows('two-masters') else VIOLATED
     return RULES[name](run)
@@ -242,6 +242,8 @@ def of_run(run):
         if cell.behaviour in (*UNREACHABLE, 'tests-exit-early') or cell.expectation == 'invariants':
             return {CANNOT_RUN}
         return NO_PASS if run.events or not run.as_planned else set()
+    if cell.fault == 'none' and any(not each.passed for each in run.find('tests')):
+        return {CANNOT_RUN}  # Tests that fail without faults count as broken.
     verdicts = set(map(worst, itertools.product(*(judge(run, name) for name in expectations(run)))))
     idle = cell.behaviour == 'tests-go-idle' and run.begin < run.find('start')[-1].at + 1
     if PASS in verdicts and (run.dead or idle or cell.behaviour == 'data-outside'):

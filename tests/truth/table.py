@@ -181,6 +181,7 @@ SAMPLE = '''
     garbage-at-the-end.set.lost.pause.run.single.http
     garbage-once.set.seen.delay.run.single.shell
     garbage-once.log.offsets.pause.test.single.http
+    garbage.list-append.transactions.delay-then-kill.run.single.program
     invents-once.set.order.delay.run.replicas.http
     invents-once.queue.once.clock.test.single.http
     invents-once.kv.linearizable.pause.test.single.http
