@@ -516,6 +516,13 @@ void threads_read_counts(struct threads *workload, struct workload_counts *count
     pthread_mutex_unlock(&workload->lock);
 }
 
+void threads_set_minority(struct threads *workload, node_set nodes)
+{
+    pthread_mutex_lock(&workload->lock);
+    workload->read_back.minority = nodes;
+    pthread_mutex_unlock(&workload->lock);
+}
+
 void threads_read_back(struct threads *workload, node_set nodes)
 {
     pthread_mutex_lock(&workload->lock);

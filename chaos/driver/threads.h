@@ -68,4 +68,7 @@ void threads_stop(struct threads *workload, bool abandon, struct history *histor
 /* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */
 void threads_read_back(struct threads *workload, node_set nodes);
 
+/* Tells the clients which nodes are cut off from the majority now. */
+void threads_set_minority(struct threads *workload, node_set nodes);
+
 #endif

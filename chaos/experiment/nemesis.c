@@ -284,7 +284,7 @@ const struct document_node *nemesis_default_expectations(const struct experiment
 {
     const char *words[] = {workload_type_of(experiment->workload.kind)->main_expectation,
                            "serves again"};
+    bool is_audited = workload_has_clients(&experiment->workload) || experiment->probe_count;
     return make_section(experiment, document, DOCUMENT_LIST, words,
-                        workload_has_clients(&experiment->workload) || experiment->probe_count ? 2
-                                                                                               : 1);
+                        is_audited && experiment->nemesis.is_random ? 2 : 1);
 }

@@ -106,6 +106,9 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     load_tick(&run->load, now);
+    if (run->load.clients)
+        threads_set_minority(run->load.clients,
+                             check_find_minority(side, run->load.experiment->cluster.node_count));
     events_print_sides(&run->printer, now_ns, side, now);
 }
 

@@ -165,6 +165,13 @@ static void on_step(void *context, const struct nemesis_record *record)
         watch->step(watch->context, world);
 }
 
+static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
+{
+    struct sim_world *world = context;
+    (void)now_ns;
+    world->read_back.minority = check_find_minority(side, world->node_count);
+}
+
 struct nemesis *sim_create_nemesis(struct sim_world *world)
 {
     world->result->nemesis = nemesis_create(&(struct nemesis_setup){
@@ -172,7 +179,7 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
         .cluster = {.operations = &sim_cluster_operations, .context = world},
         .seed = world->setup->seed,
         .start_ns = world->result->start_ns,
-        .events = {.context = world, .on_step = on_step},
+        .events = {.context = world, .on_step = on_step, .on_tick = on_tick},
     });
     return world->result->nemesis;
 }

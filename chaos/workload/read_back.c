@@ -40,7 +40,8 @@ static bool is_unread_on(const struct read_back *state, unsigned key, size_t nod
 static bool is_unread(const struct read_back *state, const char *name, size_t node)
 {
     unsigned key = history_key_number(name);
-    return is_unread_on(state, key, ANY_NODE) || is_unread_on(state, key, node);
+    return !node_set_has(state->minority, node) &&
+           (is_unread_on(state, key, ANY_NODE) || is_unread_on(state, key, node));
 }
 
 void read_back_apply(const struct read_back *state, size_t node,

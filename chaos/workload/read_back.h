@@ -15,6 +15,9 @@
 
 /* A zeroed struct is ready for use. */
 struct read_back {
+    /* These nodes are cut off from the majority. Their clients keep writing, because their reads cannot
+ * succeed, and the run has to show whether their writes do. */
+    node_set minority;
     uint64_t fault_ns[EXPERIMENT_NODES_MAX + 1]; /* the last fault of each node, and then of any */
     struct hash_table written_ns;                /* when each key was first written */
     struct hash_table read_ns; /* when the latest successful read of a key on a node began */

@@ -145,7 +145,7 @@ static void the_minority_must_get_reads_and_writes_after_the_deadline(void **sta
                "no partition lasted longer than the deadline");
 }
 
-static void every_node_and_every_partition_must_be_asked(void **state)
+static void every_minority_node_must_get_requests_in_every_partition(void **state)
 {
     (void)state;
     assert_changed_run(RAFTKV REGISTER "timeline: [{at: 1s, split: n1 / n2 / n3}]\n" STOPS,
@@ -220,7 +220,7 @@ static void convergence_must_be_read_where_the_partition_was(void **state)
 
 /* ---- shares, recovery and terms -------------------------------------------------------------- */
 
-static void a_share_needs_a_sample(void **state)
+static void an_availability_percentage_needs_enough_operations(void **state)
 {
     (void)state;
     assert_run(RAFTKV REGISTER "timeline: [{at: 20ms, isolate: n1}]\n"
@@ -258,7 +258,7 @@ static void recovery_means_that_writes_are_acknowledged(void **state)
                CHECK_PASS, "including 0 writes");
 }
 
-/* The first write that the selection has never ends, and the others are not sent. */
+/* Makes the first selected write hang forever, so that the later ones are never sent. */
 static void hang(struct played *played, struct selection selection)
 {
     struct history_operation *operation = played->result.history.operations;
@@ -297,7 +297,7 @@ static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
     forget(&played);
 }
 
-static void a_client_that_restarts_is_not_charged_to_the_cluster(void **state)
+static void the_cluster_is_not_blamed_for_a_client_restart(void **state)
 {
     (void)state;
     assert_changed_run(RAFTKV REGISTER SPLIT RECOVERS, never_send,
@@ -305,7 +305,7 @@ static void a_client_that_restarts_is_not_charged_to_the_cluster(void **state)
                        "n1 may have recovered in time");
 }
 
-static void terms_need_no_phase(void **state)
+static void a_bound_on_terms_can_cover_the_whole_run(void **state)
 {
     (void)state;
     assert_run(RAFTKV REGISTER SPLIT_LEADER "expect: [terms rise by at most 5]\n", CHECK_PASS,
@@ -437,7 +437,7 @@ static void reads_cannot_be_stale_if_nobody_writes(void **state)
     forget(&played);
 }
 
-static void readers_only_read_and_nobody_watches_a_healthy_cluster(void **state)
+static void readers_only_read_and_watchdogs_are_idle_in_a_healthy_cluster(void **state)
 {
     (void)state;
     static const char *const kinds[] = {
@@ -536,14 +536,14 @@ static void a_clear_after_a_heal_waits_for_traffic(void **state)
     "workload: {kind: register, keys: 1, rate: 100, clients: " clients "}\n"                       \
     "timeline: [{at: 1s, add: n2}, {at: 2s, remove: n1}]\nexpect: [linearizable]\n"
 
-static void the_last_members_must_be_read(void **state)
+static void the_members_at_the_end_of_the_run_must_be_read(void **state)
 {
     (void)state;
     assert_run(REPLACED("1"), CHECK_UNKNOWN, "give the new members clients");
     assert_run(REPLACED("2"), CHECK_PASS, "answered before the fault");
 }
 
-static void only_random_faults_on_a_serving_system_are_excusable(void **state)
+static void a_coverage_gap_is_tolerated_only_with_random_faults_on_a_working_system(void **state)
 {
     (void)state;
 #define BRIEF "timeline: [{at: 1s, isolate: n1, for: 200ms}]\n" STOPS
@@ -585,14 +585,18 @@ static void assert_total_loss_is_found(const char *text)
 
 static void a_total_loss_always_fails(void **state)
 {
-(void)state;
-assert_total_loss_is_found(RAFTKV BLACKOUT "workload: {kind: register, clients: 3, keys: 1, rate: 30, mix: {read: 1, write: 9}}\n");
+    (void)state;
+    assert_total_loss_is_found(
+        RAFTKV BLACKOUT
+        "workload: {kind: register, clients: 3, keys: 1, rate: 30, mix: {read: 1, write: 9}}\n");
 }
 
 static void a_write_that_is_sent_again_does_not_hide_a_loss(void **state)
 {
-(void)state;
-assert_total_loss_is_found(RAFTKV BLACKOUT "workload: {kind: register, clients: 3, keys: 1, rate: 600, mix: {read: 1, write: 9}, retry: every 50ms, resend: with sessions}\n");
+    (void)state;
+    assert_total_loss_is_found(RAFTKV BLACKOUT
+                               "workload: {kind: register, clients: 3, keys: 1, rate: 600, mix: "
+                               "{read: 1, write: 9}, retry: every 50ms, resend: with sessions}\n");
 }
 
 static void reads_of_overwritten_keys_do_not_cover_a_restart(void **state)
@@ -602,7 +606,7 @@ static void reads_of_overwritten_keys_do_not_cover_a_restart(void **state)
                        CHECK_UNKNOWN, "no read could have shown a loss");
 }
 
-static void garbage_in_the_audit_is_not_service(void **state)
+static void corrupt_audit_responses_do_not_show_that_the_cluster_serves(void **state)
 {
     (void)state;
     struct played played;
@@ -620,33 +624,33 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(no_expectation_passes_in_a_partition_without_operations),
         cmocka_unit_test(the_minority_must_get_reads_and_writes_after_the_deadline),
-        cmocka_unit_test(every_node_and_every_partition_must_be_asked),
+        cmocka_unit_test(every_minority_node_must_get_requests_in_every_partition),
         cmocka_unit_test(a_cluster_that_had_not_served_yet_proves_nothing),
         cmocka_unit_test(a_write_must_be_acknowledged_before_it_can_be_lost),
         cmocka_unit_test(linearizable_needs_answers_that_could_have_been_wrong),
         cmocka_unit_test(convergence_must_be_read_where_the_partition_was),
-        cmocka_unit_test(the_last_members_must_be_read),
-        cmocka_unit_test(a_share_needs_a_sample),
+        cmocka_unit_test(the_members_at_the_end_of_the_run_must_be_read),
+        cmocka_unit_test(an_availability_percentage_needs_enough_operations),
         cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
-        cmocka_unit_test(a_client_that_restarts_is_not_charged_to_the_cluster),
+        cmocka_unit_test(the_cluster_is_not_blamed_for_a_client_restart),
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
         cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
         cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
         cmocka_unit_test(clients_fail_over_and_watchdogs_stay),
         cmocka_unit_test(readers_do_not_keep_the_watchdog_idle),
-        cmocka_unit_test(terms_need_no_phase),
+        cmocka_unit_test(a_bound_on_terms_can_cover_the_whole_run),
         cmocka_unit_test(watchdogs_find_stale_reads_while_all_clients_hang),
         cmocka_unit_test(one_watchdog_waits_as_long_as_the_clients),
         cmocka_unit_test(reads_cannot_be_stale_if_nobody_writes),
-        cmocka_unit_test(readers_only_read_and_nobody_watches_a_healthy_cluster),
+        cmocka_unit_test(readers_only_read_and_watchdogs_are_idle_in_a_healthy_cluster),
         cmocka_unit_test(readers_need_a_workload_that_can_read),
         cmocka_unit_test(a_late_step_postpones_the_rest_of_the_timeline),
         cmocka_unit_test(a_clear_after_a_heal_waits_for_traffic),
-        cmocka_unit_test(only_random_faults_on_a_serving_system_are_excusable),
+        cmocka_unit_test(a_coverage_gap_is_tolerated_only_with_random_faults_on_a_working_system),
         cmocka_unit_test(a_total_loss_always_fails),
-cmocka_unit_test(a_write_that_is_sent_again_does_not_hide_a_loss),
+        cmocka_unit_test(a_write_that_is_sent_again_does_not_hide_a_loss),
         cmocka_unit_test(reads_of_overwritten_keys_do_not_cover_a_restart),
-        cmocka_unit_test(garbage_in_the_audit_is_not_service),
+        cmocka_unit_test(corrupt_audit_responses_do_not_show_that_the_cluster_serves),
     };
     return cmocka_run_group_tests_name("coverage", tests, NULL, NULL);
 }
