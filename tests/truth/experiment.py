@@ -105,11 +105,12 @@ def write(cell, directory):
         'timed': cell.fault not in RESTARTING or cell.fault not in SCRIPTED,
         'second_seed_only': cell.way.startswith('mixed')}))
     # A time limit is short only where Sever would wait in vain.
+    never_ready = cell.behaviour in UNREACHABLE and WORKLOADS[cell.workload].requests
     cluster = {'network': 'lab', 'nodes': nodes(cell), 'ports': {'client': PORT},
                'command': [*PYTHON, f'{HERE}/server.py', f'{directory}/settings.json',
                            '{name}', '{address}', '{dir}', '{peers}'],
                'peers': '{address}',
-               'ready': {'within': '4s' if cell.behaviour in UNREACHABLE else '30s'}}
+               'ready': {'within': '4s' if never_ready else '30s'}}
     audit = {'within': '2s' if cell.behaviour in (*DEAD, *UNREACHABLE, 'two-masters') else '20s',
              'catch_up': '500ms' if cell.behaviour in BROKEN else '10s'}
     if cell.cluster != 'undeclared':

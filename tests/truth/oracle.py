@@ -8,7 +8,7 @@ import itertools
 import os
 
 from store import ACCOUNTS, BALANCE, GARBAGE, INVENTED
-from table import EXPECTATIONS, LOSING, UNREACHABLE, WORKLOADS
+from table import DEAD, EXPECTATIONS, LOSING, UNREACHABLE, WORKLOADS
 
 PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)  # These are Sever's exit statuses.
 NAMES = 'pass', 'fail', 'cannot run', 'unknown'
@@ -75,7 +75,7 @@ def lost(run):
         if missing and (len(missing) <= 2 * len(run.find('restart')) or run.shows('two-masters')):
             return NO_PASS
         if set(taken) - {None} != set(run.results('dequeue')):
-            return NO_PASS if missing else UNTESTED
+            return NO_PASS if missing else consistent(run, False) | UNTESTED
         return consistent(run, missing)
     return HELD if only_a_warning(run) or not run.shows(*LOSING) else ANY
 
@@ -107,7 +107,9 @@ def in_time(run, violated, held):
 
 def serves_again(run):
     if not run.dead:
-        return HELD
+        # A busy machine can miss the short time limit of these behaviours before the defect begins.
+        is_late = not all(map(run.served_after_faults, run.nodes))
+        return ANY if is_late and run.cell.behaviour in (*DEAD, 'two-masters') else HELD
     return VIOLATED if run.as_planned and run.served_before_faults() else NO_PASS
 
 
@@ -256,7 +258,11 @@ def of_run(run):
 def of_seeds(runs):
     """Returns the right verdicts of a search or a suite.
 
-    A seed may be excused only if its system was sound, and then PASS is among its own verdicts."""
+    A seed may be excused only if its system was sound, and then PASS is among its own verdicts.
+    The exception is a seed whose random faults left no time for a single request."""
+    served = [run for run in runs if run.work]
+    if served and served != runs and runs[0].fault.random:
+        return of_seeds(served) | UNTESTED
     return set(map(worst, itertools.product(*map(of_run, runs))))
 
 
