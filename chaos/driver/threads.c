@@ -198,6 +198,7 @@ static enum attempt_result operate(struct client_thread *self, uint32_t *process
     (attempt->number > 1 ? workload_choose_again
                          : workload_choose)(&self->client, &workload->parameters, &operation, &key);
     pthread_mutex_lock(&workload->lock);
+    operation.invoke_ns = monotonic_now_ns();
     read_back_apply(&workload->read_back, self->node, &operation, self->history.txns);
     pthread_mutex_unlock(&workload->lock);
     if (self->client.is_resending && operation.replaces_write) /* Its own process is busy. */
@@ -523,10 +524,10 @@ void threads_set_minority(struct threads *workload, node_set nodes)
     pthread_mutex_unlock(&workload->lock);
 }
 
-void threads_read_back(struct threads *workload, node_set nodes)
+void threads_read_back(struct threads *workload, node_set nodes, bool is_restart)
 {
     pthread_mutex_lock(&workload->lock);
-    read_back_note_fault(&workload->read_back, nodes, monotonic_now_ns());
+    read_back_note_fault(&workload->read_back, nodes, is_restart, monotonic_now_ns());
     pthread_mutex_unlock(&workload->lock);
 }
 

@@ -66,7 +66,7 @@ void threads_end_schedule(struct threads *workload);
 void threads_stop(struct threads *workload, bool abandon, struct history *history);
 
 /* Tells the clients that these nodes may have lost data (chaos/workload/read_back.h). */
-void threads_read_back(struct threads *workload, node_set nodes);
+void threads_read_back(struct threads *workload, node_set nodes, bool is_restart);
 
 /* Tells the clients which nodes are cut off from the majority now. */
 void threads_set_minority(struct threads *workload, node_set nodes);

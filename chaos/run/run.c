@@ -77,7 +77,8 @@ static void on_step(void *argument, const struct nemesis_record *record)
 {
     const struct run *run = argument;
     if (run->load.clients && read_back_follows(run->load.experiment, record->step))
-        threads_read_back(run->load.clients, record->nodes);
+        threads_read_back(run->load.clients, record->nodes,
+                          step_starts_nodes(record->step->action));
     events_print_step(&run->printer, record, record->evidence);
 }
 

@@ -160,7 +160,8 @@ static void on_step(void *context, const struct nemesis_record *record)
     struct sim_world *world = context;
     const struct sim_watch *watch = &world->setup->watch;
     if (record && read_back_follows(world->experiment, record->step))
-        read_back_note_fault(&world->read_back, record->nodes, sim_now(world));
+        read_back_note_fault(&world->read_back, record->nodes,
+                             step_starts_nodes(record->step->action), sim_now(world));
     if (watch->step)
         watch->step(watch->context, world);
 }

@@ -2,7 +2,9 @@
 
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/monotonic.h"
 
+#define REPLICA_NS (2 * NS_PER_S)
 enum { ANY_NODE = EXPERIMENT_NODES_MAX };
 
 void read_back_free(struct read_back *state)
@@ -18,8 +20,9 @@ bool read_back_follows(const struct experiment *experiment, const struct experim
            workload_has_reads(&experiment->workload);
 }
 
-void read_back_note_fault(struct read_back *state, node_set nodes, uint64_t now_ns)
+void read_back_note_fault(struct read_back *state, node_set nodes, bool is_restart, uint64_t now_ns)
 {
+    state->restarted = is_restart ? state->restarted | nodes : state->restarted & ~nodes;
     for (size_t node = 0; node <= ANY_NODE; node++)
         if (node == ANY_NODE || node_set_has(nodes, node))
             state->fault_ns[node] = now_ns;
@@ -37,11 +40,18 @@ static bool is_unread_on(const struct read_back *state, unsigned key, size_t nod
            hash_table_get(&state->read_ns, place_of(key, node), 0) < fault_ns;
 }
 
-static bool is_unread(const struct read_back *state, const char *name, size_t node)
+static bool is_unread(const struct read_back *state, const char *name, size_t node, uint64_t now_ns)
 {
     unsigned key = history_key_number(name);
-    return !node_set_has(state->minority, node) &&
-           (is_unread_on(state, key, ANY_NODE) || is_unread_on(state, key, node));
+    if (node_set_has(state->minority, node))
+        return false;
+    node_set replicas = key % 2 ? state->restarted & state->served & ~state->minority : 0;
+    for (; replicas; replicas &= replicas - 1) {
+        size_t replica = node_set_first(replicas);
+        if (now_ns < state->fault_ns[replica] + REPLICA_NS && is_unread_on(state, key, replica))
+            return true;
+    }
+    return is_unread_on(state, key, ANY_NODE) || is_unread_on(state, key, node);
 }
 
 void read_back_apply(const struct read_back *state, size_t node,
@@ -50,12 +60,14 @@ void read_back_apply(const struct read_back *state, size_t node,
     const struct operation_type *write = operation_type_of(operation->function);
     for (uint32_t i = 0; txns && i < txns->txns[txns->count - 1].count; i++) {
         struct txn_operation *step = &txns->operations[txns->txns[txns->count - 1].operation + i];
-        if (step->length != TXN_WRITES || !is_unread(state, txn_key_name(txns, step->key), node))
+        if (step->length != TXN_WRITES ||
+            !is_unread(state, txn_key_name(txns, step->key), node, operation->invoke_ns))
             continue;
         *step = (struct txn_operation){.key = step->key};
         operation->replaces_write = true;
     }
-    if (write->effect != HISTORY_REPLACES || !is_unread(state, operation->key, node))
+    if (write->effect != HISTORY_REPLACES ||
+        !is_unread(state, operation->key, node, operation->invoke_ns))
         return;
     operation->function = write->read;
     operation->value = operation->expected = HISTORY_NIL;
@@ -81,6 +93,7 @@ void read_back_note_response(struct read_back *state, size_t node,
     int64_t at_ns = (int64_t)operation->invoke_ns;
     if (operation->outcome != HISTORY_OK)
         return;
+    state->served |= node_set_of(node);
     if (!txns)
         note_access(state, node, operation->key, history_reads(operation->function), at_ns);
     for (uint32_t i = 0; txns && i < txns->txns[operation->value].count; i++) {

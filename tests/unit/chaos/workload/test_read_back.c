@@ -25,7 +25,7 @@ static void after_a_fault_a_key_is_overwritten_only_once_it_has_been_read(void *
     struct read_back keys = {0};
     respond(&keys, 0, HISTORY_WRITE, HISTORY_OK, 1);
     assert_true(may_write(&keys, 0));
-    read_back_note_fault(&keys, node_set_of(0), 10);
+    read_back_note_fault(&keys, node_set_of(0), false, 10);
     respond(&keys, 1, HISTORY_READ, HISTORY_OK, 9);
     respond(&keys, 1, HISTORY_READ, HISTORY_FAIL, 11);
     assert_false(may_write(&keys, 1));
@@ -43,7 +43,7 @@ static void a_transaction_writes_new_keys_without_reading_them_back(void **state
     struct read_back keys = {0};
     struct txn_history txns = {0};
     respond(&keys, 0, HISTORY_WRITE, HISTORY_OK, 1);
-    read_back_note_fault(&keys, node_set_of(0), 10);
+    read_back_note_fault(&keys, node_set_of(0), false, 10);
     txn_begin(&txns, &(struct txn){0});
     txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k1"), .length = TXN_WRITES});
     txn_add(&txns, &(struct txn_operation){.key = txn_key(&txns, "k2"), .length = TXN_WRITES});
@@ -54,9 +54,30 @@ static void a_transaction_writes_new_keys_without_reading_them_back(void **state
     read_back_free(&keys);
 }
 
+static void a_key_waits_two_seconds_for_a_restarted_replica(void **state)
+{
+    (void)state;
+    struct read_back keys = {0};
+    struct history_operation late = {
+        .function = HISTORY_WRITE, .key = "k1", .invoke_ns = 2000000010};
+    respond(&keys, 0, HISTORY_WRITE, HISTORY_OK, 1);
+    read_back_note_fault(&keys, node_set_of(0), true, 10);
+    respond(&keys, 1, HISTORY_READ, HISTORY_OK, 11);
+    assert_false(may_write(&keys, 1));
+    read_back_apply(&keys, 1, &late, NULL);
+    assert_false(late.replaces_write);
+    keys.minority = node_set_of(0);
+    assert_true(may_write(&keys, 0) && may_write(&keys, 1));
+    keys.minority = 0;
+    respond(&keys, 0, HISTORY_READ, HISTORY_OK, 12);
+    assert_true(may_write(&keys, 1));
+    read_back_free(&keys);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_key_waits_two_seconds_for_a_restarted_replica),
         cmocka_unit_test(after_a_fault_a_key_is_overwritten_only_once_it_has_been_read),
         cmocka_unit_test(a_transaction_writes_new_keys_without_reading_them_back),
     };
