@@ -2,7 +2,7 @@
 #
 # This is the cluster of stale-read.yaml without a timeline. The seed chooses the faults, so some
 # runs pass. The first command tries seeds until one fails, and the second reduces that run to the
-# few faults that make a read stale:
+# few faults that make a node serve reads without its majority:
 #
 #     sever run random.yaml --time 5m
 #     sever shrink RUN-DIR
@@ -11,10 +11,10 @@
 #
 # Needs (Debian): nats-server python3
 name: nats, random faults
-seed: 1
+seed: 3
 duration: 35s
 requires: [test -x /usr/bin/python3]
-expected: fail linearizable
+expected: fail
 cluster:
   network: lab
   system: client
@@ -36,3 +36,4 @@ nemesis:
   interval: 8s
 expect:
   - linearizable
+  - minority stops within 2s    # Such reads are stale only if the majority writes in time.
