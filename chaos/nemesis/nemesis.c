@@ -156,8 +156,8 @@ static bool faults_differ(const struct check_period *a, const struct check_perio
     return differ;
 }
 
-/* Random faults can also take the majority from a node by stopping or slowing its peers, or by
- * killing one new leader after another. */
+/* Under random faults, a node can also lose its quorum because its peers are stopped or slow, or
+ * because one new leader after another is killed. */
 static bool was_disturbed(const struct nemesis *nemesis, uint64_t at_ns)
 {
     const struct check_period *first = nemesis->periods.items;

@@ -18,7 +18,7 @@ const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t in
 }
 
 /* A link is open only while no partition cuts it. A cut to the outside world does not divide the
- * cluster, so it counts as a fault. */
+ * cluster, so it is counted with the link faults, such as delays. */
 void nemesis_derive_cuts(struct nemesis *nemesis)
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;

@@ -34,8 +34,8 @@ int clock_tracer_start(const char *page);
 int clock_tracer_join(int tracer, bool insist);
 
 /* These work like the two functions above, but the tracer also carries out sync and syncfs for the
- * disk that is mounted at `disk` (sync_trap.h). `page` may be NULL. The join needs CAP_SYS_ADMIN,
- * and fails only if those two calls can't be reported. */
+ * disk that is mounted at `disk` (sync_trap.h). `page` may be NULL. Joining needs CAP_SYS_ADMIN,
+ * and fails only if sync and syncfs can't be intercepted. */
 int clock_tracer_start_with_disk(const char *page, const char *disk);
 int clock_tracer_join_with_disk(int tracer);
 

@@ -96,7 +96,7 @@ static inline bool packet_cables_is_beyond(const struct packet_cables *cables, u
            slot == cables->beyond[BEYOND_WORLD];
 }
 
-/* Returns whether the node has links with adopted nodes without being adopted itself. */
+/* Returns whether the node is a peer of the adopted nodes that this severd has not adopted. */
 static inline bool packet_cables_is_outside(const struct packet_cables *cables, uint16_t slot)
 {
     return cables->remote[slot] || packet_cables_is_beyond(cables, slot);

@@ -99,7 +99,7 @@ static struct stat status_of(const char *path)
     return status;
 }
 
-static void existing_files_are_durable_and_come_back_as_ordinary_files(void **state)
+static void existing_files_are_durable_and_remain_after_the_server_ends(void **state)
 {
     (void)state;
     need_fuse();
@@ -406,7 +406,7 @@ int main(void)
     unavailable = disk_mount_prepare() ? 0 : errno;
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        TEST(existing_files_are_durable_and_come_back_as_ordinary_files),
+        TEST(existing_files_are_durable_and_remain_after_the_server_ends),
         TEST(every_way_to_sync_makes_data_durable),
         TEST(strict_names_need_an_fsync_of_the_directory),
         TEST(data_beyond_the_memory_bound_is_written_back),

@@ -199,7 +199,7 @@ static void a_node_never_gets_the_permissions_of_severds_user(void **state)
 
 /* --- the host's loopback --- */
 
-static void a_command_has_the_hosts_ports_as_long_as_it_runs(void **state)
+static void host_ports_are_forwarded_while_the_command_runs(void **state)
 {
     struct fixture *fixture = *state;
     struct service service = open_service("127.0.0.1:0");
@@ -332,7 +332,7 @@ int main(int argc, char **argv)
         LAB_TEST(an_outbound_port_uses_the_gateways_links),
         LAB_TEST(a_service_on_all_addresses_is_reached_and_ports_go_with_the_gateway),
         LAB_TEST(a_node_never_gets_the_permissions_of_severds_user),
-        LAB_TEST(a_command_has_the_hosts_ports_as_long_as_it_runs),
+        LAB_TEST(host_ports_are_forwarded_while_the_command_runs),
         LAB_TEST(what_a_command_sends_last_reaches_the_host),
         LAB_TEST(only_root_can_add_the_host_as_a_node),
         cmocka_unit_test_setup_teardown(only_one_lab_gets_the_host_and_the_other_gets_advice,

@@ -89,7 +89,7 @@ static void expect_in_file(const char *name, const char *part)
 }
 
 /* The further process of n3 ignores SIGTERM. The last command would run for ten minutes. */
-static void real_nodes_are_stopped_upgraded_and_run_commands(void **state)
+static void stop_upgrade_and_run_steps_work_on_real_nodes(void **state)
 {
     (void)state;
     struct text output = {0};
@@ -166,7 +166,7 @@ int main(void)
         cmocka_unit_test(sets_of_nodes_are_simulated),
         cmocka_unit_test(a_ring_and_a_bridge_have_no_minority),
         cmocka_unit_test(the_simulator_changes_arguments_but_starts_no_programs),
-        cmocka_unit_test(real_nodes_are_stopped_upgraded_and_run_commands),
+        cmocka_unit_test(stop_upgrade_and_run_steps_work_on_real_nodes),
         cmocka_unit_test(a_real_member_is_removed_wiped_and_added_again),
         cmocka_unit_test(a_missing_program_is_refused_before_the_run),
     };

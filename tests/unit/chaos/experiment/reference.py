@@ -164,7 +164,7 @@ class Reference(unittest.TestCase):
                 self.assertTrue('description' in value or '$ref' in value, key)
                 pending.append(value)
 
-    def test_keys(self):
+    def test_documented_keys_match_the_parser(self):
         steps = DEFINITIONS['step']['properties']
         for fragment, heading, schema in [
             ('?: 1', 'Top-level keys', SCHEMA),
@@ -196,7 +196,7 @@ class Reference(unittest.TestCase):
                                  keys_of(schema))
         self.assertEqual(set(DEFINITIONS['step']['else']['propertyNames']['enum']), set(steps))
 
-    def test_nested_keys_and_values_of_the_cluster(self):
+    def test_documented_nested_keys_and_values_of_the_cluster_match_the_parser(self):
         schema = DEFINITIONS['cluster']['properties']
         cells = {row[0].strip('`'): code(' '.join(row[1:])) for row in rows('Cluster')}
         self.assert_same(choices(cluster('system: ?')), first_column('Systems'),
@@ -208,17 +208,17 @@ class Reference(unittest.TestCase):
         self.assert_same(choices(cluster('ready: {?: 1}')), cells['ready'] - {'{within: 10s}'},
                          keys_of(schema['ready']))
 
-    def test_kinds_of_random_faults(self):
+    def test_documented_kinds_of_random_faults_match_the_parser(self):
         self.assert_same(choices('nemesis: {faults: [?]}'), first_column('Kinds of random faults'),
                          DEFINITIONS['faultKind']['enum'])
         self.assert_accepted(f'cluster: {SECTIONS["cluster"]}\nnemesis: random')
 
-    def test_kinds_of_disk_faults(self):
+    def test_documented_kinds_of_disk_faults_match_the_parser(self):
         self.assert_same(choices(step('disk: {node: n1, fault: ?}')),
                          first_column('Kinds of disk faults'),
                          DEFINITIONS['step']['properties']['disk']['properties']['fault']['enum'])
 
-    def test_workloads(self):
+    def test_documented_workloads_match_the_parser(self):
         schema = DEFINITIONS['workload']
         aliases = {'cas-register', 'broadcast'}
         self.assert_same(choices(workload('?')) | aliases, first_column('Workload kinds'),
@@ -245,7 +245,7 @@ class Reference(unittest.TestCase):
                                          rules['mix']['propertyNames']['enum'])
                         self.assertLessEqual(parts, keys_of(schema['properties']['mix']))
 
-    def test_fault_types(self):
+    def test_documented_fault_types_match_the_parser(self):
         schema = DEFINITIONS['fault']
         common = set(DEFINITIONS['faultKey']['enum'])
         self.assertLessEqual(common, code(section('fault')))
@@ -257,7 +257,7 @@ class Reference(unittest.TestCase):
                 names = VALIDATOR.evolve(schema=branch(schema, 'type', name)['propertyNames'])
                 self.assertEqual(keys, set(filter(names.is_valid, keys_of(schema))))
 
-    def test_expectations(self):
+    def test_documented_expectations_match_the_parser(self):
         kinds, sentences = set(), []
         for example, workloads, _ in rows('Expectations'):
             sentence, anchor = re.fullmatch(r'\[`(.*)`\]\(#(.*)\)', example).groups()
@@ -277,13 +277,13 @@ class Reference(unittest.TestCase):
         self.assertEqual(kinds, set(range(count)), 'the reference lacks an expectation')
         self.assertEqual(sentences, SCHEMA['properties']['expect']['items']['examples'])
 
-    def test_examples_in_the_reference(self):
+    def test_examples_in_the_reference_are_valid(self):
         blocks = re.findall('^```yaml\n(.*?)^```$', REFERENCE, re.M | re.S)
         self.assertGreater(len(blocks), 10)
         for block in blocks:
             self.assert_accepted(complete(block))
 
-    def test_example_experiments(self):
+    def test_example_experiments_are_valid(self):
         texts = [path.read_text() for path in (SOURCE / 'examples').rglob('*.yaml')]
         experiments = [text for text in texts if re.search('^cluster:', text, re.M)]
         self.assertGreater(len(experiments), 30)

@@ -592,7 +592,7 @@ static void only_a_failed_disk_excuses_an_exit(void **state)
     }
 }
 
-static void one_exit_does_not_excuse_the_next(void **state)
+static void an_exit_is_not_allowed_just_because_another_node_exited(void **state)
 {
     (void)state;
     struct fake fake = {.life_ms = 600, .more = "replay: true"};
@@ -753,7 +753,7 @@ int main(void)
         cmocka_unit_test(a_disk_fault_is_proved_only_if_it_affects_an_operation),
         cmocka_unit_test(a_cluster_is_disturbed_during_a_disk_fault),
         cmocka_unit_test(only_a_failed_disk_excuses_an_exit),
-        cmocka_unit_test(one_exit_does_not_excuse_the_next),
+        cmocka_unit_test(an_exit_is_not_allowed_just_because_another_node_exited),
         cmocka_unit_test(random_disk_faults_are_replayed_exactly),
         cmocka_unit_test(a_random_power_loss_leaves_the_nodes_of_the_timeline_alone),
         cmocka_unit_test(a_node_is_restarted_after_a_disk_error_but_not_after_damage),

@@ -341,7 +341,7 @@ static void clients_on_the_majority_side_lose_an_isolated_node(void **state)
                "nodes that were cut off were not tested");
 }
 
-static void clients_fail_over_and_watchdogs_stay(void **state)
+static void clients_fail_over_but_watchdogs_keep_their_nodes(void **state)
 {
     (void)state;
     assert_run(RAFTKV CLIENTS("failover: true, side: majority")
@@ -636,7 +636,7 @@ int main(void)
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
         cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
         cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
-        cmocka_unit_test(clients_fail_over_and_watchdogs_stay),
+        cmocka_unit_test(clients_fail_over_but_watchdogs_keep_their_nodes),
         cmocka_unit_test(readers_do_not_keep_the_watchdog_idle),
         cmocka_unit_test(a_bound_on_terms_can_cover_the_whole_run),
         cmocka_unit_test(watchdogs_find_stale_reads_while_all_clients_hang),

@@ -149,7 +149,8 @@ int main(void)
         cmocka_unit_test(a_given_directory_is_made_absolute_and_locked),
         cmocka_unit_test(a_directory_that_others_can_write_to_is_rejected),
         cmocka_unit_test(orphaned_run_directories_are_removed),
-        cmocka_unit_test(a_run_directory_is_created_even_if_tmp_is_read_only), /* the last one */
+        /* This test must run last, because it makes /tmp read-only. */
+        cmocka_unit_test(a_run_directory_is_created_even_if_tmp_is_read_only),
     };
     return cmocka_run_group_tests_name("proxy/daemon directory", tests, NULL, NULL);
 }
