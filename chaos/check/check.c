@@ -48,11 +48,3 @@ void check_sides(const bool *cut, node_set alive, const uint8_t *membership, siz
             side[found[k]] = result;
     }
 }
-
-node_set check_find_minority(const uint8_t *side, size_t count)
-{
-    node_set minority = 0;
-    for (size_t i = 0; i < count; i++)
-        node_set_put(&minority, i, side[i] == CHECK_SIDE_MINORITY);
-    return minority;
-}

@@ -231,7 +231,4 @@ void check_sides(const bool *cut, node_set alive, const uint8_t *membership, siz
 /* Returns the first operation that got garbage although earlier responses made sense, or NULL. */
 const struct history_operation *check_find_garbage(const struct history *history);
 
-/* Returns the nodes whose entry in `side` is CHECK_SIDE_MINORITY. */
-node_set check_find_minority(const uint8_t *side, size_t count);
-
 #endif

@@ -223,6 +223,19 @@ void nemesis_note_exits(struct nemesis *nemesis)
     }
 }
 
+node_set nemesis_find_minority(const struct nemesis *nemesis)
+{
+    const struct periods_state *state = &nemesis->state;
+    uint8_t side[RULESET_NODES_MAX], all_members[RULESET_NODES_MAX] = {CHECK_MEMBER};
+    node_set minority = 0;
+    if (!memchr(state->cut, true, state->count * state->count))
+        return 0;
+    check_sides(state->cut, state->alive | state->restarting, all_members, state->count, side);
+    for (size_t i = 0; i < state->count; i++)
+        node_set_put(&minority, i, side[i] == CHECK_SIDE_MINORITY);
+    return minority;
+}
+
 node_set nemesis_find_late_exits(struct nemesis *nemesis)
 {
     node_set nodes = 0;

@@ -71,4 +71,8 @@ node_set nemesis_find_late_exits(struct nemesis *nemesis);
  * of them respond. The periods do not change. Returns 0, or -ECANCELED when interrupted. */
 int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, struct error *error);
 
+/* Returns the running nodes that a partition keeps from a majority of all nodes. It ignores the
+ * observed membership and readiness, so a replay gets the same result after each step. */
+node_set nemesis_find_minority(const struct nemesis *nemesis);
+
 #endif

@@ -76,6 +76,8 @@ static void on_role(void *argument, const struct observer_change *change)
 static void on_step(void *argument, const struct nemesis_record *record)
 {
     const struct run *run = argument;
+    if (run->load.clients)
+        threads_set_minority(run->load.clients, nemesis_find_minority(run->nemesis));
     if (run->load.clients && read_back_follows(run->load.experiment, record->step))
         threads_read_back(run->load.clients, record->nodes,
                           step_starts_nodes(record->step->action));
@@ -107,9 +109,6 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
     struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
     load_tick(&run->load, now);
-    if (run->load.clients)
-        threads_set_minority(run->load.clients,
-                             check_find_minority(side, run->load.experiment->cluster.node_count));
     events_print_sides(&run->printer, now_ns, side, now);
 }
 

@@ -159,18 +159,12 @@ static void on_step(void *context, const struct nemesis_record *record)
 {
     struct sim_world *world = context;
     const struct sim_watch *watch = &world->setup->watch;
+    world->read_back.minority = nemesis_find_minority(world->result->nemesis);
     if (record && read_back_follows(world->experiment, record->step))
         read_back_note_fault(&world->read_back, record->nodes,
                              step_starts_nodes(record->step->action), sim_now(world));
     if (watch->step)
         watch->step(watch->context, world);
-}
-
-static void on_tick(void *context, uint64_t now_ns, const uint8_t *side)
-{
-    struct sim_world *world = context;
-    (void)now_ns;
-    world->read_back.minority = check_find_minority(side, world->node_count);
 }
 
 struct nemesis *sim_create_nemesis(struct sim_world *world)
@@ -180,7 +174,7 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
         .cluster = {.operations = &sim_cluster_operations, .context = world},
         .seed = world->setup->seed,
         .start_ns = world->result->start_ns,
-        .events = {.context = world, .on_step = on_step, .on_tick = on_tick},
+        .events = {.context = world, .on_step = on_step},
     });
     return world->result->nemesis;
 }
