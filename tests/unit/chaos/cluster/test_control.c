@@ -62,6 +62,7 @@ static void a_slow_node_counts_as_responsive_once_it_answers_the_observer(void *
     assert_false(cluster.operations->responds(cluster.context, 0));
     node.answered_ns = 3;
     assert_true(cluster.operations->responds(cluster.context, 0));
+    free(node.disk.data_times);
     cluster_control_free(&control);
 }
 
