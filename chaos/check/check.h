@@ -76,6 +76,7 @@ enum check_exit {
     CHECK_EXIT_SHUTDOWN,   /* it exited by itself without a majority, with an accepted status */
     CHECK_EXIT_UNEXPECTED, /* it crashed, or it exited although it had a majority */
     CHECK_EXIT_DISK, /* it exited after a disk fault, and counts like a node that a step killed */
+    CHECK_EXIT_RESTARTS, /* the restart policy is starting it again, and it still has to serve */
 };
 /* A member is a voter. While a change is under way, the membership is any set that has all nodes
  * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only definite members are required to

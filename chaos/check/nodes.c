@@ -29,6 +29,11 @@ void checker_no_crash(struct checker *checker)
     text_free(&more);
 }
 
+static bool is_starting(const struct check_period *period, size_t node)
+{
+    return node_set_has(period->restarting, node) || period->exit[node] == CHECK_EXIT_RESTARTS;
+}
+
 /* Fails if the node stayed silent for too long after a restart. The time counts only while no other
  * fault is active, because a node may need its peers in order to start. */
 static bool blame_silence(struct checker *checker, size_t node)
@@ -37,7 +42,8 @@ static bool blame_silence(struct checker *checker, size_t node)
     uint64_t within_ns = checker->expectation->within_ns, silent_ns = 0;
     for (size_t i = 0; i < timeline->count; i++) {
         const struct check_period *period = &timeline->periods[i];
-        bool must_respond = period->only_restarting && node_set_has(period->restarting, node);
+        bool must_respond =
+            (!period->faulty || period->only_restarting) && is_starting(period, node);
         silent_ns = must_respond ? silent_ns + period->end_ns - period->begin_ns : 0;
         if (within_ns ? silent_ns <= within_ns
                       : i + 1 < timeline->count || silent_ns < COME_BACK_NS)
@@ -72,13 +78,12 @@ void checker_come_back(struct checker *checker)
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
                                                                                      : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
-        if (!node_set_has(last->alive, node) && last->membership[node] != CHECK_NO_MEMBER &&
-            checker->result->cause != CAUSE_NO_SERVICE)
+        if ((!node_set_has(last->alive, node) || is_starting(last, node)) &&
+            last->membership[node] != CHECK_NO_MEMBER && checker->result->cause != CAUSE_NO_SERVICE)
             checker_untested(checker,
-                             node_set_has(last->restarting, node) ? CAUSE_NO_SERVICE
-                                                                  : CAUSE_DRAWN_FAULTS,
+                             is_starting(last, node) ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,
                              "%s %s", timeline->nodes[node],
-                             node_set_has(last->restarting, node)
+                             is_starting(last, node)
                                  ? "was still starting when the run ended; end all faults earlier"
                              : last->exit[node] == CHECK_EXIT_DISK
                                  ? "exited after a disk fault, which is allowed, and stayed down"

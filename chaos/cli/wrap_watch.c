@@ -72,6 +72,10 @@ static size_t report_exits(struct real_cluster *cluster)
     size_t count = 0;
     for (int node; (node = cluster_poll_exit(cluster, what, sizeof(what))) >= 0; count++) {
         const char *name = cluster_node_name(cluster, (size_t)node);
+        if (cluster_apply_restart_policy(cluster, (size_t)node)) {
+            printf("%s will be restarted: it %s\n", name, what);
+            continue;
+        }
         bool reported = wrap_report_process(cluster, (size_t)node, false, "", NULL) == 0;
         printf("%s %s\n", name, what);
         if (reported && count_running(cluster) > 0)
@@ -176,6 +180,7 @@ struct leaders {
     const struct experiment_cluster *section;
     atomic_bool leads[EXPERIMENT_NODES_MAX];
     node_set reported;
+    pid_t pids[EXPERIMENT_NODES_MAX]; /* The restart policy changes a reported PID. */
 };
 
 static void note_role(void *context, const struct observer_change *change)
@@ -192,9 +197,12 @@ static void report_leaders(struct real_cluster *cluster, struct leaders *leaders
         if (is_down)
             atomic_store(&leaders->leads[i], false);
         bool leads = !is_down && atomic_load(&leaders->leads[i]);
-        if (!is_down && leads != node_set_has(leaders->reported, i))
+        pid_t pid = cluster_node_pid(cluster, i);
+        if (!is_down && pid &&
+            (leads != node_set_has(leaders->reported, i) || pid != leaders->pids[i]))
             wrap_report_process(cluster, i, leads, "", NULL);
         node_set_put(&leaders->reported, i, leads);
+        leaders->pids[i] = pid;
     }
 }
 

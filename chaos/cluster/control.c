@@ -98,6 +98,11 @@ static bool poll_exit(void *context, struct cluster_exit *exit)
     return true;
 }
 
+static void plan_restart(void *context, size_t node, uint64_t at_ns)
+{
+    cluster_plan_restart(cluster_of(context), node, at_ns);
+}
+
 /* A line of a log may have no time, or that of a shifted clock. The length of the log at each
  * moment tells when the line was written. */
 static void note_logs(struct cluster_control *control)
@@ -246,6 +251,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .leads = leads,
         .responds = responds,
         .poll_exit = poll_exit,
+        .plan_restart = plan_restart,
         .check = check,
         .starved = starved,
         .change_network = change_network,

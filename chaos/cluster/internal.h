@@ -86,8 +86,10 @@ struct cluster_node {
     struct process_clock clock;
     char *directory;
     char *log_path;
-    _Atomic int state; /* an enum cluster_node_state, which other threads read */
-    int status;        /* the wait status of the first process that exited */
+    _Atomic int state;     /* an enum cluster_node_state, which other threads read */
+    int status;            /* the wait status of the first process that exited */
+    uint64_t restart_ns;   /* when the restart policy will start it, or 0 */
+    size_t early_restarts; /* how often that happened before the cluster was ready */
     struct address private_address;
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;
@@ -153,6 +155,10 @@ void cluster_end_silence_test(struct cluster_node *node);
 void cluster_free_nodes(struct real_cluster *cluster);
 /* Starts the node's command and its sidecar processes. */
 int cluster_start_node(struct real_cluster *cluster, size_t node, struct error *error);
+/* This implements `plan_restart` of chaos/nemesis/cluster.h. */
+void cluster_plan_restart(struct real_cluster *cluster, size_t node, uint64_t at_ns);
+/* Returns whether the node awaits a planned restart, or has just exited as the policy expects. */
+bool cluster_is_between_starts(struct real_cluster *cluster, size_t node);
 /* Writes a path below the cluster's directory, by way of its open descriptor, into `buffer`
  * (PATH_MAX bytes), and returns it. */
 const char *cluster_own_path(const struct real_cluster *cluster, const char *path, char *buffer);

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
@@ -174,8 +175,24 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
     int node = cluster_poll_exit(cluster, what, sizeof(what));
     if (node < 0)
         return cluster_check_severd(cluster, error);
+    int status = cluster_node_status(cluster, (size_t)node);
+    if (WIFEXITED(status) &&
+        restart_policy_expects(&cluster->experiment->cluster.restart, WEXITSTATUS(status))) {
+        cluster->nodes[node].early_restarts += cluster_apply_restart_policy(cluster, (size_t)node);
+        return 0;
+    }
     return error_set(error, -ECHILD, "before it was ready, %s %s",
                      cluster_node_name(cluster, (size_t)node), what);
+}
+
+void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct text *warnings)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        size_t count = cluster->nodes[i].early_restarts;
+        if (count)
+            text_append(warnings, "%s exited and was restarted %zu time%s during the startup\n",
+                        cluster_node_name(cluster, i), count, count == 1 ? "" : "s");
+    }
 }
 
 /* Returns 0, or -ECANCELED if the run is interrupted. */

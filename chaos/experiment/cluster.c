@@ -218,23 +218,10 @@ static int read_dns(const struct reader *reader, const struct document_node *nod
     return reader_node_name(reader, node, "dns", reader->experiment->cluster.dns);
 }
 
-static int read_status(const struct reader *reader, const struct document_node *node)
-{
-    int64_t status;
-    int result = reader_integer(reader, node, "exit status", 0, EXPERIMENT_STATUSES - 1, &status);
-    if (!result)
-        reader->experiment->cluster.minority_exits[status] = true;
-    return result;
-}
-
 static int read_minority_exit(const struct reader *reader, const struct document_node *node)
 {
-    if (node->kind == DOCUMENT_SCALAR)
-        return read_status(reader, node);
-    int result = reader_check_list(reader, node, "minority_exit", 1, EXPERIMENT_STATUSES);
-    for (size_t i = 0; i < node->count && !result; i++)
-        result = read_status(reader, node->items[i]);
-    return result;
+    return experiment_read_statuses(reader, node, "minority_exit",
+                                    reader->experiment->cluster.minority_exits);
 }
 
 static int read_private(const struct reader *reader, const struct document_node *node)
@@ -280,6 +267,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"start", read_start},
                  {"user", read_user},
                  {"minority_exit", read_minority_exit},
+                 {"restart", experiment_read_restart},
                  {"private", read_private},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
@@ -317,7 +305,7 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
         "also",          "overrides",  "first",      "user",   "network",
         "minority_exit", "private",    "privileged", "subnet", "start",
         "once",          "client",     "adopt",      "dns",    "simulate_startup",
-        "disk",          "membership", "kubernetes"};
+        "disk",          "membership", "kubernetes", "restart"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;

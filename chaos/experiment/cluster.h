@@ -6,6 +6,7 @@
 #include "chaos/experiment/client.h"
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/restart.h"
 #include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
 #include "proxy/fault/ruleset.h"
@@ -70,6 +71,7 @@ struct experiment_cluster {
     size_t environment_count;
     char *leader_line;                        /* If NULL, the timeline cannot use `leader`. */
     bool minority_exits[EXPERIMENT_STATUSES]; /* the exit statuses that the file lists */
+    struct restart_policy restart;
     uint64_t ready_within_ns;
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */

@@ -99,6 +99,10 @@ struct cluster_operations {
     bool (*responds)(void *context, size_t node);
     /* Reports each exit once. Returns false if there is no further one. */
     bool (*poll_exit)(void *context, struct cluster_exit *exit);
+    /* Starts a node that has just exited again at this time. Until then it counts as running, like
+ * a machine whose service manager waits: a pause delays the start, and a kill cancels it. It is
+ * required if the experiment has a restart policy. */
+    void (*plan_restart)(void *context, size_t node, uint64_t at_ns);
     /* Fails if the run can't be trusted any more, for example because traffic bypasses the faults.
      * The nemesis calls it about 50 times a second. */
     int (*check)(void *context, struct error *error);

@@ -26,6 +26,9 @@ struct nemesis_node {
     bool had_disk_error; /* An earlier fault has failed an operation since the node's last start. */
     bool is_damaged;     /* One of its files was corrupted or truncated. */
     uint64_t minority_ns; /* when it was last known to be without a majority */
+    uint64_t restart_ns;  /* when the restart policy last started it, or will start it */
+    uint64_t loop_ns;     /* the first of its consecutive restarts without a fault, or 0 */
+    uint64_t stable_ns;   /* If it runs until then, it is not in a restart loop. */
 };
 
 /* A step that sends requests has one for each of its nodes. */
@@ -148,6 +151,17 @@ int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error);
 /* Derives the cut links and the number of faults in nemesis->state from the active rules. */
 void nemesis_derive_cuts(struct nemesis *nemesis);
 
+/* ---- restarts.c ------------------------------------------------------------------------------ */
+
+enum nemesis_restart { RESTART_NONE, RESTART_PLANNED, RESTART_GIVEN_UP };
+
+/* Plans the restart of a node that has exited, if the restart policy asks for one. */
+enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit);
+/* Updates the state of a node that the policy is starting again. */
+void nemesis_follow_policy(struct nemesis *nemesis, size_t node);
+/* Waits after the timeline until each restarted node has stayed up or has been given up. */
+int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error);
+
 /* ---- nemesis.c ------------------------------------------------------------------------------- */
 
 void nemesis_free_record(struct nemesis_record *record);
@@ -157,6 +171,7 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error);
  * depend on the nodes, so that a slow cluster can't pass for an overloaded machine. */
 void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns);
 void nemesis_note_exits(struct nemesis *nemesis);
+bool nemesis_responds(const struct nemesis *nemesis, size_t node);
 /* Begins a new period with nemesis->state. */
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns);
 void nemesis_set_proof(struct nemesis *nemesis, size_t record, enum nemesis_proof proof,

@@ -202,20 +202,45 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
     nemesis_state_changed(nemesis, nemesis_now(nemesis));
 }
 
+/* A node that the policy restarts is excused from serving only if it had a reason to shut down. */
+static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    static const char *const prefixes[] = {[RESTART_NONE] = "",
+                                           [RESTART_PLANNED] = "will be restarted: it ",
+                                           [RESTART_GIVEN_UP] =
+                                               "is in a restart loop and stays down: it "};
+    size_t node = exit->node;
+    assert(node < nemesis->state.count);
+    bool disk_failed = nemesis_disk_has_failed(nemesis, node);
+    enum nemesis_restart restart = nemesis_apply_policy(nemesis, exit);
+    struct nemesis_exit found = {exit->at_ns, node, .restarts = restart == RESTART_PLANNED};
+    if (restart == RESTART_NONE)
+        found.excused = disk_failed || is_excused(nemesis, exit);
+    if (found.restarts) {
+        found.excused =
+            disk_failed ||
+            restart_policy_expects(&nemesis->setup.experiment->cluster.restart, exit->status);
+        nemesis->nodes[node].had_disk_error = false;
+    }
+    snprintf(found.what, sizeof(found.what), "%.40s%.*s%s", prefixes[restart],
+             NEMESIS_EXIT_TEXT_MAX - 64, exit->what, disk_failed ? " (after a disk fault)" : "");
+    bool shuts_down = node_set_has(nemesis->state.alive, node) &&
+                      (disk_failed || nemesis->side[node] == CHECK_SIDE_MINORITY);
+    if (found.restarts && !shuts_down) {
+        nemesis->state.exit[node] = CHECK_EXIT_RESTARTS;
+        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    } else if (!exit->node_survives) {
+        note_node_down(nemesis, &found, disk_failed);
+    }
+    return found;
+}
+
 void nemesis_note_exits(struct nemesis *nemesis)
 {
     const struct nemesis_events *events = &nemesis->setup.events;
     struct cluster_exit exit;
     while (nemesis->cluster->poll_exit && nemesis->cluster->poll_exit(nemesis->context, &exit)) {
-        size_t node = exit.node;
-        assert(node < nemesis->state.count);
-        bool disk_failed = nemesis_disk_has_failed(nemesis, node);
-        struct nemesis_exit found = {exit.at_ns, node,
-                                     .excused = disk_failed || is_excused(nemesis, &exit)};
-        snprintf(found.what, sizeof(found.what), "%.*s%s", NEMESIS_EXIT_TEXT_MAX - 32, exit.what,
-                 disk_failed ? " (after a disk fault)" : "");
-        if (!exit.node_survives)
-            note_node_down(nemesis, &found, disk_failed);
+        struct nemesis_exit found = note_exit(nemesis, &exit);
         nemesis->exits = memory_resize(nemesis->exits, nemesis->exit_count + 1, sizeof(found));
         nemesis->exits[nemesis->exit_count++] = found;
         if (events->on_exit)
@@ -241,7 +266,9 @@ node_set nemesis_find_late_exits(struct nemesis *nemesis)
     node_set nodes = 0;
     nemesis_note_exits(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++)
-        node_set_put(&nodes, i, nemesis->state.exit[i] != CHECK_EXIT_NONE);
+        node_set_put(&nodes, i,
+                     nemesis->state.exit[i] != CHECK_EXIT_NONE &&
+                         nemesis->cluster->state(nemesis->context, i) == CLUSTER_DOWN);
     return nodes;
 }
 
@@ -282,7 +309,7 @@ static bool is_running(const struct nemesis *nemesis, size_t node)
     return nemesis->cluster->state(nemesis->context, node) == CLUSTER_RUNNING;
 }
 
-static bool responds(const struct nemesis *nemesis, size_t node)
+bool nemesis_responds(const struct nemesis *nemesis, size_t node)
 {
     return is_running(nemesis, node) &&
            (!nemesis->cluster->responds || nemesis->cluster->responds(nemesis->context, node));
@@ -292,7 +319,7 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
 {
     assert(nemesis->finished);
     for (size_t i = 0; i < nemesis->state.count; i++) {
-        while (node_set_has(nemesis->state.restarting, i) && !responds(nemesis, i)) {
+        while (node_set_has(nemesis->state.restarting, i) && !nemesis_responds(nemesis, i)) {
             uint64_t now_ns = nemesis_now(nemesis);
             if (now_ns >= until_ns || !is_running(nemesis, i))
                 return 0;
@@ -312,7 +339,7 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
 static void note_restarted(struct nemesis *nemesis, size_t node)
 {
     size_t record = nemesis->nodes[node].process_record;
-    if (!node_set_has(nemesis->state.restarting, node) || !responds(nemesis, node))
+    if (!node_set_has(nemesis->state.restarting, node) || !nemesis_responds(nemesis, node))
         return;
     nemesis->state.restarting &= ~node_set_of(node);
     nemesis->state.alive |= node_set_of(node);
@@ -332,6 +359,7 @@ static void check_clock(struct nemesis *nemesis, size_t node)
     size_t record = nemesis->nodes[node].clock_record;
     struct text evidence = {0};
     if (node_set_has(nemesis->state.shifted, node) &&
+        nemesis->state.exit[node] == CHECK_EXIT_NONE &&
         nemesis->records[record].proof == NEMESIS_PROVED && is_running(nemesis, node) &&
         !nemesis->cluster->uses_clock(nemesis->context, node, nemesis->records[record].step, false,
                                       &evidence))
@@ -363,8 +391,10 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
     const struct nemesis_events *events = &nemesis->setup.events;
     uint64_t now_ns = nemesis_now(nemesis);
     nemesis_note_exits(nemesis);
-    for (size_t i = 0; i < nemesis->state.count; i++)
+    for (size_t i = 0; i < nemesis->state.count; i++) {
+        nemesis_follow_policy(nemesis, i);
         note_restarted(nemesis, i);
+    }
     nemesis_poll_commands(nemesis, false);
     if (now_ns >= nemesis->next_nodes_ns) {
         nemesis->next_nodes_ns = now_ns + NODES_INTERVAL_NS;
@@ -415,5 +445,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     nemesis->finished = true;
     if (code == 0)
         code = nemesis_commit(nemesis, error);
+    if (code == 0)
+        code = nemesis_await_stable_nodes(nemesis, error);
     return code < 0 ? code : check_cluster(nemesis, error);
 }

@@ -46,5 +46,6 @@ bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_s
     if (exit_status < 0)
         return false;
     return exit_status == 0 || cluster->minority_exits[exit_status] ||
+           restart_policy_expects(&cluster->restart, exit_status) ||
            exit_status == system_type_of(cluster->system)->leaves_with;
 }

@@ -58,7 +58,8 @@ struct nemesis_exit {
     uint64_t at_ns;
     size_t node;
     char what[NEMESIS_EXIT_TEXT_MAX];
-    bool excused; /* see nemesis_excuses_status */
+    bool excused;  /* see nemesis_excuses_status */
+    bool restarts; /* The restart policy starts the node again. */
 };
 
 /* Returns whether a node without a majority may end by itself with this exit status. It may with 0,

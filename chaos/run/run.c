@@ -309,6 +309,7 @@ static int bring_up(struct run *run, struct error *error)
     if (code == 0)
         code = choose_kinds(run, error);
     cluster_warn_of_shared_files(run->cluster, &run->context.report.verdicts.warnings);
+    cluster_warn_of_early_restarts(run->cluster, &run->context.report.verdicts.warnings);
     if (code == 0)
         event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "ready after %.2f s: every node responds%s%s",

@@ -169,6 +169,18 @@ static void warn_of_data(struct report *report)
                     garbage->node, garbage->reason);
 }
 
+static void warn_of_restarts(struct report *report)
+{
+    for (size_t node = 0; node < report->experiment->cluster.node_count; node++) {
+        size_t count = 0;
+        for (size_t i = 0; i < report->observed.exit_count; i++)
+            count += report->observed.exits[i].node == node && report->observed.exits[i].restarts;
+        if (count)
+            text_append(&report->verdicts.warnings, "%s exited and was restarted %zu time%s\n",
+                        report->experiment->cluster.nodes[node], count, count == 1 ? "" : "s");
+    }
+}
+
 static void check_expectations(void *argument, const struct check_settings *settings)
 {
     struct report *report = argument;
@@ -181,6 +193,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
         evaluate(report, i, input.timeline, settings);
     doubt_passes(report);
     warn_of_data(report);
+    warn_of_restarts(report);
     verdict_input_free(&input);
 }
 

@@ -39,12 +39,24 @@ static int wait_until(void *context, uint64_t until_ns, struct error *error)
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
+static bool awaits_restart(const struct sim_node *node)
+{
+    return node->restart.due_ns != SIM_NEVER;
+}
+
+static void plan_restart(void *context, size_t node, uint64_t at_ns)
+{
+    struct sim_world *world = context;
+    world->nodes[node].turns = 0;
+    sim_timer_set(&world->nodes[node].restart, at_ns > sim_now(world) ? at_ns : sim_now(world));
+}
+
 static enum cluster_node_state state(void *context, size_t node)
 {
     static const enum cluster_node_state states[] = {
         [SIM_DOWN] = CLUSTER_DOWN, [SIM_RUNNING] = CLUSTER_RUNNING, [SIM_PAUSED] = CLUSTER_PAUSED};
     const struct sim_world *world = context;
-    return states[world->nodes[node].state];
+    return awaits_restart(&world->nodes[node]) ? CLUSTER_RUNNING : states[world->nodes[node].state];
 }
 
 static bool leads(void *context, size_t node, uint64_t *term)
@@ -107,6 +119,11 @@ static int send_signal(void *context, const struct experiment_step *step, node_s
     for (size_t i = 0; code == 0 && i < world->node_count; i++) {
         if (!node_set_has(nodes, i))
             continue;
+        bool needs_process = step->action == EXPERIMENT_PAUSE || step->action == EXPERIMENT_STOP;
+        if (needs_process && awaits_restart(&world->nodes[i]) &&
+            (sim_node_start(&world->nodes[i], error) < 0 || world->nodes[i].state == SIM_DOWN))
+            return error_set(error, -ECHILD, "%s could not be restarted",
+                             world->experiment->cluster.nodes[i]);
         if (step->action == EXPERIMENT_PAUSE)
             sim_node_pause(&world->nodes[i]);
         else if (step->action == EXPERIMENT_RESUME)
@@ -221,6 +238,7 @@ const struct cluster_operations sim_cluster_operations = {
     .leads = leads,
     .responds = responds,
     .poll_exit = poll_exit,
+    .plan_restart = plan_restart,
     .change_network = change_network,
     .measure = measure,
     .set_clock = set_clock,

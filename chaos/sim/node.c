@@ -295,6 +295,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
         .invariants = &world->invariants,
     };
     struct call call = {.node = node, .setup = &setup, .error = error};
+    sim_timer_set(&node->restart, SIM_NEVER);
     node->failure[0] = '\0';
     node->stop_began_ns = 0;
     if (!call_node(call_start, &call)) {
@@ -316,8 +317,16 @@ int sim_node_start(struct sim_node *node, struct error *error)
     return 0;
 }
 
+static void restart_by_policy(void *object)
+{
+    struct error error = {0};
+    if (sim_node_start(object, &error) < 0)
+        end_by_itself(object, EXIT_FAILURE);
+}
+
 void sim_node_kill(struct sim_node *node)
 {
+    sim_timer_set(&node->restart, SIM_NEVER);
     if (node->state == SIM_DOWN)
         return;
     node->state = SIM_DOWN;
@@ -463,6 +472,7 @@ int sim_nodes_create(struct sim_world *world, struct error *error)
         sim_timer_init(&node->soon, &world->events, on_timer, node);
         sim_timer_init(&node->due, &world->events, on_timer, node);
         sim_timer_init(&node->power_ends, &world->events, lose_power, node);
+        sim_timer_init(&node->restart, &world->events, restart_by_policy, node);
         create_disk(node);
         code = sim_node_set_command(node, &world->experiment->cluster.launches[i].command, error);
     }

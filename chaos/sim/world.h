@@ -33,8 +33,9 @@ struct sim_node {
     struct disk_effect lost;      /* This is what that power loss did. */
     uint64_t power_lost_ns;
     struct sim_timer power_ends;
-    uint64_t stop_began_ns; /* It is 0 unless this process was asked to stop. */
-    char **arguments;       /* its command line */
+    struct sim_timer restart; /* This is set while the node waits for the restart policy. */
+    uint64_t stop_began_ns;   /* It is 0 unless this process was asked to stop. */
+    char **arguments;         /* its command line */
     size_t argument_count;
     uint64_t starts, turns; /* its total starts, and its turns since the last start */
     /* They trigger a turn after input, and at the node's own deadline. */

@@ -92,7 +92,10 @@ static void check_absence(const struct checker *checker, size_t node, size_t i,
     const struct check_period *period = &checker->timeline->periods[i];
     const struct check_period *before = i ? period - 1 : period;
     const char *name = checker->timeline->nodes[node];
-    if (period->exit[node] == CHECK_EXIT_UNEXPECTED && before->side[node] == CHECK_SIDE_MAJORITY)
+    bool restarts =
+        period->exit[node] == CHECK_EXIT_RESTARTS && before->exit[node] == CHECK_EXIT_NONE;
+    if ((restarts || period->exit[node] == CHECK_EXIT_UNEXPECTED) &&
+        before->side[node] == CHECK_SIDE_MAJORITY)
         NOTE_FIRST(findings->failure, "%s exited although it was on the majority side", name);
     else if (period->exit[node] == CHECK_EXIT_UNEXPECTED)
         NOTE_FIRST(findings->untested, "%s exited unexpectedly; look at its log", name);
@@ -113,7 +116,8 @@ static void check_node(const struct checker *checker, size_t node, struct findin
             end++;
         if (end > i)
             check_stay(checker, node, i, end, findings);
-        else if (!node_set_has(timeline->periods[i].alive, node))
+        else if (!node_set_has(timeline->periods[i].alive, node) ||
+                 timeline->periods[i].exit[node] == CHECK_EXIT_RESTARTS)
             check_absence(checker, node, i, findings);
         i = end > i ? end : i + 1;
     }

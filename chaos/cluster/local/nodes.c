@@ -131,6 +131,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
 int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
+    node->restart_ns = 0;
     cluster_note_serving(cluster, i, false);
     int code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
                                       &node->process, error);
@@ -144,10 +145,59 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
 void cluster_terminate(struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster->node_count; i++) {
+        cluster->nodes[i].restart_ns = 0;
         process_terminate(&cluster->nodes[i].process);
         for (size_t k = 0; k < cluster->nodes[i].sidecar_count; k++)
             process_terminate(&cluster->nodes[i].sidecars[k].process);
     }
+}
+
+/* ---- the restart policy ---------------------------------------------------------------------- */
+
+static int exit_status_of(int wait_status)
+{
+    return WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : -1;
+}
+
+void cluster_plan_restart(struct real_cluster *cluster, size_t i, uint64_t at_ns)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    process_kill(&node->process);
+    cluster_kill_sidecars(node);
+    node->restart_ns = at_ns;
+    cluster_set_state(node, CLUSTER_RUNNING);
+}
+
+bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
+{
+    const struct restart_policy *policy = &cluster->experiment->cluster.restart;
+    bool applies = restart_policy_applies(policy, exit_status_of(cluster->nodes[i].status));
+    if (applies)
+        cluster_plan_restart(cluster, i, monotonic_now_ns() + policy->delay_ns);
+    return applies;
+}
+
+bool cluster_is_between_starts(struct real_cluster *cluster, size_t i)
+{
+    struct cluster_node *node = &cluster->nodes[i];
+    const struct cluster_sidecar *sidecar =
+        process_poll(&node->process) ? cluster_poll_sidecars(node) : NULL;
+    const struct process *process = sidecar ? &sidecar->process : &node->process;
+    return node->restart_ns ||
+           (!process->running && restart_policy_expects(&cluster->experiment->cluster.restart,
+                                                        exit_status_of(process->status)));
+}
+
+/* Carries out the planned restart if it is due. Returns true and fills `what` if that fails. */
+static bool fails_to_restart(struct real_cluster *cluster, size_t i, char *what, size_t size)
+{
+    struct error error = {0};
+    if (monotonic_now_ns() < cluster->nodes[i].restart_ns ||
+        cluster_start_node(cluster, i, &error) == 0)
+        return false;
+    cluster->nodes[i].status = W_EXITCODE(127, 0); /* A shell would exit with this status. */
+    snprintf(what, size, "could not be started: %.400s", error.message);
+    return true;
 }
 
 /* ---- faults on processes --------------------------------------------------------------------- */
@@ -180,7 +230,8 @@ static bool kill_all(struct cluster_node *node)
 void cluster_end_nodes(struct real_cluster *cluster)
 {
     for (size_t i = 0; !cluster->type->adopts_nodes && i < cluster->node_count; i++) {
-        if (cluster_node_state(cluster, i) != CLUSTER_DOWN && kill_all(&cluster->nodes[i]))
+        if (cluster_node_state(cluster, i) != CLUSTER_DOWN &&
+            (kill_all(&cluster->nodes[i]) || cluster_is_between_starts(cluster, i)))
             cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
     }
 }
@@ -209,7 +260,7 @@ static int kill_node(struct real_cluster *cluster, size_t i, char *evidence, siz
     cluster_set_state(node, CLUSTER_DOWN);
     bool by_us = kill_all(node);
     process_describe_status(node->status, evidence, evidence_size);
-    if (by_us || !ran)
+    if (by_us || !ran || cluster_is_between_starts(cluster, i))
         return 0;
     char what[CLUSTER_EXIT_TEXT_MAX];
     describe_exit(cluster, &node->process, "", node->log_path, what, sizeof(what));
@@ -263,13 +314,25 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
         return cluster_restart(cluster, i, error);
     if (action == EXPERIMENT_KILL)
         return kill_node(cluster, i, evidence, size, error);
-    return action == EXPERIMENT_PAUSE ? pause_node(cluster, i, evidence, size, error)
-                                      : resume_node(cluster, i, evidence, size, error);
+    int code = action == EXPERIMENT_PAUSE ? pause_node(cluster, i, evidence, size, error)
+                                          : resume_node(cluster, i, evidence, size, error);
+    /* A reaper reports the exit status a moment after the last process has gone. */
+    bool may_wait =
+        monotonic_now_ns() < atomic_load(&cluster->nodes[i].since_ns) + PROOF_TIMEOUT_NS;
+    bool has_policy = cluster->experiment->cluster.restart.delay_ns != 0;
+    if (!cluster_is_between_starts(cluster, i))
+        return code == -ESRCH && has_policy && may_wait ? -EAGAIN : code;
+    snprintf(evidence, size, "the node was waiting to be restarted");
+    return 0;
 }
 
 static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
 {
     struct cluster_node *node = &cluster->nodes[i];
+    if (cluster_node_state(cluster, i) != CLUSTER_RUNNING && cluster_is_between_starts(cluster, i))
+        return false;
+    if (node->restart_ns)
+        return fails_to_restart(cluster, i, what, size);
     bool ended = !process_poll(&node->process);
     struct cluster_sidecar *sidecar = ended ? NULL : cluster_poll_sidecars(node);
     if (!ended && !sidecar)

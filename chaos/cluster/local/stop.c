@@ -42,7 +42,8 @@ int cluster_confirm_stop(struct real_cluster *cluster, size_t i, uint64_t within
     for (size_t k = 0; k <= node->sidecar_count; k++) {
         struct process *process = process_at(node, k);
         process_kill(process);
-        bool crashed = WIFSIGNALED(process->status) && WTERMSIG(process->status) != SIGTERM;
+        bool crashed = !node->restart_ns && WIFSIGNALED(process->status) &&
+                       WTERMSIG(process->status) != SIGTERM;
         if (k == 0 || crashed)
             node->status = process->status;
         outcome->failed |= runs || crashed;

@@ -363,7 +363,7 @@ static void note_exits(struct generator *generator)
         uint64_t later_ns = generator->now_ns + generator->options->interval_ns;
         node->plan = NULL;
         /* A node that has found a damaged file would only exit again. */
-        node->restarts = exit->excused && !nemesis->nodes[exit->node].is_damaged;
+        node->restarts = exit->excused && !exit->restarts && !nemesis->nodes[exit->node].is_damaged;
         node->restart_ns = later_ns < generator->end_ns ? later_ns : generator->end_ns;
     }
 }

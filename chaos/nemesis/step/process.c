@@ -56,6 +56,8 @@ int nemesis_send_signal(struct play *play, struct error *error)
         nemesis->state.restarting &= ~node_set_of(i);
         node->process_record = play->index;
         node->unconfirmed = true;
+        if (step_starts_nodes(action))
+            node->restart_ns = node->stable_ns = 0;
         node->had_disk_error &= !step_starts_nodes(action);
         node->signalled_ns = nemesis_now(nemesis);
     }

@@ -12,6 +12,8 @@ static void assert_result(const struct check_result *found, enum check_verdict v
                  check_verdict_name(found->verdict), found->summary);
 }
 
+static const char *policy = ""; /* a further line of the cluster section */
+
 /* Simulates three raftkv servers with `--on-minority ACTION`, and checks one expectation. */
 static void assert_simulated(const char *action, const char *steps, const char *expectation,
                              enum check_verdict verdict, const char *summary)
@@ -20,7 +22,8 @@ static void assert_simulated(const char *action, const char *steps, const char *
     struct text text = {0};
     struct played played;
     struct check_result found;
-    text_append(&text, RAFTKV REGISTER "timeline: [%s]\nexpect: [%s]\n", steps, expectation);
+    text_append(&text, RAFTKV "%s" REGISTER "timeline: [%s]\nexpect: [%s]\n", policy, steps,
+                expectation);
     play_with(text_get(&text), 1, (char *[]){option, value}, 2, &played);
     if (played.code < 0)
         fail_msg("%s: %s", steps, played.error.message);
@@ -149,6 +152,20 @@ static void recovery_counts_from_a_late_restart(void **state)
                      "recovers within 1s", CHECK_PASS, "3 live nodes");
 }
 
+static void the_restart_policy_brings_a_minority_back(void **state)
+{
+    (void)state;
+    assert_simulated("exit", SPLIT_AND_HEAL, "all nodes come back", CHECK_UNKNOWN, "n1");
+    policy = "  restart: {when: 3, delay: 2s}\n";
+    assert_simulated("exit", SPLIT_AND_HEAL, "all nodes come back", CHECK_PASS, "every node");
+    assert_simulated("exit", SPLIT_AND_HEAL, SHUTS_DOWN, CHECK_PASS, "n1 after");
+    assert_simulated("exit", SPLIT ", {at: 3s, pause: n1, for: 1s}, {at: 4s, heal: all}",
+                     "recovers within 1500ms", CHECK_PASS, "all 3 live nodes");
+    assert_simulated("exit", SPLIT ", {at: 3s, kill: n1}, {at: 4s, heal: all}",
+                     "all nodes come back", CHECK_UNKNOWN, "n1 was left down");
+    policy = "";
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -159,6 +176,7 @@ int main(void)
         cmocka_unit_test(the_whole_minority_and_nobody_else_must_exit),
         cmocka_unit_test(an_exited_node_does_not_count_as_a_fault_after_the_heal),
         cmocka_unit_test(recovery_counts_from_a_late_restart),
+        cmocka_unit_test(the_restart_policy_brings_a_minority_back),
     };
     return cmocka_run_group_tests_name("shutdown", tests, NULL, NULL);
 }

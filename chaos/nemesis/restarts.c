@@ -1,0 +1,82 @@
+/* Applies the restart policy to nodes that have exited by themselves.
+ *
+ * Such a restart belongs to the system under test and is not a fault, so the node still has to
+ * serve. It may exit any number of times during a fault. Without one, it must stop exiting within
+ * the policy's time limit, and the run is extended until it is clear whether it has. */
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/internal.h"
+#include "proxy/base/monotonic.h"
+
+#define STABLE_MARGIN_NS NS_PER_S
+
+static bool has_fault(const struct nemesis *nemesis)
+{
+    const struct check_period *period = &nemesis->periods.items[nemesis->periods.count - 1];
+    return !nemesis->finished && period->faulty && !period->only_restarting;
+}
+
+/* Returns how long the node had been running when it exited at this time. */
+static uint64_t uptime_ns(const struct nemesis *nemesis, const struct nemesis_node *node,
+                          uint64_t exit_ns)
+{
+    uint64_t since_ns = node->signalled_ns ? node->signalled_ns : nemesis->setup.start_ns;
+    since_ns = node->restart_ns > since_ns ? node->restart_ns : since_ns;
+    return exit_ns > since_ns ? exit_ns - since_ns : 0;
+}
+
+enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    const struct restart_policy *policy = &nemesis->setup.experiment->cluster.restart;
+    struct nemesis_node *node = &nemesis->nodes[exit->node];
+    if (exit->node_survives || !restart_policy_applies(policy, exit->status) || node->is_damaged ||
+        nemesis->state.membership[exit->node] == CHECK_NO_MEMBER)
+        return RESTART_NONE;
+    uint64_t up_ns = uptime_ns(nemesis, node, exit->at_ns);
+    bool was_stable = up_ns > policy->within_ns;
+    node->restart_ns = exit->at_ns + policy->delay_ns;
+    if (was_stable || !node->loop_ns)
+        node->loop_ns = node->restart_ns;
+    if (exit->at_ns > node->loop_ns + policy->within_ns)
+        return RESTART_GIVEN_UP;
+    node->stable_ns = node->restart_ns + (was_stable ? 0 : up_ns + up_ns / 2) + STABLE_MARGIN_NS;
+    nemesis->cluster->plan_restart(nemesis->context, exit->node, node->restart_ns);
+    return RESTART_PLANNED;
+}
+
+void nemesis_follow_policy(struct nemesis *nemesis, size_t node)
+{
+    struct periods_state *state = &nemesis->state;
+    if (has_fault(nemesis))
+        nemesis->nodes[node].loop_ns = 0;
+    if (state->exit[node] == CHECK_EXIT_NONE || nemesis->nodes[node].unconfirmed ||
+        nemesis->cluster->state(nemesis->context, node) != CLUSTER_RUNNING ||
+        nemesis_now(nemesis) < nemesis->nodes[node].restart_ns)
+        return;
+    state->exit[node] = nemesis_responds(nemesis, node) ? CHECK_EXIT_NONE : CHECK_EXIT_RESTARTS;
+    state->alive |= node_set_of(node) & ~state->restarting;
+    nemesis_state_changed(nemesis, nemesis_now(nemesis));
+}
+
+static bool may_be_looping(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        if (nemesis_now(nemesis) < nemesis->nodes[i].stable_ns &&
+            nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)
+            return true;
+    return false;
+}
+
+/* The time limit ends the wait for nodes that take turns, each after a long enough uptime. */
+int nemesis_await_stable_nodes(struct nemesis *nemesis, struct error *error)
+{
+    const struct restart_policy *policy = &nemesis->setup.experiment->cluster.restart;
+    uint64_t until_ns =
+        nemesis_now(nemesis) + 3 * (policy->within_ns + policy->delay_ns) + STABLE_MARGIN_NS;
+    int code = 0;
+    while (code == 0 && may_be_looping(nemesis) && nemesis_now(nemesis) < until_ns) {
+        code =
+            nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS, error);
+        nemesis_note_exits(nemesis);
+    }
+    return code;
+}
