@@ -59,7 +59,7 @@ static void set_deadline(struct audit *audit)
     if (audit->running && (workload_type_of(experiment->workload.kind)->reads_final ||
                            audit->findings->service_is_expected))
         limit_ns = experiment->cluster.ready_within_ns;
-    if ((audit->has_nodes_down || !audit->has_served) && limit_ns < within_ns)
+    if ((audit->down || !audit->has_served) && limit_ns < within_ns)
         within_ns = limit_ns;
     audit->deadline_ns = audit->findings->began_ns + within_ns;
 }
@@ -68,9 +68,10 @@ bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
 {
     const struct audit_setup *setup = &audit->setup;
     node_set exited = setup->operations->find_exits(setup->context);
-    if (exited & audit->running) {
+    if (exited & audit->up) {
+        audit->down |= exited & audit->up;
+        audit->up &= ~exited;
         audit->running &= ~exited;
-        audit->has_nodes_down = true;
         set_deadline(audit);
     }
     uint64_t now_ns = audit_now_ns(audit), until_ns = now_ns + audit->pause_ns;
@@ -98,8 +99,7 @@ void audit_report_outage(struct audit *audit, const char *reason)
     struct check_audit *findings = audit->findings;
     if (findings->service != CHECK_SERVICE_RESUMED)
         return;
-    bool is_excused =
-        audit->has_nodes_down && !(findings->service_is_expected && have_all_crashed(audit));
+    bool is_excused = audit->down && !(findings->service_is_expected && have_all_crashed(audit));
     findings->service = is_excused          ? CHECK_SERVICE_NODES_DOWN
                         : audit->has_served ? CHECK_SERVICE_LOST
                                             : CHECK_SERVICE_NEVER;
@@ -112,6 +112,7 @@ void audit_report_outage(struct audit *audit, const char *reason)
 
 static void study_periods(struct audit *audit)
 {
+    const struct experiment_cluster *cluster = &audit->experiment->cluster;
     const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
     for (const struct check_period *period = audit->setup.periods; period <= last; period++)
         if (period->faulty && !period->only_restarting)
@@ -122,10 +123,13 @@ static void study_periods(struct audit *audit)
             audit->running |= node_set_of(node);
         if (last->membership[node] == CHECK_MEMBER)
             audit->members |= node_set_of(node);
-        audit->has_nodes_down |= !runs && last->membership[node] != CHECK_NO_MEMBER;
+        node_set_put(&audit->down, node, !runs && last->membership[node] != CHECK_NO_MEMBER);
         for (const struct check_period *period = audit->setup.periods; period <= last; period++)
-            audit->had_restarts |= node_set_has(period->restarting, node);
+            audit->had_restarts |= node_set_has(period->restarting & ~cluster->unqueried, node);
     }
+    audit->up = audit->running;
+    audit->running &= ~cluster->unqueried;
+    audit->members &= ~cluster->clientless;
 }
 
 static node_set find_serving_nodes(const struct audit *audit, const struct history *history)

@@ -21,10 +21,11 @@ struct audit {
     struct check_audit *findings;
     struct writes writes;
     struct audit_copy copies[EXPERIMENT_NODES_MAX];
-    node_set running;           /* the possible members that are running or starting */
-    node_set members;           /* the nodes that are certainly members */
+    node_set up;                /* the possible members that are running or starting */
+    node_set running;           /* those of them that hold data */
+    node_set members;           /* the nodes that are certainly members, and have to serve */
     node_set served;            /* the nodes that have answered a client of the workload */
-    bool has_nodes_down;        /* A member was left down or paused, or has exited. */
+    node_set down;              /* the members that were left down or paused, or have exited */
     bool had_restarts;          /* A node was restarted, so it may have lost data. */
     bool has_served;            /* A client or a probe got a response during the run. */
     uint64_t faults_end_ns;     /* when the last fault ended */

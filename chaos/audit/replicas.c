@@ -194,7 +194,8 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
                               const struct round *round)
 {
     struct check_audit *findings = audit->findings;
-    node_set full = find_full_replicas(audit, round, audit->has_nodes_down), failed = 0;
+    bool has_copies_down = (audit->down & ~audit->experiment->cluster.unqueried) != 0;
+    node_set full = find_full_replicas(audit, round, audit->down != 0), failed = 0;
     for (size_t node = 0; node < audit->experiment->cluster.node_count; node++) {
         findings->lacking |= round->missing[node] ? node_set_of(node) : 0;
         failed |=
@@ -220,7 +221,7 @@ static node_set report_losses(struct audit *audit, const struct rules *rules,
             failed ? findings->violation : findings->warning);
     }
     /* A node that could not be read may have the only copy, but a leader must have everything. */
-    bool is_certain = (round->leaders & round->read) || (!audit->has_nodes_down && !round->silent);
+    bool is_certain = (round->leaders & round->read) || (!has_copies_down && !round->silent);
     bool may_have_declined =
         system_type_of(audit->experiment->cluster.system)->answers_by_program &&
         writes_may_overdraw(&audit->writes);

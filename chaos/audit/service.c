@@ -91,7 +91,7 @@ void audit_writes(struct audit *audit, bool has_read_data)
             model = operation;
     }
     bool is_optional = has_read_data && may_serve_in_part(audit);
-    if (is_optional && (!model || audit->has_nodes_down))
+    if (is_optional && (!model || audit->down))
         return;
     struct txn_history txns = {0};
     struct workload_client client;
@@ -118,7 +118,7 @@ static bool try_probe(struct audit *audit, size_t probe, struct error *reason)
     for (size_t node = 0; !audit->is_interrupted && node < audit->experiment->cluster.node_count;
          node++) {
         struct workload_request request = {.operation = {.outcome = HISTORY_FAIL}};
-        if (!node_set_has(audit->running, node) || node_set_has(workload->skipped_nodes, node))
+        if (!node_set_has(audit->up, node) || node_set_has(workload->skipped_nodes, node))
             continue;
         audit->is_interrupted = audit->setup.operations->probe(
                                     audit->setup.context, probe, node, &request,
@@ -155,7 +155,8 @@ void audit_probe(struct audit *audit, size_t probe)
     if (!success || is_recent(audit, success))
         return;
     bool is_optional = may_serve_in_part(audit) &&
-                       audit->experiment->probes[probe].workload.skipped_nodes &&
+                       audit->experiment->probes[probe].workload.skipped_nodes !=
+                           audit->experiment->cluster.clientless &&
                        (audit->findings->read || has_recent_answer(audit, history));
     uint64_t began_ns = audit_now_ns(audit);
     while (audit->findings->service == CHECK_SERVICE_RESUMED && !try_probe(audit, probe, &reason) &&

@@ -16,13 +16,23 @@ uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t co
                : CHECK_SIDE_NONE;
 }
 
+static uint8_t side_of_non_voter(const bool *cut, const uint8_t *membership, size_t count,
+                                 const uint8_t *side, size_t node)
+{
+    for (size_t other = 0; other < count; other++)
+        if (membership[other] == CHECK_MEMBER && side[other] == CHECK_SIDE_MAJORITY &&
+            !cut[node * count + other] && !cut[other * count + node])
+            return CHECK_SIDE_MAJORITY;
+    return CHECK_SIDE_MINORITY;
+}
+
 void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side)
 {
     node_set unvisited = 0;
     assert(count <= RULESET_NODES_MAX);
     for (size_t i = 0; i < count; i++) {
-        node_set_put(&unvisited, i, node_set_has(alive, i) && membership[i] != CHECK_NO_MEMBER);
+        node_set_put(&unvisited, i, node_set_has(alive, i) && check_may_vote(membership[i]));
         side[i] = CHECK_SIDE_NONE;
     }
     for (size_t first = 0; first < count; first++) {
@@ -47,4 +57,7 @@ void check_sides(const bool *cut, node_set alive, const uint8_t *membership, siz
         for (size_t k = 0; k < size; k++)
             side[found[k]] = result;
     }
+    for (size_t i = 0; i < count; i++)
+        if (membership[i] == CHECK_NON_VOTER && node_set_has(alive, i))
+            side[i] = side_of_non_voter(cut, membership, count, side, i);
 }

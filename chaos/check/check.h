@@ -80,8 +80,20 @@ enum check_exit {
 };
 /* A member is a voter. While a change is under way, the membership is any set that has all nodes
  * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only definite members are required to
- * serve. */
-enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NO_MEMBER };
+ * serve. A non-voter, such as a proxy, belongs to the cluster but never counts for a majority. */
+enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NON_VOTER, CHECK_NO_MEMBER };
+
+static inline bool check_may_vote(uint8_t membership)
+{
+    return membership == CHECK_MEMBER || membership == CHECK_MAYBE_MEMBER;
+}
+
+/* Returns whether a node certainly belongs to the cluster. */
+static inline bool check_belongs(uint8_t membership)
+{
+    return membership == CHECK_MEMBER || membership == CHECK_NON_VOTER;
+}
+
 struct check_period { /* an interval in which neither the rules nor the live nodes change */
     uint64_t begin_ns, end_ns;
     bool faulty; /* A partition, fault or clock offset is active, or a node is down or paused. */
@@ -155,6 +167,7 @@ struct check_timeline {
     size_t count;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
+    node_set clientless; /* These nodes get no requests, and are not required to serve. */
     const struct check_role *roles; /* in time order; the first ones may be before the workload */
     size_t role_count;
     const struct check_crash *crashes; /* in time order */
@@ -225,7 +238,7 @@ uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t co
 /* Sides of a link matrix: node i's side when cut[i * count + j] says that i->j is cut. A component
  * is a set of live nodes that reach one another both ways over open links, directly or by way of
  * others, and its side is that of check_side_of_group. Nodes that are not alive or are certainly no
- * members belong to no component, and get CHECK_SIDE_NONE. count: at most RULESET_NODES_MAX. */
+ * members belong to no component, and get CHECK_SIDE_NONE. A non-voter connects no components, and is on the majority side if it has an open link to it. `count` is at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side);
 

@@ -190,7 +190,8 @@ static int prepare_programs(struct real_cluster *cluster, const struct experimen
                                          .client = client,
                                          .nodes = clients->nodes,
                                          .client_init_pids = cluster->client_init_pids,
-                                         .client_node_count = cluster->client_node_count};
+                                         .client_node_count = cluster->client_node_count,
+                                         .clientless = experiment->workload.clientless};
     clients->programs = programs_create(&setup);
     return 0;
 }

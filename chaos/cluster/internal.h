@@ -94,6 +94,7 @@ struct cluster_node {
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;
     size_t listener_count;
+    bool must_listen; /* It is not queried, so an open port shows that it has started. */
     struct cluster_location *_Atomic location; /* This is NULL if the node never moves. */
     pid_t init_pid;                 /* the PID of the node init in a lab, and otherwise 0 */
     _Atomic uint64_t since_ns;      /* when its state last changed */
@@ -165,6 +166,9 @@ const char *cluster_own_path(const struct real_cluster *cluster, const char *pat
 /* Appends the last line of a log that is not empty, if there is one, to a message. */
 void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
                              struct text *message);
+/* Adds advice to the error of a node that did not start, if its logs show that it may have tried to listen on an address that a route occupies. */
+void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
+                               struct error *error);
 /* Fails with -ECHILD if a node or severd has exited. This is used until all nodes are ready. */
 int cluster_check_alive(struct real_cluster *cluster, struct error *error);
 /* These connect to the node's ports directly, and return whether all or any of them are open. */
@@ -176,6 +180,10 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t node);
 /* Works like cluster_node_responds. A node without a system serves once one of its ports is
  * open. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
+/* Returns false for a node that has no role and no data, such as a witness. */
+bool cluster_is_queried(const struct real_cluster *cluster, size_t node);
+/* Returns whether the node listens on any TCP port. For an adopted one, only `ports` count. */
+bool cluster_listens(struct real_cluster *cluster, size_t node, uint64_t timeout_ns);
 uint16_t cluster_workload_port(const struct experiment *experiment);
 
 /* Raises the limit on open files for the workload's clients. Fails with -EMFILE if the hard limit

@@ -1,8 +1,10 @@
-/* Warns about logs that have exceeded their size limit. */
+/* Warns about logs that have exceeded their size limit, and finds a busy port in them. */
+#include <limits.h>
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/process/log_file.h"
+#include "chaos/cluster/process/log_tail.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/safe_path.h"
 
@@ -43,4 +45,28 @@ void cluster_warn_of_long_logs(const struct real_cluster *cluster, struct text *
                          warnings);
     }
     warn_if_long(cluster, "severd.log", warnings);
+}
+
+/* The advice comes first, because a long line of the log may fill the rest of the message. */
+void cluster_explain_busy_port(const struct real_cluster *cluster, size_t index,
+                               struct error *error)
+{
+    static const char *const phrases[] = {"already in use", "address in use", "addrinuse"};
+    const struct cluster_node *node = &cluster->nodes[index];
+    bool is_busy = false;
+    for (size_t k = 0; cluster->type->relays_streams && k <= node->sidecar_count; k++) {
+        char own[PATH_MAX];
+        const char *path =
+            cluster_own_path(cluster, k ? node->sidecars[k - 1].log_path : node->log_path, own);
+        for (size_t i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
+            is_busy |= process_log_tail_has(path, phrases[i]);
+    }
+    if (!is_busy || !error)
+        return;
+    struct error cause = *error;
+    error_set(error, cause.code,
+              "%s found its port in use; on routes a server can't listen on 0.0.0.0, so bind it to "
+              "{address} or write 'network: lab'",
+              cluster_node_name(cluster, index));
+    error_append_details(error, "; %s", cause.message);
 }

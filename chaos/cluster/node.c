@@ -59,18 +59,25 @@ void cluster_set_state(struct cluster_node *node, enum cluster_node_state state)
     atomic_store(&node->state, state);
 }
 
+bool cluster_is_queried(const struct real_cluster *cluster, size_t node)
+{
+    return !node_set_has(cluster->experiment->cluster.unqueried, node);
+}
+
 /* Moves the calling thread into the node's network and opens a client. Returns NULL on failure. */
 static void *open_client(const struct real_cluster *cluster, size_t i)
 {
+    const struct experiment_cluster *section = &cluster->experiment->cluster;
     struct driver_endpoint place = {
         .target = cluster_private_address(cluster, i),
         .abort_fd = cluster->abort_fd,
-        .node_count = cluster->node_count,
+        .node_count = cluster->node_count - node_set_count(section->unqueried),
+        .witness_count = node_set_count(section->unqueried & ~section->non_voters),
         .sentinel_port = cluster_sentinel_port(cluster),
         .programs = cluster->programs,
         .node = i,
     };
-    if (cluster_go_to_node(cluster, i, NULL) < 0)
+    if (!cluster_is_queried(cluster, i) || cluster_go_to_node(cluster, i, NULL) < 0)
         return NULL;
     return driver_of(cluster->experiment->cluster.system)->open(&place);
 }

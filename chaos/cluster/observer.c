@@ -128,7 +128,8 @@ static bool watch_here(struct watched *self)
 
 static void *watch(void *context)
 {
-    while (watch_here(context))
+    struct watched *self = context;
+    while (cluster_is_queried(self->observer->cluster, self->node) && watch_here(self))
         ;
     return NULL;
 }

@@ -11,7 +11,7 @@
 
 struct listeners {
     const struct address *address;
-    uint16_t port;
+    uint16_t port; /* 0 stands for any port. */
     uint32_t *inodes;
     size_t count;
     bool held; /* An examined process has one of the sockets open. */
@@ -22,7 +22,7 @@ static bool look_at_listener(void *context, const struct sock_diag_socket *liste
     struct listeners *listeners = context;
     const struct address *local = &listener->local;
     uint8_t ipv4[4];
-    if (address_port(local) == listeners->port &&
+    if ((!listeners->port || address_port(local) == listeners->port) &&
         (address_same_host(local, listeners->address) || address_is_any(local) ||
          !address_get_ipv4(local, ipv4)))
         ARRAY_APPEND(listeners->inodes, listeners->count, listener->inode);
@@ -38,10 +38,10 @@ static bool look_for_listener(void *context, uint32_t inode)
 }
 
 /* Finds the listeners on the node's address, on a wildcard address, and on any IPv6 address. */
-static struct listeners find_listeners(const struct real_cluster *cluster, size_t node)
+static struct listeners find_listeners(const struct real_cluster *cluster, size_t node,
+                                       uint16_t port)
 {
-    struct listeners listeners = {.address = cluster_private_address(cluster, node),
-                                  .port = cluster_workload_port(cluster->experiment)};
+    struct listeners listeners = {.address = cluster_private_address(cluster, node), .port = port};
     sock_diag_list(1u << TCP_LISTEN, look_at_listener, &listeners);
     return listeners;
 }
@@ -50,7 +50,10 @@ bool cluster_has_closed_port(struct real_cluster *cluster, size_t index)
 {
     struct cluster_node *node = &cluster->nodes[index];
     cluster_go_to_node(cluster, index, NULL);
-    struct listeners now = find_listeners(cluster, index);
+    uint16_t port = cluster_workload_port(cluster->experiment);
+    if (!port)
+        return false;
+    struct listeners now = find_listeners(cluster, index, port);
     for (size_t i = 0; i < node->listener_count; i++)
         look_for_listener(&now, node->listeners[i]);
     bool closed = node->listener_count > 0 && !now.held;
@@ -89,17 +92,38 @@ bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_
     return try_ports(cluster, node, true, timeout_ns);
 }
 
-bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence)
+static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t port)
 {
-    cluster_go_to_node(cluster, node, NULL);
-    struct listeners listeners = find_listeners(cluster, node);
-    struct proc_tree tree;
-    process_read_tree(&cluster->nodes[node].process, &tree);
-    for (size_t i = 0; !listeners.held && i < tree.count; i++)
-        proc_each_socket(tree.items[i].stat.pid, look_for_listener, &listeners);
-    if (!listeners.held)
-        text_append(evidence, "no process of the node listens on port %u", listeners.port);
-    proc_tree_free(&tree);
+    const struct cluster_node *node = &cluster->nodes[index];
+    cluster_go_to_node(cluster, index, NULL);
+    struct listeners listeners = find_listeners(cluster, index, port);
+    for (size_t k = 0; listeners.count && !listeners.held && k <= node->sidecar_count; k++) {
+        struct proc_tree tree;
+        process_read_tree(k ? &node->sidecars[k - 1].process : &node->process, &tree);
+        for (size_t i = 0; !listeners.held && i < tree.count; i++)
+            proc_each_socket(tree.items[i].stat.pid, look_for_listener, &listeners);
+        proc_tree_free(&tree);
+    }
     free(listeners.inodes);
     return listeners.held;
+}
+
+bool cluster_listens(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
+{
+    return cluster->type->adopts_nodes ? cluster_any_port_is_open(cluster, node, timeout_ns)
+                                       : owns_listener(cluster, node, 0);
+}
+
+/* An external client may use any port, UDP or a Unix socket. Its server is known to be outside the node only if another process listens on the workload's port. */
+bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence)
+{
+    uint16_t port = cluster_workload_port(cluster->experiment);
+    if (!port || !cluster_is_queried(cluster, node) || owns_listener(cluster, node, port))
+        return true;
+    struct listeners others = find_listeners(cluster, node, port);
+    free(others.inodes);
+    if (cluster->programs && others.count == 0)
+        return true;
+    text_append(evidence, "no process of the node listens on port %u", port);
+    return false;
 }

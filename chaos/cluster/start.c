@@ -18,6 +18,7 @@
 #include "proxy/base/monotonic.h"
 
 #define PORTS_WAIT_NS (10 * NS_PER_S)
+#define LISTEN_WAIT_NS (3 * NS_PER_S)
 #define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
@@ -136,6 +137,8 @@ static bool lacks_system(const struct real_cluster *cluster)
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
+    if (!cluster_is_queried(cluster, node))
+        return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
     return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
                                  : cluster_node_responds(cluster, node, timeout_ns);
 }
@@ -146,8 +149,21 @@ static bool reports_ready(const struct real_cluster *cluster)
            !lacks_system(cluster);
 }
 
+/* A witness or a proxy may never open a TCP port, so the wait for one is short, unless it is the `first` node. If it opens one, it has to do so after each restart too. */
+static bool has_unqueried_started(struct real_cluster *cluster, size_t index)
+{
+    struct cluster_node *node = &cluster->nodes[index];
+    bool is_first =
+        strcmp(cluster_node_name(cluster, index), cluster->experiment->cluster.first) == 0;
+    node->must_listen |= is_first || cluster_listens(cluster, index, QUERY_TIMEOUT_NS);
+    return node->must_listen ? cluster_listens(cluster, index, QUERY_TIMEOUT_NS)
+                             : monotonic_now_ns() >= atomic_load(&node->since_ns) + LISTEN_WAIT_NS;
+}
+
 static bool is_ready(struct real_cluster *cluster, size_t node)
 {
+    if (!cluster_is_queried(cluster, node))
+        return has_unqueried_started(cluster, node);
     return reports_ready(cluster) ? status_has_line(cluster, node, "ready:1")
                                   : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
@@ -181,8 +197,10 @@ int cluster_check_alive(struct real_cluster *cluster, struct error *error)
         cluster->nodes[node].early_restarts += cluster_apply_restart_policy(cluster, (size_t)node);
         return 0;
     }
-    return error_set(error, -ECHILD, "before it was ready, %s %s",
-                     cluster_node_name(cluster, (size_t)node), what);
+    error_set(error, -ECHILD, "before it was ready, %s %s",
+              cluster_node_name(cluster, (size_t)node), what);
+    cluster_explain_busy_port(cluster, (size_t)node, error);
+    return -ECHILD;
 }
 
 void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct text *warnings)
@@ -210,7 +228,7 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
     int code = cluster_query_info(cluster, i, QUERY_TIMEOUT_NS, &info);
     if (resp_info_field(text_get(&info), info.length, "refused", waiting, sizeof(waiting)))
         text_append(&why, "is not ready: it answers %s", waiting);
-    else if (lacks_system(cluster))
+    else if (lacks_system(cluster) || !cluster_is_queried(cluster, i))
         text_append(&why, "has opened none of its ports");
     else if (!reports_ready(cluster))
         text_append(&why, "does not answer PING");
@@ -233,6 +251,7 @@ static int report_not_ready(struct real_cluster *cluster, size_t i, struct error
                     cluster->programs ? "; see also clients.log in the same directory" : "");
     cluster_append_log_tail(cluster, cluster->nodes[i].log_path, &why);
     error_append_details(error, "%s", text_get(&why));
+    cluster_explain_busy_port(cluster, i, error);
     text_free(&info);
     text_free(&why);
     return -ETIMEDOUT;
@@ -249,6 +268,8 @@ static bool starts_by_port(const struct real_cluster *cluster)
 
 static bool has_started(struct real_cluster *cluster, size_t node)
 {
+    if (!cluster_is_queried(cluster, node))
+        return has_unqueried_started(cluster, node);
     return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)
                                    : cluster_node_serves(cluster, node, QUERY_TIMEOUT_NS);
 }
@@ -260,6 +281,7 @@ static int report_closed_ports(const struct real_cluster *cluster, size_t node, 
     error_set(error, -ETIMEDOUT, "%s has not opened all of its ports",
               cluster_node_name(cluster, node));
     error_append_details(error, " (its log: %s)%s", cluster->nodes[node].log_path, text_get(&tail));
+    cluster_explain_busy_port(cluster, node, error);
     text_free(&tail);
     return -ETIMEDOUT;
 }
@@ -349,7 +371,8 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
             return code;
         bool by_port = monotonic_now_ns() < ports_until_ns && monotonic_now_ns() < deadline_ns;
         while (ready < cluster->node_count && is_ready(cluster, ready) &&
-               (!by_port || cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
+               (!by_port || !cluster_is_queried(cluster, ready) ||
+                cluster_ports_are_open(cluster, ready, QUERY_TIMEOUT_NS)))
             ready++;
         if (ready == cluster->node_count && (!needs_leader || has_leader(cluster)))
             return 0;

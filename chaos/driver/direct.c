@@ -44,7 +44,7 @@ static int visit_node(struct visit *visit, size_t node, uint64_t timeout_ns, uin
     struct driver_endpoint endpoint = {
         .target = direct_address(setup, node),
         .abort_fd = visit->abort_fd,
-        .node_count = setup->node_count,
+        .node_count = setup->node_count - node_set_count(setup->unqueried),
         .sentinel_port = setup->sentinel_port,
         .programs = setup->programs,
         .workload = setup->workload,
@@ -110,6 +110,8 @@ int direct_prepare(const struct driver_setup *setup, uint64_t deadline_ns, int a
     uint64_t reported_ns = monotonic_now_ns();
     for (;;) {
         for (size_t i = 0; i < setup->node_count; i++) {
+            if (node_set_has(setup->unqueried, i))
+                continue;
             int code = visit_node(&visit, i, prepare_timeout_ns, deadline_ns, prepare_node);
             if (code == -ECANCELED)
                 return error_set(error, code, "interrupted");
@@ -162,7 +164,7 @@ void direct_end_abandoned(const struct driver_setup *setup, node_set nodes)
     struct visit visit = {
         .setup = setup, .driver = driver_of(setup->system), .abort_fd = setup->abort_fd};
     for (size_t i = 0; visit.driver->end_abandoned && i < setup->node_count; i++)
-        if (node_set_has(nodes, i))
+        if (node_set_has(nodes & ~setup->unqueried, i))
             visit_node(&visit, i, REQUEST_TIMEOUT_NS, UINT64_MAX, end_abandoned);
 }
 
@@ -179,7 +181,7 @@ static bool refers_to_node(const struct driver_setup *setup, const char *status,
             address_same_host(&address, direct_address(setup, node)));
 }
 
-/* More than half of the sentinels must respond, and all of those must name the leader. */
+/* More than half of the sentinels must respond, and all of those must name the leader. That of a witness is not queried, and counts as responding. */
 static int check_sentinels(const struct driver_setup *setup, node_set answered,
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {
@@ -187,7 +189,8 @@ static int check_sentinels(const struct driver_setup *setup, node_set answered,
         if (node_set_has(answered, i) && !refers_to_node(setup, masters[i], leader))
             return error_set(error, -EAGAIN, "the sentinel of %s does not name %s as master",
                              setup->nodes[i], setup->nodes[leader]);
-    if (2 * node_set_count(answered) <= setup->node_count)
+    node_set voters = node_set_all(setup->node_count) & ~setup->non_voters;
+    if (2 * node_set_count((answered | setup->unqueried) & voters) <= node_set_count(voters))
         return error_set(error, -EAGAIN, "%zu of %zu nodes answer", node_set_count(answered),
                          setup->node_count);
     return 0;

@@ -31,7 +31,8 @@ struct driver_endpoint {
     const struct address *target; /* the node's address with the workload's port (borrowed) */
     const struct address *source; /* the local address, or NULL for any; postgres ignores it */
     int abort_fd;                 /* Calls return -ECANCELED once this is readable. It may be -1. */
-    size_t node_count;            /* the size of the cluster */
+    size_t node_count;            /* the number of nodes that hold data */
+    size_t witness_count;         /* the number of voters that hold none */
     uint16_t sentinel_port;       /* the port of the node's Redis Sentinel, or 0 */
     struct programs *programs;    /* the external client programs (borrowed) */
     size_t node;                  /* the index of the node */
@@ -121,7 +122,7 @@ int driver_check_client(const struct history *history, struct error *error);
 
 /* Builds a node's status from INFO replication and INFO sentinel. `sentinel` is "" if the node has
  * no sentinel or it does not respond. */
-void driver_describe_redis(const char *info, const char *sentinel, bool has_sentinel,
+void driver_describe_redis(const char *info, const char *sentinel, size_t sentinel_count,
                            size_t node_count, struct text *out);
 
 struct driver_insert {    /* the result of a statement in PostgreSQL */

@@ -33,20 +33,21 @@ static void append_missing(const char *info, size_t node_count, struct text *mis
 
 /* Appends what the node's sentinel is still waiting for. Its line looks like
  * "name=mymaster,status=ok,address=10.77.0.1:6379,slaves=2,sentinels=3". */
-static void append_unknown(const char *line, size_t node_count, struct text *missing)
+static void append_unknown(const char *line, size_t node_count, size_t sentinel_count,
+                           struct text *missing)
 {
     unsigned long replicas = number_of(line, "slaves="), sentinels = number_of(line, "sentinels=");
     if (!*line)
         text_append(missing, "its sentinel, which does not answer or knows no master");
     else if (!strstr(line, "status=ok"))
         text_append(missing, "its sentinel, which considers the master down");
-    else if (replicas + 1 < node_count || sentinels < node_count)
+    else if (replicas + 1 < node_count || sentinels < sentinel_count)
         text_append(missing,
                     "its sentinel, which knows %lu of %zu replicas and %lu of %zu sentinels",
-                    replicas, node_count - 1, sentinels, node_count);
+                    replicas, node_count - 1, sentinels, sentinel_count);
 }
 
-void driver_describe_redis(const char *info, const char *sentinel, bool has_sentinel,
+void driver_describe_redis(const char *info, const char *sentinel, size_t sentinel_count,
                            size_t node_count, struct text *out)
 {
     char line[256];
@@ -59,8 +60,8 @@ void driver_describe_redis(const char *info, const char *sentinel, bool has_sent
     }
     struct text missing = {0};
     append_missing(info, node_count, &missing);
-    if (has_sentinel && missing.length == 0)
-        append_unknown(line, node_count, &missing);
+    if (sentinel_count && missing.length == 0)
+        append_unknown(line, node_count, sentinel_count, &missing);
     workload_describe_ready(text_get(&missing), out);
     text_free(&missing);
 }
@@ -103,12 +104,14 @@ static int read_status(void *client, uint64_t deadline_ns, struct text *out)
     static const char *const words[] = {"INFO", "replication"};
     struct resp_client *self = client;
     struct text info = {0}, sentinel = {0};
+    size_t voters = self->endpoint.node_count + self->endpoint.witness_count;
     int code = resp_client_query(self, words, 2, deadline_ns, &info);
     if (code == 0 && self->endpoint.sentinel_port)
         query_sentinel(self, deadline_ns, &sentinel);
     if (code == 0)
         driver_describe_redis(text_get(&info), text_get(&sentinel),
-                              self->endpoint.sentinel_port != 0, self->endpoint.node_count, out);
+                              self->endpoint.sentinel_port ? voters : 0, self->endpoint.node_count,
+                              out);
     else
         text_append(out, "%s", text_get(&info)); /* This is the refusal, if there is one. */
     text_free(&info);

@@ -63,6 +63,7 @@ enum attempt_result { ATTEMPT_DONE, ATTEMPT_FAILED, ATTEMPT_NOT_SENT };
 
 struct threads {
     struct driver_setup setup;
+    node_set nodes; /* the nodes that have clients */
     const struct driver *driver;
     struct experiment_workload parameters;
     struct client_thread *clients; /* followed by the watchdogs */
@@ -92,7 +93,8 @@ static bool is_watchdog(const struct client_thread *self)
  * first client. */
 static unsigned place_of(const struct client_thread *self)
 {
-    return is_watchdog(self) ? (unsigned)self->node : self->client.index;
+    return is_watchdog(self) ? (unsigned)node_set_rank(self->workload->nodes, self->node)
+                             : self->client.index;
 }
 
 /* The operation is NULL if it was not sent. */
@@ -136,7 +138,7 @@ static void open_connection(struct client_thread *self)
         .target = self->target,
         .source = setup->sources ? &setup->sources[place_of(self)] : NULL,
         .abort_fd = self->workload->abort_fd,
-        .node_count = setup->node_count,
+        .node_count = setup->node_count - node_set_count(setup->unqueried),
         .sentinel_port = setup->sentinel_port,
         .programs = setup->programs,
         .prefix = setup->prefix,
@@ -166,7 +168,7 @@ static void fail_over(struct client_thread *self)
     if (!self->has_failed || !workload->parameters.fails_over || is_watchdog(self))
         return;
     self->has_failed = false;
-    self->node = (self->node + 1) % workload->setup.node_count;
+    self->node = node_set_cycle(workload->nodes, node_set_rank(workload->nodes, self->node) + 1);
     follow_node(self);
     if (workload->driver->await)
         workload->driver->await(self->connection,
@@ -330,14 +332,15 @@ static void send_load(struct client_thread *self)
 static void watch_node(struct client_thread *self)
 {
     struct threads *workload = self->workload;
+    size_t node_count = node_set_count(workload->nodes);
+    size_t rank = node_set_rank(workload->nodes, self->node);
     struct watchdog watchdog =
-        watchdog_begin(&workload->parameters, workload->setup.node_count, self->client.index);
+        watchdog_begin(&workload->parameters, node_count, self->client.index);
     uint32_t process = UINT32_MAX; /* It takes a number when it first needs one. */
     while (wait_until(workload, monotonic_now_ns() + WATCHDOG_INTERVAL_NS)) {
         struct watchdog_view view = {0};
-        size_t step = workload->parameters.fails_over ? 1 : workload->setup.node_count;
-        for (size_t i = self->node % step; i < watchdog_watched(&workload->parameters, self->node);
-             i += step)
+        size_t step = workload->parameters.fails_over ? 1 : node_count;
+        for (size_t i = rank % step; i < watchdog_watched(&workload->parameters, rank); i += step)
             if (workload->clients[i].node == self->node)
                 watchdog_view_add(&view, atomic_load(&workload->clients[i].busy_since_ns),
                                   atomic_load(&workload->clients[i].latency_ns));
@@ -399,6 +402,7 @@ static struct threads *create(const struct driver_setup *setup)
 {
     struct threads *workload = memory_allocate_zeroed(1, sizeof(*workload));
     workload->setup = *setup;
+    workload->nodes = workload_nodes(setup->workload, setup->node_count);
     workload->driver = workload_type_of(setup->workload->kind)->sends_probes
                            ? &driver_probe
                            : driver_of(setup->system);
@@ -410,8 +414,8 @@ static struct threads *create(const struct driver_setup *setup)
     pthread_cond_init(&workload->barrier, NULL);
     pthread_mutex_init(&workload->lock, NULL);
     workload->counts = memory_allocate_zeroed(setup->node_count, sizeof(*workload->counts));
-    unsigned clients =
-        workload->parameters.clients + watchdog_count(&workload->parameters, setup->node_count);
+    unsigned clients = workload->parameters.clients +
+                       watchdog_count(&workload->parameters, node_set_count(workload->nodes));
     workload->threads_per_client = workload->parameters.probes_in_flight ?: 1;
     workload->count = (size_t)clients * workload->threads_per_client;
     workload->clients = memory_allocate_zeroed(workload->count, sizeof(*workload->clients));
@@ -421,7 +425,7 @@ static struct threads *create(const struct driver_setup *setup)
         struct client_thread *client = &workload->clients[i];
         client->workload = workload;
         client->first_slot = i / clients;
-        client->node = i % setup->node_count;
+        client->node = node_set_cycle(workload->nodes, i % clients);
         client->target = locate(setup, client->node);
         workload_client_init(&client->client, i % clients, setup->seed, workload->parameters.keys);
         if (workload_type_of(workload->parameters.kind)->transactions)

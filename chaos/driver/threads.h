@@ -29,8 +29,9 @@ struct driver_setup {
     uint64_t seed;
     const char (*nodes)[RULESET_NAME_MAX];
     size_t node_count;
-    const struct address *targets; /* the address and port at which clients reach each node */
-    const struct address *sources; /* the address of each client, or NULL for any */
+    node_set non_voters, unqueried; /* as in struct experiment_cluster */
+    const struct address *targets;  /* the address and port at which clients reach each node */
+    const struct address *sources;  /* the address of each client, or NULL for any */
     /* Moves the calling thread into the client's network namespace, which the client's thread then
      * inherits. It is NULL if clients have no namespaces of their own. */
     int (*go_to_client)(const void *context, unsigned client, struct error *error);

@@ -168,9 +168,9 @@ static int read_shared(const struct reader *reader, const struct document_node *
 
 static int read_program(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"command", "answers", "shared", "environment"};
+    static const char *const keys[] = {"command", "answers", "shared", "environment", "on_node"};
     struct experiment_client *client = &reader->experiment->cluster.client;
-    int result = reader_check_map(reader, node, "a client with a command", keys, 4, 1);
+    int result = reader_check_map(reader, node, "a client with a command", keys, 5, 1);
     for (unsigned i = 0; i < EXPERIMENT_REQUEST_FIRST_NAMED; i++)
         client->answers[i] = true;
     const struct document_node *answers = document_get(node, "answers");
@@ -299,9 +299,9 @@ static int check_variables(const struct reader *reader, const struct document_no
 
 static int read_requests(const struct reader *reader, const struct document_node *node)
 {
-    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 1 };
+    enum { KEYS = (int)EXPERIMENT_REQUESTS + (int)EXPERIMENT_PATTERNS + 2 };
     struct experiment_client *client = &reader->experiment->cluster.client;
-    const char *keys[KEYS] = {[KEYS - 1] = "environment"};
+    const char *keys[KEYS] = {[KEYS - 2] = "environment", "on_node"};
     memcpy(keys, request_names, sizeof(request_names));
     memcpy(keys + EXPERIMENT_REQUESTS, patterns, sizeof(patterns));
     int result = reader_check_map(reader, node, "a client without a command", keys, KEYS, 0);
@@ -333,6 +333,18 @@ static int read_requests(const struct reader *reader, const struct document_node
 
 /* ---- the section ----------------------------------------------------------------------------- */
 
+int experiment_read_on_node(const struct reader *reader, const struct document_node *map,
+                            struct experiment_client *client)
+{
+    const struct document_node *node = document_get(map, "on_node");
+    int result = reader_flag(reader, node, "on_node", &client->on_node);
+    if (!result && client->on_node && reader_adopts(reader))
+        return reader_refuse(reader, node,
+                             "'on_node' needs nodes that sever starts: remove it, and use a "
+                             "command such as 'docker exec' to reach a container's files");
+    return result;
+}
+
 int experiment_read_client(const struct reader *reader, const struct document_node *cluster)
 {
     const struct document_node *node = document_get(cluster, "client");
@@ -347,6 +359,8 @@ int experiment_read_client(const struct reader *reader, const struct document_no
         return reader_refuse(reader, node, "'client' requires system: client");
     int result =
         document_get(node, "command") ? read_program(reader, node) : read_requests(reader, node);
+    if (!result)
+        result = experiment_read_on_node(reader, node, &here->client);
     const struct document_node *environment = document_get(node, "environment");
     if (!result && environment)
         result = read_pairs(reader, environment, "environment", ENVIRONMENT_MAX, NULL,

@@ -253,6 +253,47 @@ static int read_privileged(const struct reader *reader, const struct document_no
     return 0;
 }
 
+static int read_vote(const struct reader *reader, const struct document_node *key,
+                     const struct document_node *value)
+{
+    static const char *const votes[] = {"voting", "non-voting"};
+    struct experiment_cluster *cluster = &reader->experiment->cluster;
+    node_set node = 0;
+    const char *text;
+    unsigned vote = 0;
+    int result = reader_add_node(reader, key, "without_clients", &node);
+    if (!result)
+        result = reader_line(reader, value, "the kind of node", 60, &text);
+    if (!result)
+        result = reader_one_of(reader, value, "kind of node", votes, 2, &vote);
+    cluster->clientless |= node;
+    if (vote == 1)
+        cluster->non_voters |= node;
+    if (vote == 1 || !system_type_of(cluster->system)->any_voter_leads)
+        cluster->unqueried |= node;
+    return result;
+}
+
+static int read_without_clients(const struct reader *reader, const struct document_node *node)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    int result = 0;
+    if (node->kind != DOCUMENT_MAP)
+        return reader_refuse(reader, node,
+                             "without_clients must say whether each node votes, as in {witness: "
+                             "voting, proxy: non-voting}");
+    for (size_t i = 0; i < node->count && !result; i += 2)
+        result = read_vote(reader, node->items[i], node->items[i + 1]);
+    if (!result && cluster->clientless && cluster->clientless == node_set_all(cluster->node_count))
+        return reader_refuse(reader, node,
+                             "no node is left to serve clients: remove one from 'without_clients'");
+    if (!result && cluster->non_voters && cluster->membership.is_described)
+        return reader_refuse(reader, node,
+                             "with 'membership', the cluster decides which nodes vote: remove it, "
+                             "or the non-voting nodes");
+    return result;
+}
+
 /* Reads the optional keys that have their own reader functions. */
 static int read_optional(const struct reader *reader, const struct document_node *cluster)
 {
@@ -273,7 +314,8 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"dns", read_dns},
                  {"disk", experiment_read_disk_options},
                  {"privileged", read_privileged},
-                 {"membership", experiment_read_membership}};
+                 {"membership", experiment_read_membership},
+                 {"without_clients", read_without_clients}};
     int result = 0;
     for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && !result; i++) {
         const struct document_node *part = document_get(cluster, parts[i].key);
@@ -300,12 +342,12 @@ static int check_start(const struct reader *reader, const struct document_node *
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node)
 {
     static const char *const keys[] = {
-        "nodes",         "command",    "ports",      "peers",  "environment",
-        "leader",        "ready",      "system",     "files",  "init",
-        "also",          "overrides",  "first",      "user",   "network",
-        "minority_exit", "private",    "privileged", "subnet", "start",
-        "once",          "client",     "adopt",      "dns",    "simulate_startup",
-        "disk",          "membership", "kubernetes", "restart"};
+        "nodes",         "command",    "ports",      "peers",   "environment",
+        "leader",        "ready",      "system",     "files",   "init",
+        "also",          "overrides",  "first",      "user",    "network",
+        "minority_exit", "private",    "privileged", "subnet",  "start",
+        "once",          "client",     "adopt",      "dns",     "simulate_startup",
+        "disk",          "membership", "kubernetes", "restart", "without_clients"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;

@@ -6,6 +6,7 @@
 #include "chaos/experiment/client.h"
 #include "chaos/experiment/cluster_type.h"
 #include "chaos/experiment/limits.h"
+#include "chaos/experiment/node_set.h"
 #include "chaos/experiment/restart.h"
 #include "chaos/experiment/step/type_list.h"
 #include "chaos/experiment/system.h"
@@ -79,6 +80,10 @@ struct experiment_cluster {
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;
+    /* The nodes of `without_clients` are not required to serve. The other two sets are subsets. */
+    node_set clientless;
+    node_set non_voters; /* These do not count for a majority. */
+    node_set unqueried;  /* These have no role and no data, so no driver talks to them. */
 };
 
 struct experiment_adoption {

@@ -269,7 +269,8 @@ static struct document_node *make_section(const struct experiment *experiment,
 const struct document_node *nemesis_default_workload(const struct experiment *experiment,
                                                      struct document *document)
 {
-    size_t node_count = experiment->cluster.node_count;
+    size_t node_count =
+        experiment->cluster.node_count - node_set_count(experiment->cluster.clientless);
     enum experiment_workload_kind kind = 0;
     char clients[UNITS_TEXT_MAX];
     while (!system_type_of(experiment->cluster.system)->workloads[kind])

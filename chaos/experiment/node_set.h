@@ -45,4 +45,19 @@ static inline size_t node_set_first(node_set nodes)
                                     : 64 + __builtin_ctzll((uint64_t)(nodes >> 64)));
 }
 
+/* Returns how many nodes of the set are lower than `node`. */
+static inline size_t node_set_rank(node_set nodes, size_t node)
+{
+    return node_set_count(nodes & node_set_all(node));
+}
+
+/* Returns the node that a round-robin over a set that is not empty reaches in this turn. */
+static inline size_t node_set_cycle(node_set nodes, size_t turn)
+{
+    node_set left = nodes;
+    while (turn-- > 0)
+        left = (left & (left - 1)) ?: nodes;
+    return node_set_first(left);
+}
+
 #endif

@@ -59,13 +59,15 @@ static void add_addresses(struct variables *variables, const struct experiment_c
     }
 }
 
-/* Joins the entries of all nodes except the spares. */
+/* Joins the entries of all nodes except the spares and the non-voters. */
 static int expand_peers(const struct experiment_cluster *cluster,
                         const struct template_place *places, size_t node, char **peers,
                         struct error *error)
 {
     struct text list = {0};
     for (size_t i = 0; i < cluster->node_count - cluster->membership.spares; i++) {
+        if (node_set_has(cluster->non_voters, i))
+            continue;
         char *entry;
         struct variables variables = {0};
         add_addresses(&variables, cluster, places, node);
@@ -78,7 +80,7 @@ static int expand_peers(const struct experiment_cluster *cluster,
             text_free(&list);
             return code;
         }
-        text_append(&list, "%s%s", i ? "," : "", entry);
+        text_append(&list, "%s%s", list.length ? "," : "", entry);
         free(entry);
     }
     *peers = memory_copy_text(text_get(&list));

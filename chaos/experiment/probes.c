@@ -10,28 +10,30 @@
 enum { PROBE_NAME_MAX = 40, PROBES_IN_FLIGHT_MAX = 64 };
 
 static int read_nodes(const struct reader *reader, const struct document_node *value,
-                      node_set *skipped)
+                      struct experiment_probe *probe)
 {
-    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    const struct experiment_workload *clients = &reader->experiment->workload;
     bool list = value->kind == DOCUMENT_LIST;
     int result = list ? reader_check_list(reader, value, "nodes", 1, EXPERIMENT_NODES_MAX) : 0;
-    *skipped = ~(node_set)0;
-    for (size_t i = 0; !result && i < (list ? value->count : 1); i++) {
-        char name[RULESET_NAME_MAX];
-        result = reader_node_name(reader, list ? value->items[i] : value, "nodes", name);
-        for (size_t node = 0; !result && node < cluster->node_count; node++)
-            if (strcmp(cluster->nodes[node], name) == 0)
-                *skipped &= ~node_set_of(node);
-    }
+    node_set nodes = 0;
+    for (size_t i = 0; !result && i < (list ? value->count : 1); i++)
+        result = reader_add_node(reader, list ? value->items[i] : value, "nodes", &nodes);
+    probe->workload.skipped_nodes = ~nodes;
+    if (!result && (nodes & clients->clientless) && clients->side == EXPERIMENT_WITH_NODE &&
+        !probe->client.on_node && !reader_adopts(reader))
+        return reader_refuse(reader, value,
+                             "a node's probes are sent from the place of its clients, but one of "
+                             "these nodes has none: add 'on_node: true'");
     return result;
 }
 
 static int read_request(const struct reader *reader, const struct document_node *map,
                         struct experiment_client *client)
 {
-    static const char *const keys[] = {"shell", "failed", "nodes",  "every", "timeout", "get",
-                                       "put",   "post",   "delete", "patch", "body",    "headers"};
-    enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 5 };
+    static const char *const keys[] = {"shell",   "failed", "nodes",  "every", "timeout",
+                                       "on_node", "get",    "put",    "post",  "delete",
+                                       "patch",   "body",   "headers"};
+    enum { KEYS = sizeof(keys) / sizeof(keys[0]), SHELL_KEYS = 6 };
     const struct document_node *shell = document_get(map, "shell");
     const struct document_node *failed = document_get(map, "failed");
     const char *pattern;
@@ -41,6 +43,8 @@ static int read_request(const struct reader *reader, const struct document_node 
         result = shell->kind == DOCUMENT_SCALAR
                      ? 0
                      : reader_refuse(reader, shell, "shell must be a command in one string");
+    if (!result)
+        result = experiment_read_on_node(reader, map, client);
     client->shared = true;
     client->answers[EXPERIMENT_REQUEST_READY] = true;
     if (!result)
@@ -72,6 +76,7 @@ static int read_probe(const struct reader *reader, const struct document_node *n
                                      .clients = (unsigned)reader->experiment->cluster.node_count,
                                      .keys = 1,
                                      .weights = {1},
+                                     .skipped_nodes = reader->experiment->cluster.clientless,
                                      .side = reader->experiment->workload.side,
                                      .interval_ns = DEFAULT_INTERVAL_NS,
                                      .timeout_ns = NS_PER_S};
@@ -83,7 +88,9 @@ static int read_probe(const struct reader *reader, const struct document_node *n
         result =
             reader_duration(reader, node, "timeout", NS_PER_MS, HOUR_NS, &workload->timeout_ns);
     if (!result && (node = document_get(map, "nodes")))
-        result = read_nodes(reader, node, &workload->skipped_nodes);
+        result = read_nodes(reader, node, probe);
+    if (probe->client.on_node)
+        workload->side = EXPERIMENT_WITH_NODE;
     if (result)
         return result;
     uint64_t needed = workload->timeout_ns / workload->interval_ns + 2;
@@ -100,11 +107,13 @@ int experiment_read_probes(const struct reader *reader, const struct document_no
                              "probes must map 1 to %d names to requests, as in probes: {health: "
                              "{get: \"http://{address}:8080/health\"}}",
                              EXPERIMENT_PROBES_MAX);
-    if (experiment->workload.clients < experiment->cluster.node_count)
+    size_t needed =
+        node_set_count(workload_nodes(&experiment->workload, experiment->cluster.node_count));
+    if (experiment->workload.clients < needed)
         return reader_refuse(reader, node,
                              "a node's probes are sent from the place of its clients: set the "
                              "workload's 'clients' to at least %zu",
-                             experiment->cluster.node_count);
+                             needed);
     experiment->probes = memory_allocate_zeroed(node->count / 2, sizeof(*experiment->probes));
     int result = 0;
     for (size_t i = 0; i < node->count && !result; i += 2)

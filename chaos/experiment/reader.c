@@ -305,3 +305,15 @@ int reader_node_name(const struct reader *reader, const struct document_node *no
         snprintf(out, RULESET_NAME_MAX, "%s", name);
     return result;
 }
+
+int reader_add_node(const struct reader *reader, const struct document_node *node, const char *key,
+                    node_set *nodes)
+{
+    const struct experiment_cluster *cluster = &reader->experiment->cluster;
+    char name[RULESET_NAME_MAX];
+    int result = reader_node_name(reader, node, key, name);
+    for (size_t i = 0; !result && i < cluster->node_count; i++)
+        if (strcmp(cluster->nodes[i], name) == 0)
+            *nodes |= node_set_of(i);
+    return result;
+}

@@ -62,6 +62,9 @@ bool reader_is_node(const struct reader *reader, const char *name);
 /* Reads the name of one node of the cluster into `out`, which has RULESET_NAME_MAX bytes. */
 int reader_node_name(const struct reader *reader, const struct document_node *node, const char *key,
                      char *out);
+/* Reads a node's name, and adds that node to a set. */
+int reader_add_node(const struct reader *reader, const struct document_node *node, const char *key,
+                    node_set *nodes);
 /* Formats the node names as "n1, n2, n3", truncated to fit, and returns `buffer`. */
 enum { READER_LIST_MAX = 160 };
 const char *reader_node_list(const struct reader *reader, char *buffer);
@@ -85,6 +88,9 @@ void experiment_free_client(struct experiment_client *client);
 /* Reads a shell command, or an HTTP request whose map the caller has checked for unknown keys. */
 int experiment_read_request(const struct reader *reader, const struct document_node *node,
                             struct experiment_request *request);
+/* Reads the optional key `on_node` of a client or a probe. */
+int experiment_read_on_node(const struct reader *reader, const struct document_node *map,
+                            struct experiment_client *client);
 /* Returns whether the file's load is only a command or probes. */
 bool experiment_lacks_clients(const struct document_node *root);
 int experiment_read_workload(const struct reader *reader, const struct document_node *node);

@@ -11,6 +11,7 @@
 /* A node reports its role in INFO, as in "role:leader". */
 static const struct system_type raftkv = {
     .name = "raftkv",
+    .any_voter_leads = true,
     .changes_members = true,
     .status_proves_service = true,
     .is_replicated = true,
@@ -30,6 +31,7 @@ static const struct system_type raftkv = {
 /* A node's status gives its role and term. It is ready once it knows a leader. */
 static const struct system_type etcd = {
     .name = "etcd",
+    .any_voter_leads = true,
     .has_late_terms = true,
     .status_proves_service = true,
     .is_replicated = true,

@@ -17,8 +17,9 @@ struct system_type {
     const char *name;
     bool workloads[EXPERIMENT_WORKLOADS]; /* the workloads that its driver supports */
     bool has_terms;                       /* Nodes report election terms. */
-    bool has_sentinels;                   /* Sentinels identify the leader. */
-    bool reports_ready; /* Nodes report readiness. Otherwise, any response counts as ready. */
+    bool any_voter_leads; /* Every voter runs the same server, and may be elected. */
+    bool has_sentinels;   /* Sentinels identify the leader. */
+    bool reports_ready;   /* Nodes report readiness. Otherwise, any response counts as ready. */
     /* Its clients are external programs that open their own connections. They need no declared
      * port, and a response may come from the program rather than the node. */
     bool answers_by_program;

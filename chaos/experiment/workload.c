@@ -142,7 +142,13 @@ static int read_readers(const struct reader *reader, const struct document_node 
 
 static int read_final(const struct reader *reader, const struct document_node *node)
 {
-    return reader_node_name(reader, node, "final", reader->experiment->workload.final);
+    node_set named = 0;
+    int result = reader_add_node(reader, node, "final", &named);
+    if (named & reader->experiment->cluster.clientless)
+        return reader_refuse(reader, node,
+                             "a node without clients can't serve the final read: name another one");
+    return result ? result
+                  : reader_node_name(reader, node, "final", reader->experiment->workload.final);
 }
 
 static int read_resend(const struct reader *reader, const struct document_node *node)
@@ -299,6 +305,11 @@ static int read_side(const struct reader *reader, const struct document_node *ma
         result = read_choice(reader, map, "side", sides, 3, &side);
     workload->fails_over = fails_over;
     workload->side = (enum experiment_client_side)side;
+    if (!result && reader->experiment->cluster.client.on_node && workload_has_clients(workload) &&
+        side != EXPERIMENT_WITH_NODE)
+        return reader_refuse(
+            reader, map,
+            "a client with 'on_node' stays with its node: remove 'side' and 'failover'");
     if (!result && roams && side == EXPERIMENT_WITH_NODE)
         return reader_refuse(reader, document_get(map, "side"),
                              "%s has no node of its own: write side: all or side: majority",
@@ -373,7 +384,9 @@ int experiment_read_workload(const struct reader *reader, const struct document_
                                        "readers", "failover", "side",  "resend"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_workload *workload = &reader->experiment->workload;
-    *workload = (struct experiment_workload){.rate_per_s = 100, .timeout_ns = NS_PER_S};
+    *workload = (struct experiment_workload){.rate_per_s = 100,
+                                             .timeout_ns = NS_PER_S,
+                                             .clientless = reader->experiment->cluster.clientless};
     if (document_get(node, "command"))
         return reader_refuse(reader, document_get(node, "command"),
                              "a 'command' replaces Sever's clients: remove 'kind' and 'clients', "

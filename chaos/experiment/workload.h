@@ -60,6 +60,7 @@ struct experiment_workload {
     bool adds_one;                        /* The system can only increment a counter by 1. */
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
+    node_set clientless;             /* The assignment of clients to nodes leaves these out. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
     struct experiment_words command; /* used with EXPERIMENT_COMMAND */
     /* The workload of one probe has a client for each node, and these instead of a rate: */
@@ -74,5 +75,11 @@ struct experiment_probe {
     struct experiment_workload workload;
     struct experiment_client client;
 };
+
+/* Returns the nodes to which the clients are assigned round-robin. */
+static inline node_set workload_nodes(const struct experiment_workload *workload, size_t node_count)
+{
+    return node_set_all(node_count) & ~workload->clientless;
+}
 
 #endif

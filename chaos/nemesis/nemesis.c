@@ -25,6 +25,12 @@
 #define EXIT_GRACE_NS NS_PER_S
 #define STALL_NS (250 * NS_PER_MS)
 
+static void declare_votes(const struct experiment_cluster *cluster, uint8_t *membership)
+{
+    for (size_t i = 0; i < cluster->node_count; i++)
+        membership[i] = node_set_has(cluster->non_voters, i) ? CHECK_NON_VOTER : CHECK_MEMBER;
+}
+
 struct nemesis *nemesis_create(const struct nemesis_setup *setup)
 {
     const struct experiment *experiment = setup->experiment;
@@ -37,6 +43,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
         nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
     nemesis->state.count = experiment->cluster.node_count;
     nemesis->state.alive = node_set_all(nemesis->state.count);
+    declare_votes(&experiment->cluster, nemesis->state.membership);
     nemesis_begin_membership(nemesis);
     nemesis_state_changed(nemesis, setup->start_ns);
     nemesis->generator = generator_create(nemesis);
@@ -179,7 +186,7 @@ static bool is_excused(const struct nemesis *nemesis, const struct cluster_exit 
 {
     uint64_t since_ns = nemesis->nodes[exit->node].minority_ns;
     bool in_minority = nemesis->side[exit->node] == CHECK_SIDE_MINORITY ||
-                       nemesis->state.membership[exit->node] != CHECK_MEMBER ||
+                       !check_belongs(nemesis->state.membership[exit->node]) ||
                        (since_ns && exit->at_ns <= since_ns + EXIT_GRACE_NS);
     return (in_minority || was_disturbed(nemesis, exit->at_ns)) && !exit->node_survives &&
            nemesis_excuses_status(&nemesis->setup.experiment->cluster, exit->status);
@@ -255,6 +262,7 @@ node_set nemesis_find_minority(const struct nemesis *nemesis)
     node_set minority = 0;
     if (!memchr(state->cut, true, state->count * state->count))
         return 0;
+    declare_votes(&nemesis->setup.experiment->cluster, all_members);
     check_sides(state->cut, state->alive | state->restarting, all_members, state->count, side);
     for (size_t i = 0; i < state->count; i++)
         node_set_put(&minority, i, side[i] == CHECK_SIDE_MINORITY);

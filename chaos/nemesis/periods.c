@@ -25,7 +25,7 @@ void periods_state_sides(const struct periods_state *state, uint8_t *side)
         return;
     check_sides(state->cut, state->alive, state->membership, state->count, side);
     for (size_t i = 0; i < state->count; i++) {
-        if (state->membership[i] != CHECK_MEMBER)
+        if (!check_belongs(state->membership[i]))
             side[i] = CHECK_SIDE_NONE;
         else if (node_set_has(state->quit, i) && !node_set_has(state->alive, i))
             side[i] = CHECK_SIDE_MINORITY;
@@ -62,7 +62,8 @@ static bool is_undisturbed(const struct periods_state *state, const struct check
             bool outside = side[k] == CHECK_SIDE_MINORITY ||
                            period->side[k] == CHECK_SIDE_MINORITY ||
                            node_set_has(period->cut_off, k);
-            if (k != i && state->membership[k] != CHECK_NO_MEMBER &&
+            if (k != i && check_may_vote(state->membership[i]) &&
+                check_may_vote(state->membership[k]) &&
                 (node_set_has(state->alive, k) || node_set_has(state->restarting, k)) &&
                 (state->cut[i * count + k] != outside || state->cut[k * count + i] != outside))
                 return false;

@@ -88,7 +88,8 @@ static node_set leader_of(const struct select_view *view)
 
 static int pick_follower(struct resolver *resolver, size_t group, node_set *nodes)
 {
-    node_set followers = resolver->view->running & resolver->members & ~leader_of(resolver->view);
+    node_set followers = resolver->view->running & resolver->members & ~leader_of(resolver->view) &
+                         ~resolver->view->unqueried;
     /* The first end of a link is drawn without regard to the second, and again if they collide. */
     if (step_has_link_fault(resolver->step->action) && group == 0)
         *nodes = draw(resolver, followers, 1) & ~resolver->taken;
@@ -103,16 +104,16 @@ static int pick_follower(struct resolver *resolver, size_t group, node_set *node
 static int pick_quorum(struct resolver *resolver, const struct experiment_selector *selector,
                        size_t group, node_set *nodes)
 {
-    size_t count = node_set_count(resolver->members);
-    size_t have = node_set_count(resolver->selection->groups[group] & resolver->members);
+    node_set voters = resolver->members & ~resolver->view->non_voters;
+    size_t count = node_set_count(voters);
+    size_t have = node_set_count(resolver->selection->groups[group] & voters);
     size_t wanted = selector->kind == EXPERIMENT_NODE_MINORITY ? (count - 1) / 2 : count / 2 + 1;
     if (have > wanted && selector->kind == EXPERIMENT_NODE_MINORITY)
         return error_set(resolver->error, -EINVAL,
                          "a minority has at most %zu of the %zu nodes, but its group has %zu",
                          wanted, count, have);
     if (have < wanted)
-        *nodes = draw(resolver, resolver->eligible & resolver->members & ~resolver->taken,
-                      wanted - have);
+        *nodes = draw(resolver, resolver->eligible & voters & ~resolver->taken, wanted - have);
     if (have < wanted && !*nodes)
         return error_set(resolver->error, -ENOENT, "'%s' needs %zu nodes%s, but too few are left",
                          step_selector_word(selector), wanted, resolver->state);
@@ -133,7 +134,7 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
     if (!shares || kind == EXPERIMENT_NODE_REST)
         nodes &= ~resolver->taken;
     if (kind == EXPERIMENT_NODE_FOLLOWERS)
-        return nodes & ~leader_of(view);
+        return nodes & ~leader_of(view) & ~view->unqueried;
     if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
         return nodes & resolver->before->rest;
     /* A new command is meant for every node, and not only for those that are down. */

@@ -27,8 +27,9 @@ struct select_view {
     const char (*nodes)[RULESET_NAME_MAX];
     size_t count;
     node_set running, paused;
-    int leader;         /* an index, or SELECT_NO_LEADER */
-    node_set outsiders; /* nodes that are not voters in the committed membership */
+    int leader;                     /* an index, or SELECT_NO_LEADER */
+    node_set outsiders;             /* nodes that are not voters in the committed membership */
+    node_set non_voters, unqueried; /* as in struct experiment_cluster */
 };
 
 /* What earlier steps selected. It is all zero at the start of a run. */

@@ -186,7 +186,9 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
         return keep_single(shrinker, change);
     struct experiment after = shrinker->best;
     struct experiment_workload *workload = &after.workload;
-    unsigned clients_min = (unsigned)after.cluster.node_count + workload->readers;
+    unsigned clients_min =
+        (unsigned)node_set_count(workload_nodes(workload, after.cluster.node_count)) +
+        workload->readers;
     after.duration_ns = move_time(change, after.duration_ns);
     if (change->kind == SHRINKER_RATE && workload->rate_per_s / change->size >= RATE_MIN_PER_S)
         workload->rate_per_s /= (unsigned)change->size;

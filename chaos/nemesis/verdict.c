@@ -47,6 +47,7 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .count = periods ? periods->count : 0,
         .nodes = (const char(*)[RULESET_NAME_MAX])cluster->nodes,
         .node_count = cluster->node_count,
+        .clientless = cluster->clientless,
         .roles = roles,
         .role_count = observed->role_count,
         .crashes = crashes,

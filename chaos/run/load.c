@@ -138,7 +138,10 @@ int load_play(struct load *load, struct nemesis *nemesis, struct error *error)
 /* severd cannot tell probes from Sever's clients, and with `side: node` not always from nodes. */
 static bool probes_need_traffic(const struct experiment *experiment)
 {
-    return experiment->probe_count && (experiment->step_count || experiment->nemesis.is_random) &&
+    bool uses_network = false;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        uses_network |= !experiment->probes[i].client.on_node;
+    return uses_network && (experiment->step_count || experiment->nemesis.is_random) &&
            !workload_has_clients(&experiment->workload) &&
            experiment->workload.side != EXPERIMENT_WITH_NODE;
 }
@@ -153,6 +156,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
     for (size_t i = 0; code == 0 && i < load->experiment->probe_count; i++) {
         struct driver_setup probe = *setup;
         probe.workload = &load->experiment->probes[i].workload;
+        probe.sources = NULL;
         probe.programs = cluster_probe_programs(load->cluster, i);
         code = threads_start(&probe, &load->probes[i], &now_ns, error);
     }

@@ -77,6 +77,7 @@ static void evaluate_probe(const struct report *report, size_t probe,
     const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
     struct history own = {0};
     size_t *indexes = select_probe(report->observed.probes, workload->probe, &own);
+    timeline.clientless &= workload->skipped_nodes;
     timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
     const struct check_run run = {workload, &own, &timeline};
     check_evaluate(expectation, &run,

@@ -185,6 +185,8 @@ static void fill_workload_setup(struct run *run)
         .seed = experiment->seed,
         .nodes = (const char(*)[RULESET_NAME_MAX])experiment->cluster.nodes,
         .node_count = experiment->cluster.node_count,
+        .non_voters = experiment->cluster.non_voters,
+        .unqueried = experiment->cluster.unqueried,
         .targets = cluster_public_addresses(run->cluster),
         .sources = cluster_client_addresses(run->cluster),
         .direct = run->direct,

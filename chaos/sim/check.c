@@ -33,6 +33,9 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
     const struct cluster_type *type = cluster_type_of(cluster->network);
     if (type->sim_refusal)
         return error_set_at(error, -EOPNOTSUPP, type->key, "%s", type->sim_refusal);
+    if (cluster->clientless)
+        return error_set_at(error, -EOPNOTSUPP, "cluster.without_clients",
+                            "every simulated node has clients: remove the key, or use sever run");
     if (!system)
         return error_set_at(error, -EOPNOTSUPP, "cluster.system",
                             "sever sim can simulate only raftkv and apkv: use sever run for %s",

@@ -207,9 +207,10 @@ bool coverage_write_was_at_risk(struct coverage *coverage)
 
 /* ---- after the faults ------------------------------------------------------------------------ */
 
-static bool is_live_member_at_end(const struct check_timeline *timeline, size_t node)
+static bool must_serve_at_end(const struct check_timeline *timeline, size_t node)
 {
-    return timeline->count && node_set_has(timeline->periods[timeline->count - 1].alive, node) &&
+    return timeline->count && !node_set_has(timeline->clientless, node) &&
+           node_set_has(timeline->periods[timeline->count - 1].alive, node) &&
            timeline->periods[timeline->count - 1].membership[node] == CHECK_MEMBER;
 }
 
@@ -230,7 +231,7 @@ bool coverage_convergence_was_read(struct coverage *coverage)
     if (checker->expectation->phase != EXPERIMENT_PHASE_AFTER || !checker->faults)
         return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
-        if (!was_cut_off(timeline, node) || !is_live_member_at_end(timeline, node))
+        if (!was_cut_off(timeline, node) || !must_serve_at_end(timeline, node))
             continue;
         size_t sent = 0, reads = 0;
         for (size_t i = 0; i < checker->history->count; i++) {
@@ -413,7 +414,7 @@ bool coverage_terms_were_reported(struct coverage *coverage)
             reported |= node_set_of(timeline->roles[i].node);
     for (size_t node = 0; node < timeline->node_count; node++) {
         nodes += node_set_has(reported, node);
-        if (!node_set_has(reported, node) && is_live_member_at_end(timeline, node))
+        if (!node_set_has(reported, node) && must_serve_at_end(timeline, node))
             return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                     "%s never reported a term; make 'role' answer with one on "
                                     "every node, as in \"follower 7\"",

@@ -32,6 +32,18 @@ struct sent {
     uint64_t window_ns;
 };
 
+/* A node that is declared to have no clients needs no requests. */
+static bool next_stay(const struct checker *checker, size_t node, struct progress_window *stay)
+{
+    return !node_set_has(checker->timeline->clientless, node) &&
+           progress_next_stay(checker, node, stay);
+}
+
+static bool lacks_client(const struct coverage *coverage, size_t node)
+{
+    return node_set_rank(~coverage->workload->clientless, node) >= coverage->workload->clients;
+}
+
 static void add_sent(struct sent *sum, const struct sent *more)
 {
     sum->reads += more->reads;
@@ -77,7 +89,7 @@ static struct sent count_windows(const struct checker *checker, const struct dem
 {
     uint64_t deadline_ns = demand->after_deadline ? checker->expectation->within_ns : 0;
     struct sent sum = {0};
-    for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);) {
+    for (struct progress_window stay = {0}; next_stay(checker, node, &stay);) {
         if (stay.end_ns - stay.begin_ns <= deadline_ns)
             continue;
         struct sent sent = count_sent(checker, node, stay.begin_ns + deadline_ns, stay.end_ns);
@@ -92,11 +104,12 @@ static bool report_unsent(struct coverage *coverage, const struct demand *demand
                           const char *unsent)
 {
     const struct check_timeline *timeline = coverage->checker.timeline;
-    if (node >= coverage->workload->clients)
+    if (lacks_client(coverage, node))
         return coverage_missing(coverage, CAUSE_EXPERIMENT,
                                 "%s was on the minority side, but it has no client; set the "
                                 "workload's 'clients' to at least %zu",
-                                timeline->nodes[node], timeline->node_count);
+                                timeline->nodes[node],
+                                timeline->node_count - node_set_count(timeline->clientless));
     return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                             "no %s was sent to %s while it was on the minority side%s; make the "
                             "partition longer, raise the workload's 'rate' or 'clients', or "
@@ -120,7 +133,7 @@ static bool check_windows(struct coverage *coverage, const struct demand *demand
         if (sent[node].window_ns < shortest_ns)
             continue;
         const char *kind = unsent[node] ? unsent[node] : find_unsent(demand, &sent[node], false);
-        if (kind && (!checker->expectation->random_faults || node >= coverage->workload->clients))
+        if (kind && (!checker->expectation->random_faults || lacks_client(coverage, node)))
             return report_unsent(coverage, demand, node, kind);
         if (!kind)
             add_sent(sum, &sent[node]);
@@ -204,8 +217,7 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
         return true;
     for (size_t node = 0; node < timeline->node_count; node++) {
         size_t stays = 0, current = 0;
-        for (struct progress_window stay = {0};
-             progress_next_stay(&coverage->checker, node, &stay);) {
+        for (struct progress_window stay = {0}; next_stay(&coverage->checker, node, &stay);) {
             if (stay.end_ns - stay.begin_ns < INSTANT_NS)
                 continue;
             stays++;
@@ -227,7 +239,7 @@ bool coverage_reads_could_be_stale(struct coverage *coverage)
 static uint64_t last_stay_ns(const struct checker *checker, size_t node)
 {
     uint64_t begin_ns = HISTORY_NEVER;
-    for (struct progress_window stay = {0}; progress_next_stay(checker, node, &stay);)
+    for (struct progress_window stay = {0}; next_stay(checker, node, &stay);)
         begin_ns = stay.begin_ns;
     return begin_ns;
 }
@@ -265,10 +277,11 @@ static size_t count_serving(struct coverage *coverage)
         }
     }
     if (serving == 0 && idle == CHECKER_NO_NODE)
-        coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
-                         "no node was ever on a side without a majority; add a 'split' "
-                         "or an 'isolate' step");
-    else if (serving == 0 && idle >= coverage->workload->clients)
+        coverage_missing(
+            coverage, CAUSE_DRAWN_FAULTS,
+            "no node%s was ever on a side without a majority; add a 'split' or an 'isolate' step",
+            timeline->clientless ? " with clients" : "");
+    else if (serving == 0 && lacks_client(coverage, idle))
         report_unsent(coverage, &(struct demand){0}, idle, "operation");
     else if (serving == 0)
         coverage_missing(coverage, CAUSE_DRAWN_FAULTS,

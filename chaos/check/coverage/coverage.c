@@ -107,7 +107,8 @@ static bool lacks_window(const struct experiment_expectation *expectation,
                          const struct check_run *run)
 {
     return expectation->random_faults && expectation->phase != EXPERIMENT_PHASE_BEFORE &&
-           run->workload->clients >= run->timeline->node_count &&
+           run->workload->clients >=
+               run->timeline->node_count - node_set_count(run->timeline->clientless) &&
            expectation_type_of(expectation->kind)->needs_window == EXPECTATION_YES;
 }
 

@@ -124,9 +124,12 @@ static bool has_majority(const struct check_timeline *timeline, const struct che
     size_t count = timeline->node_count;
     if (period->partitioned)
         return memchr(period->side, CHECK_SIDE_MAJORITY, count) != NULL;
-    return count == 2 ? node_set_has(period->alive, 0) || node_set_has(period->alive, 1)
-                      : check_side_of_group(period->alive, period->membership, count) ==
-                            CHECK_SIDE_MAJORITY;
+    node_set voters = 0;
+    for (size_t node = 0; node < count; node++)
+        node_set_put(&voters, node, period->membership[node] != CHECK_NON_VOTER);
+    return node_set_count(voters) == 2 ? (period->alive & voters) != 0
+                                       : check_side_of_group(period->alive, period->membership,
+                                                             count) == CHECK_SIDE_MAJORITY;
 }
 
 /* Whether the other nodes were expected to elect a leader by the deadline. They were not if they

@@ -9,7 +9,7 @@ enum { OVERLOAD_STALLS = 3, OVERLOAD_PERCENT = 4 };
 bool progress_is_in_majority(const struct check_period *period, size_t node)
 {
     return period->undisturbed && node_set_has(period->alive, node) &&
-           period->side[node] != CHECK_SIDE_MINORITY && period->membership[node] == CHECK_MEMBER;
+           period->side[node] != CHECK_SIDE_MINORITY && check_belongs(period->membership[node]);
 }
 
 bool progress_is_member(const struct check_timeline *timeline, size_t node, uint64_t from_ns,
@@ -18,7 +18,7 @@ bool progress_is_member(const struct check_timeline *timeline, size_t node, uint
     const struct check_period *periods = timeline->periods;
     size_t first = SORTED_SEARCH(at, 0, timeline->count, periods[at].end_ns <= from_ns);
     for (size_t i = first; i < timeline->count && periods[i].begin_ns <= until_ns; i++)
-        if (periods[i].membership[node] != CHECK_MEMBER)
+        if (!check_belongs(periods[i].membership[node]))
             return false;
     return true;
 }

@@ -154,6 +154,7 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
     *live = 0;
     for (size_t node = 0; node < timeline->node_count; node++)
         if ((node_set_has(calm->last->alive, node) || node_set_has(calm->last->restarting, node)) &&
+            !node_set_has(timeline->clientless, node) &&
             progress_is_member(timeline, node, calm->healed_ns, calm->end_ns))
             services[(*live)++] = (struct service){.node = timeline->nodes[node],
                                                    .writes = !has_replica && nodes[node].sent > 0};

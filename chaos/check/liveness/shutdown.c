@@ -128,7 +128,8 @@ void checker_shuts_down(struct checker *checker)
     struct findings findings = {0};
     double allowed = checker_seconds(checker->expectation->within_ns);
     for (size_t node = 0; node < checker->timeline->node_count; node++)
-        check_node(checker, node, &findings);
+        if (!node_set_has(checker->timeline->clientless, node))
+            check_node(checker, node, &findings);
     if (findings.exit_count > NAMED_EXITS_MAX)
         text_append(&findings.exits, " and %zu more, all within %.2f s",
                     findings.exit_count - NAMED_EXITS_MAX, checker_seconds(findings.slowest_ns));

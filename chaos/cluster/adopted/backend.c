@@ -62,7 +62,8 @@ static void describe_access(const struct real_cluster *cluster, struct text *out
 
 static int go_to_client(const struct real_cluster *cluster, unsigned client, struct error *error)
 {
-    return location_enter(cluster, client % cluster->node_count, error);
+    node_set nodes = workload_nodes(&cluster->experiment->workload, cluster->node_count);
+    return location_enter(cluster, node_set_cycle(nodes, client), error);
 }
 
 /* Addresses are not compared, because a cluster may move one from node to node. */

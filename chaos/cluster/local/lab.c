@@ -58,7 +58,9 @@ static void describe(const struct real_cluster *cluster, struct text *out)
 static size_t count_client_nodes(const struct real_cluster *cluster)
 {
     size_t clients = cluster->experiment->workload.clients;
-    size_t most = CLIENT_NODES_MAX - CLIENT_NODES_MAX % cluster->node_count;
+    size_t most = CLIENT_NODES_MAX -
+                  CLIENT_NODES_MAX % node_set_count(workload_nodes(&cluster->experiment->workload,
+                                                                   cluster->node_count));
     /* The command is the last client. It must not share its node with a probe. */
     return clients < most || workload_type_of(cluster->experiment->workload.kind)->runs_command
                ? clients
@@ -214,7 +216,10 @@ static int go_to_client(const struct real_cluster *cluster, unsigned client, str
 
 static void append_clients(const struct real_cluster *cluster, size_t node, json_t *group)
 {
-    for (size_t i = node; i < cluster->client_node_count; i += cluster->node_count) {
+    node_set nodes = workload_nodes(&cluster->experiment->workload, cluster->node_count);
+    for (size_t i = 0; i < cluster->client_node_count; i++) {
+        if (node_set_cycle(nodes, i) != node)
+            continue;
         char name[RULESET_NAME_MAX];
         format_client(i, name);
         json_array_append_new(group, json_string(name));

@@ -7,14 +7,20 @@
 
 #include "proxy/base/plain.h"
 
-void process_append_open_log_tail(int fd, struct text *message)
+enum { TAIL_BYTES = 4096 };
+
+static ssize_t read_tail(int fd, char buffer[TAIL_BYTES])
 {
-    char buffer[4096];
     struct stat file;
     if (fstat(fd, &file) < 0)
-        return;
-    off_t from = file.st_size - (off_t)sizeof(buffer);
-    ssize_t n = pread(fd, buffer, sizeof(buffer), from > 0 ? from : 0);
+        return -1;
+    return pread(fd, buffer, TAIL_BYTES, file.st_size > TAIL_BYTES ? file.st_size - TAIL_BYTES : 0);
+}
+
+void process_append_open_log_tail(int fd, struct text *message)
+{
+    char buffer[TAIL_BYTES];
+    ssize_t n = read_tail(fd, buffer);
     while (n > 0 && strchr("\r\n ", buffer[n - 1]))
         n--;
     if (n <= 0)
@@ -32,4 +38,15 @@ void process_append_log_tail(const char *path, struct text *message)
         return;
     process_append_open_log_tail(fd, message);
     close(fd);
+}
+
+bool process_log_tail_has(const char *path, const char *phrase)
+{
+    char buffer[TAIL_BYTES + 1] = "";
+    int fd = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    bool found = read_tail(fd, buffer) > 0 && strcasestr(buffer, phrase);
+    close(fd);
+    return found;
 }

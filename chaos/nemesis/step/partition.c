@@ -13,7 +13,8 @@ static node_set find_unreachable(const struct play *play, const struct ruleset_p
 {
     const struct experiment_cluster *cluster = &play->nemesis->setup.experiment->cluster;
     node_set lost[EXPERIMENT_NODES_MAX] = {0};
-    size_t best = 0;
+    node_set voters = ~cluster->non_voters;
+    size_t best = node_set_first(voters);
     if (play->step->action == EXPERIMENT_ISOLATE)
         return play->selection.groups[0];
     for (size_t i = 0; i < partition->link_count; i++) {
@@ -23,7 +24,9 @@ static node_set find_unreachable(const struct play *play, const struct ruleset_p
         lost[to] |= node_set_of(from);
     }
     for (size_t node = 0; node < cluster->node_count; node++)
-        best = node_set_count(lost[node]) <= node_set_count(lost[best]) ? node : best;
+        if (node_set_has(voters, node) &&
+            node_set_count(lost[node] & voters) <= node_set_count(lost[best] & voters))
+            best = node;
     return lost[best];
 }
 

@@ -61,8 +61,9 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
 {
     const struct experiment_cluster *cluster = &nemesis->setup.experiment->cluster;
     struct random_stream stream = select_stream(nemesis->setup.seed, record->number);
-    play->view = (struct select_view){(const char(*)[RULESET_NAME_MAX])cluster->nodes,
-                                      cluster->node_count, .leader = leader};
+    play->view = (struct select_view){
+        (const char(*)[RULESET_NAME_MAX])cluster->nodes, cluster->node_count, .leader = leader,
+        .non_voters = cluster->non_voters, .unqueried = cluster->unqueried};
     for (size_t i = 0; i < cluster->node_count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
         play->view.running |= state == CLUSTER_RUNNING ? node_set_of(i) : 0;

@@ -374,7 +374,7 @@ static void expect_redis_status(const char *info, const char *sentinel, bool has
                                 const char *expected)
 {
     struct text status = {0};
-    driver_describe_redis(info, sentinel, has_sentinel, 3, &status);
+    driver_describe_redis(info, sentinel, has_sentinel ? 3 : 0, 3, &status);
     assert_string_equal(text_get(&status) + strlen(info), expected);
     text_free(&status);
 }
