@@ -238,7 +238,8 @@ uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t co
 /* Sides of a link matrix: node i's side when cut[i * count + j] says that i->j is cut. A component
  * is a set of live nodes that reach one another both ways over open links, directly or by way of
  * others, and its side is that of check_side_of_group. Nodes that are not alive or are certainly no
- * members belong to no component, and get CHECK_SIDE_NONE. A non-voter connects no components, and is on the majority side if it has an open link to it. `count` is at most RULESET_NODES_MAX. */
+ * members belong to no component, and get CHECK_SIDE_NONE. A non-voter connects no components, and
+ * is on the majority side if it has an open link to it. `count` is at most RULESET_NODES_MAX. */
 void check_sides(const bool *cut, node_set alive, const uint8_t *membership, size_t count,
                  uint8_t *side);
 

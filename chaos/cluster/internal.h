@@ -166,7 +166,8 @@ const char *cluster_own_path(const struct real_cluster *cluster, const char *pat
 /* Appends the last line of a log that is not empty, if there is one, to a message. */
 void cluster_append_log_tail(const struct real_cluster *cluster, const char *path,
                              struct text *message);
-/* Adds advice to the error of a node that did not start, if its logs show that it may have tried to listen on an address that a route occupies. */
+/* Adds advice to the error of a node that did not start, if its logs show that it may have tried to
+ * listen on an address that a route occupies. */
 void cluster_explain_busy_port(const struct real_cluster *cluster, size_t node,
                                struct error *error);
 /* Fails with -ECHILD if a node or severd has exited. This is used until all nodes are ready. */

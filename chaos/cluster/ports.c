@@ -114,7 +114,8 @@ bool cluster_listens(struct real_cluster *cluster, size_t node, uint64_t timeout
                                        : owns_listener(cluster, node, 0);
 }
 
-/* An external client may use any port, UDP or a Unix socket. Its server is known to be outside the node only if another process listens on the workload's port. */
+/* An external client may use any port, UDP or a Unix socket. Its server is known to be outside the
+ * node only if another process listens on the workload's port. */
 bool cluster_has_server(struct real_cluster *cluster, size_t node, struct text *evidence)
 {
     uint16_t port = cluster_workload_port(cluster->experiment);

@@ -149,7 +149,8 @@ static bool reports_ready(const struct real_cluster *cluster)
            !lacks_system(cluster);
 }
 
-/* A witness or a proxy may never open a TCP port, so the wait for one is short, unless it is the `first` node. If it opens one, it has to do so after each restart too. */
+/* A witness or a proxy may never open a TCP port, so the wait for one is short, unless it is the
+ * `first` node. If it opens one, it has to do so after each restart too. */
 static bool has_unqueried_started(struct real_cluster *cluster, size_t index)
 {
     struct cluster_node *node = &cluster->nodes[index];

@@ -181,7 +181,8 @@ static bool refers_to_node(const struct driver_setup *setup, const char *status,
             address_same_host(&address, direct_address(setup, node)));
 }
 
-/* More than half of the sentinels must respond, and all of those must name the leader. That of a witness is not queried, and counts as responding. */
+/* More than half of the sentinels must respond, and all of those must name the leader. That of a
+ * witness is not queried, and counts as responding. */
 static int check_sentinels(const struct driver_setup *setup, node_set answered,
                            char masters[][ADDRESS_TEXT_MAX], size_t leader, struct error *error)
 {
