@@ -99,7 +99,7 @@ static int remove_file(const struct store_files *files, const char *name)
 struct store_files sim_disk_files(struct sim_disk *disk, uint32_t salt)
 {
     static const struct store_file_operations operations = {
-        open_file,  close_file,    map_file,  unmap_file,  read_file,
-        write_file, truncate_file, sync_file, rename_file, remove_file};
+        open_file,     close_file, map_file,    unmap_file,  read_file, write_file,
+        truncate_file, sync_file,  rename_file, remove_file, NULL};
     return (struct store_files){&operations, disk, "data", (int)disk->model->root->number, salt};
 }

@@ -1,6 +1,7 @@
 /* Tests snapshots, membership changes, restarts and upgrades with real raftkv processes. */
 #include "tests/integration/raftkv_cluster.h"
 
+#include <poll.h>
 #include <pthread.h>
 #include <stdarg.h>
 #include <stdatomic.h>
@@ -173,6 +174,29 @@ static void members_are_added_and_removed(void **state)
     await_reply(follower, "SET a b", "OK");
 }
 
+static void former_members_are_remembered_in_snapshots(void **state)
+{
+    (void)state;
+    *strchr(cluster.peers, ',') = '\0';
+    start_node(0);
+    cluster.joins[3] = true;
+    start_node(3);
+    add(0, 3);
+    administer(0, "RAFT REMOVE n4");
+    kill_node(3, SIGKILL);
+    administer(0, "RAFT SNAPSHOT");
+    kill_node(0, SIGKILL);
+    start_node(0);
+    cluster.joins[1] = true;
+    start_node(1);
+    add(0, 1);
+    for (unsigned node = 0; node < 2; node++) {
+        administer(node, "RAFT REMOVE n4");
+        AWAIT(replies(node, "RAFT REMOVE n", "-ERR this name was never a member"));
+        assert_int_equal(info_number(node, "keys"), 0);
+    }
+}
+
 static void a_single_node_grows_into_a_cluster(void **state)
 {
     (void)state;
@@ -222,7 +246,7 @@ static void commands_run_in_order_and_mistakes_are_explained(void **state)
         {"RAFT ADD n2 127.0.0.1:1", "-ERR another member has this address"},
         {"RAFT TRANSFER n2", "-ERR the new leader must be a voter"},
         {"RAFT TRANSFER n1", "OK"},
-        {"RAFT REMOVE n2", "OK"},
+        {"RAFT REMOVE n2", "-ERR this name was never a member"},
         {"SET a b", "OK"},
         {"raft snapshot", "OK"},
         {"GET a", "b"},
@@ -232,7 +256,7 @@ static void commands_run_in_order_and_mistakes_are_explained(void **state)
     enum { COUNT = sizeof(exchanges) / sizeof(exchanges[0]) };
     snprintf(cluster.peers, sizeof(cluster.peers), "n1=127.0.0.1:1");
     start_node(0);
-    administer(0, "RAFT REMOVE n2");
+    administer(0, "RAFT SNAPSHOT");
     struct connection connection = dial(0);
     for (unsigned i = 0; i < COUNT; i++)
         assert_compare(dprintf(connection.fd, "%s\r\n", exchanges[i][0]), >, 0);
@@ -461,6 +485,7 @@ static int peer_socket(unsigned node, bool listens)
     address_set_port(&address, 16379);
     const struct sockaddr *where = (const struct sockaddr *)&address.storage;
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (listens ? bind(fd, where, address.length) || listen(fd, 4)
                 : connect(fd, where, address.length)) {
         close(fd);
@@ -480,6 +505,65 @@ static void *play_old_node(void *context)
         close(out);
     }
     return NULL;
+}
+
+/* Sends what n2 sends when it campaigns with an empty log and a version that knows no memberships.
+ * Returns whether the node has then refused it a pre-vote. */
+static bool refuses_old_founder(unsigned node, int listener)
+{
+    static const char hello[] = "\1\1\2n2\10\0n1,n2,n3";
+    static uint8_t body[1 << 16];
+    const uint8_t pre_vote[FIXED_BYTES] = {2, 0, [TERM_AT] = 200};
+    uint8_t header[8];
+    bool replied = false;
+    int out = peer_socket(node, false);
+    if (out < 0)
+        return false;
+    send_frame(out, hello, sizeof(hello) - 1);
+    send_frame(out, pre_vote, sizeof(pre_vote));
+    int in = poll(&(struct pollfd){listener, POLLIN, 0}, 1, 100) == 1
+                 ? accept4(listener, NULL, NULL, SOCK_CLOEXEC)
+                 : -1;
+    while (in >= 0 && !replied && recv(in, header, 8, MSG_WAITALL) == 8) {
+        uint32_t length = read_u32(header);
+        if (length > sizeof(body) || recv(in, body, length, MSG_WAITALL) != length)
+            break;
+        replied = body[0] == 2 && body[1] == 1;
+        send_frame(in, (const uint8_t[9]){3, 1}, 9);
+        send_frame(out, pre_vote, sizeof(pre_vote));
+    }
+    if (in >= 0)
+        close(in);
+    close(out);
+    assert_false(replied && body[2]);
+    return replied;
+}
+
+static void a_founder_that_never_started_is_removed_and_may_return(void **state)
+{
+    (void)state;
+    start_node(0);
+    start_node(2);
+    write_keys(0, 1);
+    unsigned follower = 2 - await_leader(5);
+    administer(follower, "RAFT REMOVE n2");
+    administer(follower, "RAFT SNAPSHOT");
+
+    /* Without a leader, only its newer log keeps n1 from voting for n2. */
+    kill_node(0, SIGKILL);
+    kill_node(2, SIGKILL);
+    int listener = peer_socket(1, true);
+    assert_compare(listener, >=, 0);
+    start_node(0);
+    AWAIT(refuses_old_founder(0, listener));
+    close(listener);
+    start_node(2);
+    check_keys(2, 1);
+
+    start_node(1); /* It has been upgraded. */
+    AWAIT(replies(1, "GET key0", "-NOQUORUM n2 is not a member"));
+    add(0, 1);
+    check_keys(1, 1);
 }
 
 static void new_features_wait_until_all_nodes_are_upgraded(void **state)
@@ -526,6 +610,7 @@ int main(int argc, char **argv)
         CLUSTER_TEST(a_lagging_follower_catches_up_by_snapshot),
         CLUSTER_TEST(a_retry_counts_once_after_a_snapshot_and_a_failover),
         CLUSTER_TEST(members_are_added_and_removed),
+        CLUSTER_TEST(former_members_are_remembered_in_snapshots),
         CLUSTER_TEST(a_single_node_grows_into_a_cluster),
         CLUSTER_TEST(a_node_that_lost_its_disk_is_replaced),
         CLUSTER_TEST(commands_run_in_order_and_mistakes_are_explained),
@@ -533,6 +618,7 @@ int main(int argc, char **argv)
         CLUSTER_TEST(a_rolling_restart_needs_no_election_timeout),
         CLUSTER_TEST(a_shutdown_does_not_wait_for_long),
         CLUSTER_TEST(a_second_signal_ends_the_shutdown),
+        CLUSTER_TEST(a_founder_that_never_started_is_removed_and_may_return),
         CLUSTER_TEST(new_features_wait_until_all_nodes_are_upgraded),
     };
     files_find_built("bin/raftkv", program, sizeof(program));

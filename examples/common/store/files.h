@@ -30,6 +30,8 @@ struct store_file_operations {
     int (*sync)(const struct store_files *files, int file, bool data_only);
     int (*rename)(const struct store_files *files, const char *from, const char *to);
     int (*remove)(const struct store_files *files, const char *name);
+    /* Returns false if the disk is known to have less free space. This function may be NULL. */
+    bool (*has_room)(const struct store_files *files, size_t bytes);
 };
 
 struct store_files {

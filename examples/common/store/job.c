@@ -1,6 +1,13 @@
 /* Performs the steps of a job. They touch nothing but the job and its files. */
 #include "examples/common/store/job.h"
 
+#include <errno.h>
+#include <sys/param.h>
+
+/* A snapshot leaves as much space free as it takes, up to this limit, because a failed write to the
+ * log is fatal. */
+enum { LOG_RESERVE_BYTES = 256 << 10 };
+
 static int perform(struct store_job *job, enum store_step step)
 {
     const struct store_files *files = job->files;
@@ -10,6 +17,9 @@ static int perform(struct store_job *job, enum store_step step)
         job->file = io->open(files, "snapshot.new", true);
         return job->file < 0 ? job->file : 0;
     case STORE_WRITE:
+        if (io->has_room &&
+            !io->has_room(files, job->length + MIN(job->offset + job->length, LOG_RESERVE_BYTES)))
+            return -ENOSPC;
         return io->write(files, job->file, job->bytes, job->length, job->offset);
     case STORE_TRUNCATE:
         return io->truncate(files, job->file, job->offset);

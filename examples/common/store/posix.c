@@ -8,6 +8,7 @@
 #include <sys/mman.h>
 #include <sys/random.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "examples/common/store/directory.h"
@@ -98,6 +99,14 @@ static int remove_file(const struct store_files *files, const char *name)
     return result_of(unlinkat(files->directory, name, 0));
 }
 
+static bool has_room(const struct store_files *files, size_t bytes)
+{
+    struct statvfs status;
+    if (fstatvfs(files->directory, &status) || status.f_blocks == 0)
+        return true;
+    return (uint64_t)(geteuid() ? status.f_bavail : status.f_bfree) * status.f_frsize >= bytes;
+}
+
 /* If somebody else made the directory, its parent need not be readable. */
 static int sync_parent(const char *path, bool made)
 {
@@ -113,8 +122,8 @@ static int sync_parent(const char *path, bool made)
 int store_files_open(struct store_files *files, const char *path, struct error *error)
 {
     static const struct store_file_operations operations = {
-        open_file,  close_file,    map_file,  unmap_file,  read_file,
-        write_file, truncate_file, sync_file, rename_file, remove_file};
+        open_file,     close_file, map_file,    unmap_file,  read_file, write_file,
+        truncate_file, sync_file,  rename_file, remove_file, has_room};
     *files = (struct store_files){.operations = &operations, .path = path};
     if (getrandom(&files->salt, sizeof(files->salt), 0) != (ssize_t)sizeof(files->salt))
         return store_fail(error, -errno, "can't get random numbers for", path);

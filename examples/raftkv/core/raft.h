@@ -196,6 +196,8 @@ struct raft_message {
         uint64_t conflict; /* A rejecting APPEND_REPLY: the first index that may differ. */
         uint64_t offset;   /* SNAPSHOT: where the chunk begins. Its reply: the next byte needed. */
         uint64_t code;     /* CHANGE: the raft_change_kind. Its reply: the raft_change_result. */
+        /* APPEND: 1 if the leader accepts a forwarded removal before any membership entry. */
+        uint64_t removes_founders;
     };
     uint64_t round; /* APPEND, SNAPSHOT and their replies: the heartbeat round (thesis 6.4). */
     /* READ_INDEX, PROPOSE, CHANGE and their replies: the requester's ID. With lease reads, APPEND
@@ -274,6 +276,7 @@ enum raft_change_result {
     RAFT_CHANGE_LAST_VOTER,    /* The last voter cannot be removed. */
     RAFT_CHANGE_OTHER_ADDRESS, /* The name belongs to a voter with another address. */
     RAFT_CHANGE_NO_SUCCESSOR,  /* No such voter is upgraded and responds to the leader. */
+    RAFT_CHANGE_NO_MAJORITY,   /* Too few of the remaining voters respond to the leader. */
     RAFT_CHANGE_RESULT_COUNT
 };
 
@@ -452,6 +455,8 @@ const char *raft_role_name(enum raft_role role); /* "leader", "follower" or "can
 
 /* Returns the latest membership in the log. It is committed if its index is. */
 const struct raft_membership *raft_get_membership(const struct raft *raft);
+/* Decodes the payload of a membership entry. Returns false if it is NULL or invalid. */
+bool raft_decode_membership(const struct raft_payload *payload, struct raft_membership *membership);
 /* Returns whether a membership entry is committed, so that all members are upgraded. */
 bool raft_is_upgraded(const struct raft *raft);
 

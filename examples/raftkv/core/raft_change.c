@@ -106,19 +106,61 @@ void raft_inform_outsider(struct raft *raft, uint8_t node, uint64_t now_ns)
     }
 }
 
-/* A leader that removes itself keeps leading until that is committed. See raft_transfer.c. */
-static enum raft_change_result remove_member(struct raft *raft, const char *name, bool allowed,
+/* A removal applies as soon as it is appended, and only the remaining voters can commit or undo it.
+ * Returns RAFT_CHANGE_PENDING if a majority of them is known to run. Raft's safety does not depend
+ * on this check. It is off with planted bugs, because it would hide some of their failures. */
+static enum raft_change_result check_remaining_voters(const struct raft *raft, uint8_t removed,
+                                                      uint64_t now_ns)
+{
+    unsigned majority = (raft->voter_count - 1u) / 2 + 1, running = 0, undecided = 0;
+    for (uint8_t i = 0; i < raft->peer_count; i++) {
+        if (!raft->peers[i].voter || i == removed)
+            continue;
+        if (i == raft->config.self || (is_present(raft, i, now_ns) && raft->peers[i].heard))
+            running++;
+        else /* It has until its timeout to respond to a new leader, or to reconnect. */
+            undecided += raft_is_responsive(raft, i, now_ns);
+    }
+    if (running >= majority || raft->config.bugs)
+        return RAFT_CHANGE_PENDING;
+    return running + undecided >= majority ? RAFT_CHANGE_BUSY : RAFT_CHANGE_NO_MAJORITY;
+}
+
+/* `absent` is a founder that need not be upgraded as long as it is silent, or RAFT_NONE. */
+static bool are_founders_upgraded(const struct raft *raft, uint8_t absent, uint64_t now_ns)
+{
+    for (uint8_t i = 0; i < raft->config.node_count; i++)
+        if (i != raft->config.self && !raft->progress[i].upgraded &&
+            (i != absent || raft_is_responsive(raft, i, now_ns)))
+            return false;
+    return raft->config.upgraded;
+}
+
+/* A leader that removes itself keeps leading until that is committed. See raft_transfer.c.
+ *
+ * The first membership entry may already lack a founder, since that is a change of one voter like
+ * any other. If the founder returns with a version that cannot read the entry, its log stays too
+ * old to win an election. */
+static enum raft_change_result remove_member(struct raft *raft, const char *name, bool current,
                                              uint64_t now_ns, struct raft_actions *actions)
 {
     struct raft_membership next = raft->membership;
     size_t place;
     struct raft_member *member = find_member(&next, name, &place);
+    if (!member && !current) /* The requester needs all memberships to recognize the name. */
+        return RAFT_CHANGE_PENDING;
     if (!member)
         return raft_membership_is_committed(raft) ? RAFT_CHANGE_DONE : RAFT_CHANGE_PENDING;
+    if (!raft_is_upgraded(raft) &&
+        (next.index || !are_founders_upgraded(raft, member->node, now_ns)))
+        return RAFT_CHANGE_NOT_UPGRADED;
     if (member->voter && raft->voter_count == 1)
         return RAFT_CHANGE_LAST_VOTER;
-    if (!allowed)
+    if (!current || !may_change(raft))
         return RAFT_CHANGE_BUSY;
+    enum raft_change_result result = check_remaining_voters(raft, member->node, now_ns);
+    if (member->voter && result != RAFT_CHANGE_PENDING)
+        return result;
     begin_farewell(raft, member->node, now_ns);
     memmove(member, member + 1, (--next.count - place) * sizeof(*member));
     append_membership(raft, &next, actions);
@@ -129,13 +171,13 @@ static enum raft_change_result remove_member(struct raft *raft, const char *name
 static enum raft_change_result decide(struct raft *raft, const struct raft_change *change,
                                       bool current, uint64_t now_ns, struct raft_actions *actions)
 {
-    bool allowed = current && may_change(raft);
     if (change->kind == RAFT_TRANSFER)
         return raft_begin_transfer(raft, change->name, now_ns);
+    if (change->kind == RAFT_REMOVE)
+        return remove_member(raft, change->name, current, now_ns, actions);
     if (!raft_is_upgraded(raft))
         return RAFT_CHANGE_NOT_UPGRADED;
-    return change->kind == RAFT_ADD ? add_member(raft, change, allowed, now_ns, actions)
-                                    : remove_member(raft, change->name, allowed, now_ns, actions);
+    return add_member(raft, change, current && may_change(raft), now_ns, actions);
 }
 
 void raft_request_change(struct raft *raft, const struct raft_event *event, uint64_t now_ns,
@@ -146,7 +188,8 @@ void raft_request_change(struct raft *raft, const struct raft_event *event, uint
     enum raft_change_result result = RAFT_CHANGE_BUSY;
     if (raft->role == RAFT_LEADER) {
         result = decide(raft, change, true, now_ns, actions);
-    } else if (raft->membership.index == 0) {
+    } else if (raft->membership.index == 0 &&
+               !(change->kind == RAFT_REMOVE && raft->leader_removes_founders)) {
         result = RAFT_CHANGE_NOT_UPGRADED;
     } else if (change->kind == RAFT_REMOVE && strcmp(change->name, self->name) == 0 &&
                !self->member && raft_membership_is_committed(raft)) {
@@ -190,14 +233,6 @@ static bool has_caught_up(struct raft *raft, uint8_t node, uint64_t now_ns)
     return quick && raft_is_responsive(raft, node, now_ns);
 }
 
-static bool are_founders_upgraded(const struct raft *raft)
-{
-    for (uint8_t i = 0; i < raft->config.node_count; i++)
-        if (!(i == raft->config.self ? raft->config.upgraded : raft->progress[i].upgraded))
-            return false;
-    return true;
-}
-
 /* Makes the changes that need no request, and returns whether it has appended an entry. The first
  * membership entry only lists the founders. An older version could not read it, so it marks the
  * point from which all members support snapshots and changes. */
@@ -214,7 +249,7 @@ bool raft_advance_membership(struct raft *raft, uint64_t now_ns, struct raft_act
         append_membership(raft, &next, actions);
         return true;
     }
-    if (latest->index > 0 || !are_founders_upgraded(raft) || !may_change(raft))
+    if (latest->index > 0 || !are_founders_upgraded(raft, RAFT_NONE, now_ns) || !may_change(raft))
         return false;
     struct raft_membership first = *latest;
     append_membership(raft, &first, actions);

@@ -42,6 +42,8 @@ void raft_suspect(struct raft *raft, uint8_t node)
 {
     uint64_t timeout = raft->config.election_timeout_ns;
     uint64_t earliest_ns = raft->leader_heard_ns + timeout;
+    if (raft->role == RAFT_LEADER && node < raft->peer_count)
+        raft->peers[node].heard = false; /* A removal must not rely on this node. */
     if (raft->role == RAFT_FOLLOWER && raft->leader == node &&
         raft->election_due_ns > earliest_ns + timeout / 4)
         raft->election_due_ns = earliest_ns + draw(raft) % timeout / 4;

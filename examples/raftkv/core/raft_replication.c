@@ -118,6 +118,7 @@ static struct raft_message *add_append(struct raft *raft, uint8_t to, uint64_t p
     message->index = previous;
     message->log_term = raft_log_term(&raft->log, previous);
     message->commit = raft->commit_index;
+    message->removes_founders = raft->config.upgraded && raft->membership.index == 0;
     return message;
 }
 
@@ -305,6 +306,8 @@ void raft_receive_append(struct raft *raft, const struct raft_message *message,
     bool current = message->term == raft->term;
     bool matches = current && has_previous(raft, message);
     uint64_t last_new = message->index + message->entry_count;
+    if (current)
+        raft->leader_removes_founders = message->removes_founders > 0;
     if (matches) {
         store_entries(raft, message, actions);
         uint64_t checked =
@@ -338,6 +341,8 @@ bool raft_note_reply(struct raft *raft, const struct raft_message *message, uint
     }
     peer->acked_ns = now_ns;
     peer->upgraded = message->upgraded > 0;
+    if (!peer->upgraded && !sender->member)
+        peer->farewell_ns = 0; /* Its version could not read the entry that removes it. */
     peer->lease_end_wall_ns = message->request;
     if (message->round > peer->acked_round && message->round <= raft->round)
         peer->acked_round = message->round;

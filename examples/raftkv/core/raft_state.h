@@ -79,7 +79,8 @@ struct raft {
 
     /* This state is volatile. */
     uint8_t leader;
-    bool is_successor; /* The leader has asked for this campaign. */
+    bool is_successor;            /* The leader has asked for this campaign. */
+    bool leader_removes_founders; /* The leader's last AppendEntries has said so. */
     enum raft_role role;
     uint64_t commit_index;
     uint64_t leader_heard_ns;  /* It is valid while another node leads. */
@@ -219,7 +220,6 @@ void raft_reads_refuse(struct raft *raft, struct raft_actions *actions);
 
 /* raft_encoding.c. The decoders accept NULL, and return false if the payload is invalid. */
 struct raft_payload *raft_encode_membership(const struct raft_membership *membership);
-bool raft_decode_membership(const struct raft_payload *payload, struct raft_membership *membership);
 bool raft_entry_is_valid(const struct raft_entry *entry, uint64_t index);
 struct raft_payload *raft_encode_change(const struct raft_change *change);
 bool raft_decode_change(const struct raft_message *message, struct raft_change *change);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #include "examples/raftkv/node/client.h"
+#include "examples/raftkv/node/roster.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -189,6 +190,8 @@ static bool is_done(const struct node *node, const struct admin_command *admin)
     uint8_t leader = node->status.leader;
     if (admin->snapshot)
         return admin->begun && node->snapshots.index >= admin->snapshot_index;
+    if (admin->change.kind == RAFT_REMOVE && !roster_has(node, name))
+        return false;
     if (admin->result == RAFT_CHANGE_DONE || !admin->begun || admin->change.kind == RAFT_ADD)
         return admin->result == RAFT_CHANGE_DONE;
     if (admin->change.kind == RAFT_TRANSFER)
@@ -212,6 +215,9 @@ static const char *explain_timeout(const struct node *node, const struct admin_c
         return "UNKNOWN the snapshot is not complete yet: repeat the command to wait for it";
     if (!admin->begun)
         return "NOTDONE the leader is busy with another change: repeat the command";
+    if (admin->result == RAFT_CHANGE_NOT_UPGRADED)
+        return "UNKNOWN not all nodes have reported support for this command: check that they are "
+               "running and upgraded, and repeat it";
     if (admin->change.kind == RAFT_ADD && admin->result == RAFT_CHANGE_PENDING)
         return "UNKNOWN the node has not responded or has not caught up yet: check that it runs "
                "with --join at that address, and repeat the command or remove it";
@@ -228,7 +234,16 @@ static const char *find_error(const struct node *node, const struct admin_comman
                                       "first",
         [RAFT_CHANGE_NO_SUCCESSOR] = "ERR the new leader must be a voter that is upgraded and "
                                      "responds to the leader: see RAFT MEMBERS",
+        [RAFT_CHANGE_NO_MAJORITY] = "ERR this removal would leave no running majority: restart or "
+                                    "remove the failed voters first, which INFO shows under peers",
     };
+    if (admin->snapshot && admin->begun && node->snapshots.wanted < admin->snapshot_index)
+        return "NOTDONE the disk has no room for a snapshot: free some space and repeat the "
+               "command";
+    if (admin->change.kind == RAFT_REMOVE && admin->result == RAFT_CHANGE_DONE &&
+        node->applied_index >= raft_get_membership(node->raft)->index &&
+        !roster_has(node, admin->change.name))
+        return "ERR this name was never a member of the cluster: see RAFT MEMBERS";
     bool slow = admin->begun && (admin->snapshot || admin->change.kind == RAFT_ADD);
     uint64_t timeout_ns = request_timeout_ns(node) * (slow ? SLOW_TIMEOUTS : 1);
     if (refusals[admin->result] || node->now_ns - admin->request->arrived_ns < timeout_ns)

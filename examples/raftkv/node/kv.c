@@ -237,6 +237,26 @@ static void put(struct kv *kv, const struct resp_argument *key, const void *byte
     set_value(kv, *link, bytes, length);
 }
 
+static const uint8_t metadata_name[KV_KEY_MAX + 1] = "metadata";
+static const struct resp_argument metadata_key = {metadata_name, sizeof(metadata_name)};
+
+struct resp_argument kv_get_metadata(struct kv *kv)
+{
+    const struct item *item = *find(kv, &metadata_key, hash_of(&metadata_key));
+    return item ? (struct resp_argument){item->value, item->value_length}
+                : (struct resp_argument){(const uint8_t *)"", 0};
+}
+
+void kv_set_metadata(struct kv *kv, const uint8_t *bytes, size_t length)
+{
+    put(kv, &metadata_key, bytes, length);
+}
+
+size_t kv_count_client_keys(struct kv *kv)
+{
+    return kv->count - (*find(kv, &metadata_key, hash_of(&metadata_key)) != NULL);
+}
+
 static bool drop(struct kv *kv, const struct resp_argument *key)
 {
     struct item **link = find(kv, key, hash_of(key));

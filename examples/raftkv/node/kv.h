@@ -42,6 +42,13 @@ void kv_set_index(struct kv *kv, uint64_t index);
  * the same on all nodes that have applied the same entries. */
 uint64_t kv_get_version(struct kv *kv, const struct resp_argument *key);
 
+/* The metadata is one value that no client can reach, and that is empty at first. It is stored
+ * under a key that is longer than KV_KEY_MAX, so that every version can read the snapshots. */
+struct resp_argument kv_get_metadata(struct kv *kv);
+void kv_set_metadata(struct kv *kv, const uint8_t *bytes, size_t length);
+/* Works like kv_count, but leaves the metadata out. */
+size_t kv_count_client_keys(struct kv *kv);
+
 /* Appends a command (GET key, SET key value, DEL key..., INCR key, CAS key expected new, or APPEND
  * key value). The caller has checked the number and the sizes of the arguments. */
 void kv_encode(struct bytes *out, enum kv_operation operation,

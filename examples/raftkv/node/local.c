@@ -66,7 +66,7 @@ void node_describe(const struct node *node, struct bytes *text)
     bytes_append_format(text, "\r\n\r\n# Clients\r\nconnected_clients:%u\r\n", node->client_count);
     bytes_append_format(text, "\r\n# Stats\r\ntotal_commands_processed:%" PRIu64 "\r\n",
                         node->commands_processed);
-    bytes_append_format(text, "\r\n# Keyspace\r\nkeys:%zu\r\n", kv_count(node->kv));
+    bytes_append_format(text, "\r\n# Keyspace\r\nkeys:%zu\r\n", kv_count_client_keys(node->kv));
     bytes_append_format(text, "sessions:%zu\r\n", node->sessions.count);
 }
 

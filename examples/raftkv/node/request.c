@@ -37,6 +37,7 @@
 #include <stdlib.h>
 
 #include "examples/raftkv/node/client.h"
+#include "examples/raftkv/node/roster.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/text.h"
 
@@ -464,6 +465,8 @@ void requests_note_transition(struct node *node, const struct raft_transition *t
 void requests_apply(struct node *node, uint64_t index, const struct raft_entry *entry)
 {
     node->applied_index = index;
+    if (entry->type == RAFT_ENTRY_MEMBERSHIP)
+        roster_add(node, entry->payload);
     if (entry->type != RAFT_ENTRY_COMMAND)
         return;
     const uint8_t *bytes = entry->payload->bytes;

@@ -12,7 +12,10 @@
  *
  * A follower appends the leader's chunks to the same file, and builds a second state machine from
  * them as they arrive. When the file is verified and synced, the core decides whether it is still
- * useful. If so, the node renames it and swaps the state machines. */
+ * useful. If so, the node renames it and swaps the state machines.
+ *
+ * If the disk has no room for either kind, the node deletes the partial file and tries again later.
+ * It does not exit, because its log is intact and the next start would fail in the same way. */
 #include "examples/raftkv/node/snapshot.h"
 
 #include <errno.h>
@@ -20,8 +23,10 @@
 #include <stdlib.h>
 
 #include "examples/raftkv/node/request.h"
+#include "examples/raftkv/node/roster.h"
 #include "proxy/base/array.h"
 #include "proxy/base/crc32c.h"
+#include "proxy/base/monotonic.h"
 
 enum {
     EXPANSION_FACTOR = 2, /* The log may grow to this multiple of the snapshot's size (5.1.2). */
@@ -29,6 +34,10 @@ enum {
     CHUNKS_PER_JOB = 4,   /* Each job syncs what it writes, so that it never delays the log much. */
     TRASH_PER_TURN = 4096 /* So many buckets of a replaced state machine are freed in a turn. */
 };
+
+/* The pause after a snapshot that did not fit grows with the bytes that were written in vain. */
+#define RETRY_NS_PER_BYTE 1000
+#define RETRY_MAX_NS (60 * NS_PER_S)
 
 static int file_error(const struct snapshots *snapshots, int code, const char *what,
                       struct error *error)
@@ -75,7 +84,9 @@ void snapshot_finish_job(struct node *node)
     if (snapshots->job.length)
         snapshots->file = snapshots->job.file;
     bytes_free(&snapshots->writing);
-    if (snapshots->job.code)
+    if (snapshots->job.length && (snapshots->job.code == -ENOSPC || snapshots->job.code == -EDQUOT))
+        snapshots->overflowed = true;
+    else if (snapshots->job.code)
         fail_to(node, snapshots->job.code,
                 snapshots->recycling ? "empty the older log file" : "write a snapshot");
     else if (snapshots->recycling)
@@ -152,8 +163,10 @@ static void end_phase(struct node *node, uint64_t index)
     struct snapshots *snapshots = &node->snapshots;
     if (snapshots->written && snapshots->file >= 0)
         keep_open(snapshots, index, snapshots->file);
-    if (index)
+    if (index) {
         snapshots->index = index;
+        snapshots->retry_ns = 0;
+    }
     kv_end_saving(node->kv);
     raft_payload_release(snapshots->taking.membership);
     snapshots->taking.membership = NULL;
@@ -171,6 +184,7 @@ static void end_phase(struct node *node, uint64_t index)
 void snapshot_request(struct node *node)
 {
     node->snapshots.wanted = node->applied_index;
+    node->snapshots.retry_ns = 0;
 }
 
 /* A full log accepts no writes and so stops growing. The snapshot must begin well before that. */
@@ -385,6 +399,7 @@ static void adopt(struct node *node, struct snapshot_reader *reader)
     reader->kv = NULL;
     reader->sessions = (struct sessions){0};
     requests_note_snapshot(node, reader->snapshot.index);
+    roster_add(node, reader->snapshot.membership); /* Earlier versions kept no roster. */
 }
 
 int snapshot_install(struct node *node, struct error *error)
@@ -408,11 +423,39 @@ int snapshot_install(struct node *node, struct error *error)
 
 /* ------------------------------------------------------------------------------- the turn --- */
 
+/* Abandons the snapshot that did not fit on the disk. Returns true if it stepped the core. */
+static bool postpone(struct node *node)
+{
+    struct snapshots *snapshots = &node->snapshots;
+    uint64_t pause_ns = node->options->election_timeout_ns + snapshots->written * RETRY_NS_PER_BYTE;
+    bool is_own = snapshots->phase == SNAPSHOT_TAKING || snapshots->phase == SNAPSHOT_TAKEN;
+    if (!snapshots->retry_ns)
+        node_log(node, LOG_LEVEL_WARN,
+                 "%s has no room for a snapshot in %s, and cannot %s until you free some space",
+                 node->options->common.id, snapshots->files.path,
+                 is_own ? "shorten its log" : "catch up");
+    snapshots->retry_ns = node->now_ns + (pause_ns < RETRY_MAX_NS ? pause_ns : RETRY_MAX_NS);
+    snapshots->overflowed = false;
+    snapshots->wanted = 0;
+    snapshots->files.operations->remove(&snapshots->files, "snapshot.new");
+    end_phase(node, 0);
+    if (!is_own)
+        end_receiving(node);
+    clean_up(node);
+    return !is_own;
+}
+
 /* Changes the phase, which is possible only between jobs. Returns true if it stepped the core. */
 static bool settle(struct node *node)
 {
     struct snapshots *snapshots = &node->snapshots;
     const struct raft_chunk *chunk = next_chunk(snapshots);
+    if (snapshots->overflowed)
+        return postpone(node);
+    if (node->now_ns < snapshots->retry_ns) {
+        clean_up(node);
+        return false;
+    }
     if (snapshots->phase == SNAPSHOT_TAKEN) {
         end_taking(node);
     } else if (chunk && chunk->offset == 0) {

@@ -38,6 +38,8 @@ struct snapshots {
     struct store_job job;
     bool busy; /* The job has been started, and only its runner may touch it. */
     bool recycling;
+    bool overflowed;      /* The last job has found no room on the disk. */
+    uint64_t retry_ns;    /* After that, no snapshot begins before this time. */
     struct bytes writing; /* The job writes these bytes. */
 
     /* The rest describes the one snapshot that is being taken or received. */
@@ -65,7 +67,8 @@ void snapshot_close(struct node *node);
 
 /* Returns whether a log of this length calls for a snapshot. `minimum` is --snapshot-bytes. */
 bool snapshot_is_log_long(uint64_t entries, uint64_t bytes, uint64_t minimum, uint64_t last_size);
-/* Requests a snapshot of all applied entries. It is done when snapshots.index covers them. */
+/* Requests a snapshot of all applied entries. It is done when snapshots.index covers them. If the
+ * disk has no room, snapshots.wanted returns to 0. */
 void snapshot_request(struct node *node);
 /* Does a bounded amount of work, after the actions of a turn have been performed. Returns true if
  * it has added actions, which must be performed at once. */

@@ -57,7 +57,7 @@ int storage_open(struct storage *storage, struct node *node, const struct store_
     raft_load_incarnation(node->raft, report.incarnation);
     if (node->snapshots.index)
         node_log(node, LOG_LEVEL_INFO, "%s: snapshot read: %zu keys at index %" PRIu64, id,
-                 kv_count(node->kv), node->snapshots.index);
+                 kv_count_client_keys(node->kv), node->snapshots.index);
     if (report.torn_at)
         node_log(node, LOG_LEVEL_WARN,
                  "%s: truncated a torn write at the end of the log: %" PRIu64

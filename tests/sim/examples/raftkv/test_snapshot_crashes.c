@@ -533,6 +533,54 @@ static void a_damaged_snapshot_file_is_refused(void **state)
     }
 }
 
+static void fill_disk(bool full)
+{
+    const struct disk_fault fault = {.kind = full ? DISK_FULL : DISK_HEALTHY, .path = "snapshot*"};
+    struct disk_effect effect;
+    assert_int_equal(disk_inject(fixture.disk.model, &fault, &effect), 0);
+}
+
+static void a_node_starts_and_runs_without_room_for_a_snapshot(void **state)
+{
+    (void)state;
+    make_disk(false);
+    fill_disk(true);
+    start();
+    append(9, 1, 30, 30);
+    stop();
+    start();
+    append(9, 31, 60, 60);
+    run_until_idle();
+    check_state();
+    assert_int_equal(fixture.node.applied_index, 60);
+    assert_non_null(strstr(fixture.log, "no room for a snapshot"));
+    fill_disk(false);
+    node_set_time(&fixture.node, fixture.now_ns += NS_PER_S);
+    run_until_idle();
+    assert_int_equal(fixture.node.snapshots.index, 60);
+    finish();
+}
+
+static void a_transfer_that_does_not_fit_is_repeated(void **state)
+{
+    (void)state;
+    make_disk(false);
+    start();
+    send_snapshot(50, 2 * CHUNK);
+    fill_disk(true);
+    send_snapshot(50, SIZE_MAX);
+    run_until_idle();
+    assert_non_null(strstr(fixture.log, "no room for a snapshot"));
+    assert_int_equal(fixture.node.snapshots.handle_count, 0);
+    fill_disk(false);
+    node_set_time(&fixture.node, fixture.now_ns += NS_PER_S);
+    send_snapshot(50, SIZE_MAX);
+    run_until_idle();
+    assert_int_equal(fixture.node.applied_index, 50);
+    check_state();
+    finish();
+}
+
 static void an_abandoned_transfer_does_not_prevent_snapshots(void **state)
 {
     (void)state;
@@ -694,6 +742,8 @@ int main(void)
         cmocka_unit_test(a_power_loss_with_strict_names_loses_nothing),
         cmocka_unit_test(a_damaged_transfer_is_not_installed),
         cmocka_unit_test(a_damaged_snapshot_file_is_refused),
+        cmocka_unit_test(a_node_starts_and_runs_without_room_for_a_snapshot),
+        cmocka_unit_test(a_transfer_that_does_not_fit_is_repeated),
         cmocka_unit_test(an_abandoned_transfer_does_not_prevent_snapshots),
         cmocka_unit_test(a_leader_stops_sending_a_damaged_snapshot),
         cmocka_unit_test(a_slow_disk_slows_the_transfer_down),

@@ -327,6 +327,55 @@ static void a_delayed_request_cannot_undo_a_later_change(void **state)
     end_cluster(cluster, true);
 }
 
+static void a_removal_must_leave_a_running_majority(void **state)
+{
+    (void)state;
+    for (int elects = 0; elects <= 1; elects++) {
+        struct cluster *cluster = start_cluster(3, NULL);
+        block(cluster, C, ALL);
+        if (elects) {
+            restart(cluster, A);
+            assert_true(campaign(cluster, A));
+        } else {
+            step_at(cluster, A, (struct raft_event){.type = RAFT_EVENT_DISCONNECTED, .node = C});
+        }
+        assert_int_equal(request(cluster, A, RAFT_REMOVE, "b"), RAFT_CHANGE_BUSY);
+        run_for(cluster, TIMEOUT);
+        assert_int_equal(request(cluster, A, RAFT_REMOVE, "a"), RAFT_CHANGE_NO_MAJORITY);
+        request(cluster, B, RAFT_REMOVE, "b");
+        settle(cluster);
+        assert_int_equal(cluster->nodes[B].result, RAFT_CHANGE_NO_MAJORITY);
+        assert_string_equal(members_at(cluster, A), "abc");
+        change(cluster, A, RAFT_REMOVE, "c");
+        change(cluster, A, RAFT_REMOVE, "b");
+        end_cluster(cluster, true);
+    }
+}
+
+static void a_silent_founder_is_removed_once_the_others_are_upgraded(void **state)
+{
+    (void)state;
+    struct fixture fixture = create_with(
+        (struct raft_config){.node_count = 3, .names = {"a", "b", "c"}, .upgraded = true});
+    struct raft_change removal = {.kind = RAFT_REMOVE, .name = "c"};
+    elect(&fixture);
+    for (unsigned upgraded = 0; upgraded <= 1; upgraded++) {
+        fixture.now += TIMEOUT;
+        receive(&fixture, (struct raft_message){.type = RAFT_MESSAGE_APPEND_REPLY,
+                                                .from = 1,
+                                                .term = 1,
+                                                .success = true,
+                                                .index = 1,
+                                                .upgraded = upgraded});
+        tick(&fixture);
+        step(&fixture, (struct raft_event){.type = RAFT_EVENT_CHANGE, .change = &removal});
+        assert_int_equal(fixture.actions.changes[0].result,
+                         upgraded ? RAFT_CHANGE_PENDING : RAFT_CHANGE_NOT_UPGRADED);
+        assert_int_equal(raft_get_membership(fixture.raft)->count, 3 - upgraded);
+    }
+    destroy(&fixture);
+}
+
 static void impossible_changes_are_refused(void **state)
 {
     (void)state;
@@ -413,6 +462,8 @@ int main(void)
         cmocka_unit_test(adding_a_silent_voter_waits_for_its_response),
         cmocka_unit_test(a_removed_node_is_informed_and_does_not_depose_the_leader),
         cmocka_unit_test(a_delayed_request_cannot_undo_a_later_change),
+        cmocka_unit_test(a_removal_must_leave_a_running_majority),
+        cmocka_unit_test(a_silent_founder_is_removed_once_the_others_are_upgraded),
         cmocka_unit_test(impossible_changes_are_refused),
         cmocka_unit_test(only_node_numbers_of_non_members_are_reused),
         cmocka_unit_test(damaged_memberships_are_rejected),
