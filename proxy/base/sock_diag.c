@@ -70,6 +70,10 @@ static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *
     read_attribute(message, INET_DIAG_INFO, &info, sizeof(info));
     found.retransmits = info.tcpi_total_retrans;
     found.freebind = options.freebind;
+    uint8_t ipv6_only = 0;
+    read_attribute(message, INET_DIAG_SKV6ONLY, &ipv6_only, sizeof(ipv6_only));
+    found.ipv6_only = ipv6_only;
+    read_attribute(message, INET_DIAG_MARK, &found.mark, sizeof(found.mark));
     return fn(context, &found) ? 1 : -ECANCELED;
 }
 
@@ -99,7 +103,8 @@ static int query(int fd, uint16_t flags, struct inet_diag_req_v2 body, sock_diag
         struct inet_diag_req_v2 body;
     } request = {{sizeof(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST | flags, ++sequence, 0},
                  body};
-    request.body.sdiag_protocol = IPPROTO_TCP;
+    if (!body.sdiag_protocol)
+        request.body.sdiag_protocol = IPPROTO_TCP;
     int result = send(fd, &request, sizeof(request), MSG_NOSIGNAL) < 0 ? -errno : 1;
     while (result == 1) {
         ssize_t got = TEMP_FAILURE_RETRY(recv(fd, buffer, sizeof(buffer), MSG_DONTWAIT));
@@ -127,6 +132,13 @@ int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context)
     return list(fd, body, fn, context);
 }
 
+int sock_diag_list_servers(int fd, uint8_t protocol, sock_diag_fn fn, void *context)
+{
+    uint32_t states = 1U << (protocol == IPPROTO_TCP ? TCP_LISTEN : TCP_CLOSE);
+    return list(fd, (struct inet_diag_req_v2){.sdiag_protocol = protocol, .idiag_states = states},
+                fn, context);
+}
+
 int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context)
 {
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
@@ -143,10 +155,16 @@ static bool keep_first(void *context, const struct sock_diag_socket *found)
     return false;
 }
 
-bool sock_diag_find(const struct address *local, const struct address *remote,
-                    struct sock_diag_socket *found)
+bool sock_diag_find_in(int fd, uint8_t protocol, const struct address *local,
+                       const struct address *remote, struct sock_diag_socket *found)
 {
+    if (protocol == IPPROTO_UDP) { /* The kernel expects these addresses in the opposite order. */
+        const struct address *other = local;
+        local = remote;
+        remote = other;
+    }
     struct inet_diag_req_v2 body = {
+        .sdiag_protocol = protocol,
         .idiag_states = UINT32_MAX,
         .id = {.idiag_sport = htons(address_port(local)),
                .idiag_dport = htons(address_port(remote)),
@@ -157,10 +175,16 @@ bool sock_diag_find(const struct address *local, const struct address *remote,
         address_get_ipv4(remote, destination);
     else if (address_get_ipv6(local, source))
         address_get_ipv6(remote, destination);
+    return query(fd, 0, body, keep_first, found) == -ECANCELED;
+}
+
+bool sock_diag_find(const struct address *local, const struct address *remote,
+                    struct sock_diag_socket *found)
+{
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     if (fd < 0)
         return false;
-    int result = query(fd, 0, body, keep_first, found);
+    bool exists = sock_diag_find_in(fd, IPPROTO_TCP, local, remote, found);
     close(fd);
-    return result == -ECANCELED;
+    return exists;
 }

@@ -1,4 +1,4 @@
-/* Queries the kernel about TCP sockets with sock_diag(7). No function waits, because the kernel
+/* Queries the kernel about sockets with sock_diag(7). No function waits, because the kernel
  * builds its responses while they are read. */
 #ifndef SEVER_BASE_SOCK_DIAG_H
 #define SEVER_BASE_SOCK_DIAG_H
@@ -16,20 +16,27 @@ struct sock_diag_socket {
     uint32_t retransmits; /* Only sock_diag_list_in counts these segments. */
     bool has_options;     /* Older kernels do not report `freebind`. */
     bool freebind;
+    bool ipv6_only;
+    uint32_t mark; /* The kernel reports SO_MARK only to an administrator of the namespace. */
 };
 
 /* The callback returns false to end the listing. */
 typedef bool (*sock_diag_fn)(void *context, const struct sock_diag_socket *found);
 
-/* Calls fn for each IPv4 and IPv6 socket of this network namespace whose state has its bit set in
+/* Calls fn for each TCP socket of this network namespace whose state has its bit set in
  * `states`. Returns 0 or -errno. */
 int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context);
 /* Lists the sockets of the namespace in which the NETLINK_SOCK_DIAG socket `fd` was created. */
 int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context);
-/* Finds the socket that has these addresses. If there is none, the kernel reports the listener on
+/* Lists that namespace's TCP listeners, or its UDP sockets that are bound but not connected. */
+int sock_diag_list_servers(int fd, uint8_t protocol, sock_diag_fn fn, void *context);
+/* Finds the TCP socket that has these addresses. If there is none, the kernel reports the listener on
  * the local address instead. Returns false if it reports nothing. */
 bool sock_diag_find(const struct address *local, const struct address *remote,
                     struct sock_diag_socket *found);
+/* Works like sock_diag_find, for TCP or UDP in the namespace of `fd`. */
+bool sock_diag_find_in(int fd, uint8_t protocol, const struct address *local,
+                       const struct address *remote, struct sock_diag_socket *found);
 
 /* Calls fn for each socket in one datagram of the response with this sequence number. Returns 1 if
  * more datagrams follow, 0 at the end, -ECANCELED if fn returned false, the kernel's -errno, or

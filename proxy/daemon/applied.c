@@ -152,17 +152,23 @@ static bool name_refusals(const struct ruleset *ruleset, const struct ruleset_fa
 static unsigned carriers_of(const struct ruleset *ruleset, const struct ruleset_fault *fault,
                             const struct applied_lab *lab)
 {
+    bool is_handed_over = false;
     const struct ruleset_link *link = &fault->link;
     unsigned met = 0, enough = fault->type == RULESET_LOSS ? STREAMS | UDP : ANY;
     if (fault->route[0]) {
         const struct ruleset_route *route = ruleset_find_route(ruleset, fault->route);
         return route ? kind_of(route) : ANY;
     }
-    for (size_t i = 0; i < ruleset->route_count && (met & enough) != enough; i++)
-        if (applies_to_route(ruleset, fault, &ruleset->routes[i]))
-            met |= kind_of(&ruleset->routes[i]);
+    for (size_t i = 0; i < ruleset->route_count && (met & enough) != enough; i++) {
+        const struct ruleset_route *route = &ruleset->routes[i];
+        if (!applies_to_route(ruleset, fault, route) ||
+            (route->handover[0] && !ruleset_fault_follows_handover(fault)))
+            continue;
+        met |= kind_of(route);
+        is_handed_over |= route->handover[0] != '\0';
+    }
     /* Packets have the same carriers in both directions. */
-    return lab ? met | packet_carriers(ruleset, lab, link) : met;
+    return lab && !is_handed_over ? met | packet_carriers(ruleset, lab, link) : met;
 }
 
 /* Returns whether this is a reject that also ends the open connections of a TCP route. */
@@ -273,6 +279,12 @@ const char *applied_describe(const struct ruleset *ruleset, const struct ruleset
     if ((acts & STREAMS) && misses_dialling(ruleset, fault)) {
         acts &= ~(unsigned)STREAMS;
         why = "on tcp routes it acts only in the direction from the client to the server";
+    }
+    const struct ruleset_route *route =
+        fault->route[0] ? ruleset_find_route(ruleset, fault->route) : NULL;
+    if (route && route->handover[0] && route->protocol == RULESET_UDP) {
+        acts = 0;
+        why = "the lab carries these datagrams, so set the fault on the link";
     }
     note = note_on(fault, acts, mechanisms);
     const char *stop = note[0] ? "; " : "";

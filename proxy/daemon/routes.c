@@ -15,6 +15,7 @@
 
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
+#include "proxy/io/handover.h"
 #include "proxy/io/socket.h"
 
 _Static_assert((int)ROUTE_SLOTS_MAX >= (int)RULESET_ROUTES_MAX, "every route has a listener slot");
@@ -54,6 +55,7 @@ struct routes {
 static bool same_socket(const struct entry *entry, const struct ruleset_route *route)
 {
     return entry->route.protocol == route->protocol && entry->route.spread == route->spread &&
+           strcmp(entry->route.handover, route->handover) == 0 &&
            (strcmp(entry->route.listen, route->listen) == 0 ||
             (entry->sockets && strcmp(entry->sockets->text, route->listen) == 0));
 }
@@ -104,6 +106,10 @@ static int bind_one(const struct entry *entry, const struct address *address, st
                     struct error *error)
 {
     bool spread = entry->route.spread;
+    if (entry->route.handover[0]) {
+        *bound = *address;
+        return handover_listen(entry->route.handover, error);
+    }
     if (entry->route.protocol == RULESET_UDP)
         return socket_bind_datagram(address, spread, bound, error);
     return socket_listen(address, spread, bound, error);
@@ -230,6 +236,7 @@ static int add_entry(struct routes *next, const struct ruleset_route *route, siz
     entry->spec.fd = -1;
     entry->spec.slot = slot;
     entry->spec.close_unreached = route->close_unreached;
+    entry->spec.is_handover = route->handover[0] != '\0';
     entry->spec.from_peer = route->from[0] == '\0';
     entry->spec.from =
         entry->spec.from_peer ? FAULT_NO_NODE : fault_plan_node_slot(plan, route->from);
@@ -320,6 +327,7 @@ static void fill_publication(struct routes *next, const struct fault_plan *plan,
             for (size_t slot = 0; slot < next->slot_end; slot++) {
                 const struct entry *entry = next->entries[slot];
                 if (!entry || (int)entry->route.protocol != protocol ||
+                    (entry->spec.is_handover && protocol == RULESET_UDP) ||
                     (!entry->route.spread && slot % workers != w))
                     continue;
                 struct route_spec *spec = &next->specs[used++];
@@ -330,7 +338,7 @@ static void fill_publication(struct routes *next, const struct fault_plan *plan,
             }
         }
     }
-    assert(used == count);
+    assert(used <= count);
 }
 
 /* Binds or inherits sockets for the entries that have none yet. */

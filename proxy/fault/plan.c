@@ -59,6 +59,9 @@ struct fault_plan {
     uint64_t cut[RULESET_NODES_MAX][FAULT_NODE_WORDS];
     uint64_t cut_with[RULESET_NODES_MAX][FAULT_NODE_WORDS]; /* the pairs cut in either direction */
     bool has_cuts;
+    /* These mark the handover routes, and the links that they continue. */
+    bool is_handover[RULESET_ROUTES_MAX];
+    uint64_t handed_over[RULESET_NODES_MAX][FAULT_NODE_WORDS];
     struct slots nodes, routes, faults;
     /* These map a name to its index in the ruleset. The four arrays below use the same indexes. */
     struct name_table node_names, route_names, fault_names;
@@ -241,6 +244,30 @@ static int compile_cuts(struct fault_plan *plan, const struct ruleset *ruleset)
     return 0;
 }
 
+static void compile_handovers(struct fault_plan *plan, const struct ruleset *ruleset)
+{
+    for (size_t i = 0; i < ruleset->route_count; i++) {
+        const struct ruleset_route *route = &ruleset->routes[i];
+        if (!route->handover[0])
+            continue;
+        uint16_t from = end_slot(plan, route->from), to = end_slot(plan, route->to);
+        plan->is_handover[plan->routes.slot_of[i]] = true;
+        plan->handed_over[from][to / WORD_BITS] |= UINT64_C(1) << (to % WORD_BITS);
+        plan->handed_over[to][from / WORD_BITS] |= UINT64_C(1) << (from % WORD_BITS);
+    }
+}
+
+/* Returns whether a link's fault acts on the other half of a link with a handover route. */
+static bool acts_on_other_half(const struct fault_plan *plan, const struct ruleset_fault *spec,
+                               uint16_t from, uint16_t to, uint16_t route)
+{
+    if (spec->route[0] || !(plan->handed_over[from][to / WORD_BITS] >> (to % WORD_BITS) & 1))
+        return false;
+    if (route == FAULT_NO_ROUTE)
+        return ruleset_fault_follows_handover(spec);
+    return plan->is_handover[route] && !ruleset_fault_follows_handover(spec);
+}
+
 static void list_prepend(struct fault_lists *lists, uint16_t *first, size_t item)
 {
     lists->next[item] = *first;
@@ -298,7 +325,8 @@ static size_t find_faults(const struct fault_plan *plan, uint16_t from, uint16_t
         size_t fault = heads[first] / 2;
         heads[first] = lists->next[heads[first]];
         enum ruleset_direction only = plan->specs[fault].direction;
-        if (only == RULESET_BOTH || only == direction)
+        if ((only == RULESET_BOTH || only == direction) &&
+            !acts_on_other_half(plan, &plan->specs[fault], from, to, route))
             faults[count++] = (uint16_t)fault;
     }
     return count;
@@ -383,6 +411,7 @@ int fault_plan_create(const struct ruleset *ruleset, const struct fault_plan *pr
     }
     measure_traces(made, ruleset->fault_count);
     int code = check_chains(made, ruleset, error);
+    compile_handovers(made, ruleset); /* The limit applies to both halves of a link together. */
     if (code < 0) {
         fault_plan_destroy(made);
         return code;

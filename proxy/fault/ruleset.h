@@ -84,6 +84,9 @@ struct ruleset_route {
      * connect always succeeds. Otherwise it ends with RST, which may make connect fail. UDP routes
      * cannot set it. */
     bool close_unreached;
+    /* Unless this is "", the route continues a link of the lab. It binds no port, and receives
+     * connections that have already crossed the switch on this socket (io/handover.h). */
+    char handover[RULESET_NAME_MAX];
 };
 
 /* Limits the lifetime of a fault or partition. severd removes it when it expires. */
@@ -403,6 +406,9 @@ bool ruleset_fault_acts_on(enum ruleset_fault_type type, enum ruleset_protocol p
 bool fault_acts_on_packets(enum ruleset_fault_type type);
 /* Returns whether a parameter keeps the fault from acting on streams: a match or an ICMP reply. */
 bool ruleset_fault_needs_packets(const struct ruleset_fault *fault);
+/* Returns whether a link's fault acts on the handover route that continues the link. The other
+ * faults act in the lab's switch, so that none acts twice. */
+bool ruleset_fault_follows_handover(const struct ruleset_fault *fault);
 
 /* These convert enumerations to and from their names, such as "latency", "uniform" and "tcp". For
  * an unknown name, the parsers return -EINVAL and list the valid ones. */

@@ -45,6 +45,12 @@ bool ruleset_fault_needs_packets(const struct ruleset_fault *fault)
            (fault->type == RULESET_REJECT && fault->reject.with != RULESET_REPLY_REFUSED);
 }
 
+bool ruleset_fault_follows_handover(const struct ruleset_fault *fault)
+{
+    const struct fault_type *row = fault_type_of(fault->type);
+    return !row->on_datagrams && !row->on_packets && !ruleset_fault_needs_packets(fault);
+}
+
 const struct ruleset_parameter *ruleset_parameters(enum ruleset_fault_type type, size_t *count)
 {
     const struct fault_type *row = fault_type_of(type);

@@ -206,6 +206,13 @@ void socket_mark_relayed(int fd)
     setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on));
 }
 
+int socket_set_silent(int fd, bool on)
+{
+    int ttl = on ? UINT8_MAX : 0;
+    setsockopt(fd, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &ttl, sizeof(ttl)); /* IPv4 sockets lack it. */
+    return setsockopt(fd, IPPROTO_IP, IP_MINTTL, &ttl, sizeof(ttl)) ? -errno : 0;
+}
+
 void socket_set_segment_bytes(int fd, int bytes)
 {
     setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &bytes, sizeof(bytes));

@@ -76,6 +76,10 @@ int socket_receive_bytes(int fd); /* Returns the kernel's figure, or 0 if it is 
  * replies times out after 15 minutes. */
 void socket_prepare_probing(int fd);
 void socket_set_probing(int fd, bool on);
+/* Makes a TCP socket drop incoming segments without a reply, or accept them again. Unlike a filter,
+ * this needs no privileges. It demands the highest TTL (RFC 5082), so it misses a directly
+ * connected peer that sends with a TTL of 255. Returns 0 or -errno. */
+int socket_set_silent(int fd, bool on);
 void socket_close_reset(int fd); /* Closes with SO_LINGER 0, so the peer gets RST. */
 /* Returns the number of bytes in the receive buffer (SIOCINQ), or 0 if it is unknown. */
 unsigned socket_pending_bytes(int fd);

@@ -9,6 +9,7 @@
 
 #include <linux/netfilter.h>
 #include <linux/netfilter/nf_tables.h>
+#include <linux/netfilter/nf_tables_compat.h>
 #include <linux/netfilter/nfnetlink.h>
 
 enum { MESSAGE_BYTES = 16384, TABLE_ATTRIBUTE = 1 /* the same in every kind of message */ };
@@ -281,6 +282,28 @@ void nft_translate(struct nft *nft, uint32_t type, const void *host, size_t size
     if (port)
         put_number(nft, NFTA_NAT_REG_PROTO_MIN, NFT_REG_2);
     close_expression(nft, nat);
+}
+
+void nft_queue(struct nft *nft)
+{
+    load_value(nft, 0);
+    close_expression(nft, open_expression(nft, "queue", NFTA_QUEUE_SREG_QNUM, NFT_REG_1));
+}
+
+void nft_queue_compatibly(struct nft *nft)
+{
+    const uint64_t number = 0; /* This is a struct xt_NFQ_info with its padding. */
+    struct expression target = open_expression(nft, "target", NFTA_TARGET_REV, 0);
+    nla_put_string(nft->message, NFTA_TARGET_NAME, "NFQUEUE");
+    nla_put(nft->message, NFTA_TARGET_INFO, sizeof(number), &number);
+    close_expression(nft, target);
+}
+
+void nft_reject(struct nft *nft, uint32_t type, uint8_t icmp_code)
+{
+    struct expression reject = open_expression(nft, "reject", NFTA_REJECT_TYPE, type);
+    nla_put_u8(nft->message, NFTA_REJECT_ICMP_CODE, icmp_code);
+    close_expression(nft, reject);
 }
 
 void nft_verdict(struct nft *nft, uint32_t verdict)

@@ -53,6 +53,12 @@ void nft_set_mark(struct nft *nft, uint32_t mark);
 void nft_forward(struct nft *nft, int device_index);
 /* Translates the source or destination (NFT_NAT_). A port of 0 keeps the packet's port. */
 void nft_translate(struct nft *nft, uint32_t type, const void *host, size_t size, uint16_t port);
+/* Both functions pass the packet to queue 0 of nfnetlink_queue. The second uses the target of
+ * iptables, for kernels that lack the expression of nftables. */
+void nft_queue(struct nft *nft);
+void nft_queue_compatibly(struct nft *nft);
+/* Drops the packet and notifies its sender. `type` is an NFT_REJECT_ constant. */
+void nft_reject(struct nft *nft, uint32_t type, uint8_t icmp_code);
 void nft_verdict(struct nft *nft, uint32_t verdict); /* for example NF_ACCEPT or NF_DROP */
 
 #endif

@@ -203,6 +203,7 @@ static void connection_init(struct stream_connection *connection, struct stream_
                                              .listener = listener,
                                              .number = log_number(),
                                              .peer = *peer,
+                                             .is_handed_over = listener->spec->is_handover,
                                              .begun_ns = loop_now_ns(plane->loop),
                                              .begun_version = fault_plan_version(plane->plan),
                                              .timer = {.fn = connection_on_timer}};
@@ -216,13 +217,15 @@ static void connection_init(struct stream_connection *connection, struct stream_
             ? atomic_fetch_add_explicit(&listener->spec->ordinals[row], 1, memory_order_relaxed)
             : listener->ordinals[row]++;
     *client = *server = (struct stream_end){.fd = -1, .connection = connection};
-    client->inherited = plane->filters != NULL;
+    client->inherited = plane->may_filter;
+    server->tcp = connection->is_handed_over;
     client->tcp = peer->storage.ss_family != AF_UNIX;
     stream_flow_init(&connection->flows[STREAM_UP], connection, STREAM_UP, client, server);
     stream_flow_init(&connection->flows[STREAM_DOWN], connection, STREAM_DOWN, server, client);
 }
 
-void stream_connection_begin(struct stream_listener *listener, int fd, const struct address *peer)
+void stream_connection_begin(struct stream_listener *listener, int fd, int server,
+                             const struct address *peer)
 {
     struct stream_plane *plane = listener->plane;
     struct stream_connection *connection = plane->free;
@@ -242,7 +245,9 @@ void stream_connection_begin(struct stream_listener *listener, int fd, const str
     relaxed_add(&connection->flows[STREAM_UP].counters->connections, 1);
     relaxed_add(&connection->flows[STREAM_UP].route->connections, 1);
     connection->ends[STREAM_CLIENT].fd = fd;
-    stream_end_filter(&connection->ends[STREAM_CLIENT]);
+    connection->ends[STREAM_SERVER].fd = server;
+    for (int i = 0; i < STREAM_ENDS; i++)
+        stream_end_filter(&connection->ends[i]);
     if (stream_end_watch(&connection->ends[STREAM_CLIENT], EPOLLET)) {
         stream_connection_end(connection, true, "its socket cannot be watched");
         return;

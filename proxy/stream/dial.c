@@ -228,6 +228,15 @@ bool stream_connection_postpone(struct stream_connection *connection)
     return true;
 }
 
+static void open_handed_over(struct stream_connection *connection)
+{
+    stream_connection_enter(connection, STREAM_OPEN);
+    if (stream_end_watch(server_of(connection), EPOLLIN) < 0)
+        stream_connection_end(connection, true, "its socket cannot be watched");
+    else
+        stream_connection_update(connection);
+}
+
 void stream_connection_dial(struct stream_connection *connection)
 {
     struct loop *loop = connection->plane->loop;
@@ -244,6 +253,10 @@ void stream_connection_dial(struct stream_connection *connection)
     }
     loop_timer_cancel(&connection->timer);
     stream_connection_enter(connection, STREAM_DIALLING);
+    if (connection->is_handed_over) {
+        open_handed_over(connection);
+        return;
+    }
     if (spec->upstream.length == 0) {
         resolver_wait(connection->plane->resolver, &connection->waiter, spec->upstream_name,
                       on_resolved);

@@ -8,6 +8,9 @@
  * upstream direction's loss. If clients are identified by address, so are their SYNs, and a client
  * that is not a node suffers only the route's loss.
  *
+ * If the process may not use filters, a handover route still makes its cuts silent, with
+ * socket_set_silent.
+ *
  * segments.c gives lossy links segments of an ordinary size.
  *
  * Applying a plan makes no system call. The filters follow in stream_plane_settle, once every
@@ -267,6 +270,8 @@ static void count_from_now_on(struct stream_filters *filters)
 /* Returns the probability with which the socket should drop incoming segments. */
 static uint32_t wanted_ppb(const struct stream_end *end)
 {
+    if (!end->connection->plane->may_filter)
+        return end->in->cut && end->connection->is_handed_over ? RANDOM_PPB_ONE : 0;
     return end->in->cut ? RANDOM_PPB_ONE : end->in->loss_ppb;
 }
 
@@ -282,7 +287,9 @@ static void end_filter(struct stream_end *end)
         return;
     stream_end_count_dropped(end);
     int result =
-        set_filter(filters, end->fd, key_of_loss(ppb, segment_bytes), ppb, segment_bytes, 0);
+        filters->plane->may_filter
+            ? set_filter(filters, end->fd, key_of_loss(ppb, segment_bytes), ppb, segment_bytes, 0)
+            : socket_set_silent(end->fd, ppb > 0);
     note_refused(end->connection->listener, &end->refused, result != 0);
     if (result)
         ppb = 0;
@@ -312,7 +319,9 @@ void stream_end_filter(struct stream_end *end)
 
 void stream_end_unfilter(struct stream_end *end)
 {
-    if (end->filtered_ppb > 0 || end->inherited)
+    if (end->filtered_ppb > 0 && !end->connection->plane->may_filter)
+        socket_set_silent(end->fd, false);
+    else if (end->filtered_ppb > 0 || end->inherited)
         filter_detach(end->fd);
     note_refused(end->connection->listener, &end->refused, false);
     end->filtered_ppb = 0;
@@ -460,7 +469,7 @@ void stream_plane_settle(struct stream_plane *plane)
     bool losses = fault_plan_has_type(plane->plan, RULESET_LOSS);
     for (size_t i = 0; i < plane->table->route_count; i++) {
         struct stream_listener *listener = &plane->listeners[plane->table->routes[i].slot];
-        if (!listener->tcp)
+        if (!listener->tcp || !plane->may_filter)
             continue;
         stream_listener_announce(listener, losses);
         listener_filter(listener, losses);

@@ -22,6 +22,8 @@
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
+#define FIRST_REQUEST_NS (250 * NS_PER_MS)
+
 /* Returns whether a fault has dropped earlier data, in which case this chunk must not be
  * delivered. */
 static bool is_behind_gap(const struct stream_flow *flow, const struct stream_chunk *chunk)
@@ -221,6 +223,9 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     flow->to = to;
     flow->log_pending = log_shows(LOG_LEVEL_DEBUG); /* The timer logs, to keep the change fast. */
     flow->counters = fault_counters_link(plane->counters, from, to);
+    flow->delivered = connection->is_handed_over
+                          ? fault_counters_link(plane->counters, ROUTE_NO_NODE, ROUTE_NO_NODE)
+                          : flow->counters;
     stream_flow_update_cut(flow);
     if (connection->state == STREAM_CLOSING)
         return; /* Its pipelines are already empty. */
@@ -300,12 +305,29 @@ static uint64_t flow_next_due(struct stream_flow *flow, bool more)
     return more && now_ns < due_ns ? now_ns : due_ns;
 }
 
+/* A reset right after the handshake could make the client's connect() fail. The client would then
+ * silently try its server's next address. On a handover route, the reset of a new connection
+ * therefore waits briefly for the first request. */
+static bool awaits_first_request(const struct stream_connection *connection)
+{
+    const struct stream_plane *plane = connection->plane;
+    return connection->is_handed_over &&
+           connection->begun_version == fault_plan_version(plane->plan) &&
+           loop_now_ns(plane->loop) < connection->begun_ns + FIRST_REQUEST_NS &&
+           !connection->has_request &&
+           socket_pending_bytes(connection->ends[STREAM_CLIENT].fd) == 0;
+}
+
 bool stream_flow_pump(struct stream_flow *flow)
 {
     struct stream_connection *connection = flow->connection;
     bool more = false;
     if (connection->ending == STREAM_TO_RESET && connection->state != STREAM_CLOSING) {
-        stream_connection_close(connection); /* No FIN may be sent before the reset. */
+        struct loop *loop = connection->plane->loop;
+        if (awaits_first_request(connection))
+            loop_timer_set(loop, &flow->timer, loop_now_ns(loop) + NS_PER_MS);
+        else
+            stream_connection_close(connection); /* No FIN may be sent before the reset. */
         return true;
     }
     if (!flow->cut && sink_is_open(flow)) {

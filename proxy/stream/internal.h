@@ -65,6 +65,8 @@ struct stream_flow {
     struct stream_connection *connection;
     struct stream_end *source, *sink;
     struct fault_link_counters *counters;
+    /* This equals `counters`, unless a lab's switch counts the link's delivered traffic. */
+    struct fault_link_counters *delivered;
     struct fault_route_counters *route; /* Its arrays are indexed by `way`. */
     struct fault_pipeline *pipeline;    /* Chunks pass through it only while `piped` is set. */
     struct loop_timer timer; /* It fires when a chunk is due or there is more to write. */
@@ -130,6 +132,8 @@ struct stream_connection {
     uint64_t number;                           /* the connection's number in the log */
     const char *why;                           /* the reason for its end, for the log */
     enum stream_ending ending; /* The next stream_flow_pump of either flow acts on this. */
+    bool is_handed_over;       /* It came with its server's socket, so it is never dialled. */
+    bool has_request;          /* The client has sent data or a FIN. */
     bool admitted;             /* The admission check has run. */
     bool pipelines_ready;      /* The pipelines have been initialised for this connection. */
     struct stream_listener *listener;
@@ -194,6 +198,7 @@ struct stream_plane {
     struct loop_timer starved_timer;
     uint64_t kept_charge;           /* pool bytes of all flows' copies */
     struct stream_filters *filters; /* If this is NULL, a cut only stalls connections. */
+    bool may_filter; /* Without this, `filters` serves only the cuts of handover routes. */
     _Atomic uint64_t open_count, total_count;
     unsigned char scratch[STREAM_SCRATCH_BYTES];
 };
@@ -218,8 +223,9 @@ void stream_connection_watch_idle(struct stream_connection *connection);
 /* connection.c */
 
 /* Starts a connection, which takes ownership of the accepted socket. The table must have room
- * (plane->free). */
-void stream_connection_begin(struct stream_listener *listener, int fd, const struct address *peer);
+ * (plane->free). `server` is the server's socket on a handover route, and otherwise -1. */
+void stream_connection_begin(struct stream_listener *listener, int fd, int server,
+                             const struct address *peer);
 /* Applies the links, cuts and faults of the plane's current plan and table. */
 void stream_connection_apply(struct stream_connection *connection);
 /* Closes both sockets (with RST if `reset` is set), drops all held data and frees the slot. `why`

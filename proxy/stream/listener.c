@@ -14,6 +14,7 @@
 
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/io/handover.h"
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
@@ -89,9 +90,11 @@ static bool listener_accept(struct stream_listener *listener)
             pause_accepting(plane, "out of file descriptors for connections");
             return false;
         }
-        int fd = socket_accept(listener->watch.fd, &peer);
+        int server = -1;
+        int fd = listener->spec->is_handover ? handover_accept(listener->watch.fd, &server)
+                                             : socket_accept(listener->watch.fd, &peer);
         if (fd >= 0) {
-            stream_connection_begin(listener, fd, &peer);
+            stream_connection_begin(listener, fd, server, &peer);
             continue;
         }
         descriptors_give(plane->descriptors, STREAM_ENDS);
@@ -135,6 +138,8 @@ static void listener_open(struct stream_plane *plane, const struct route_spec *s
     listener->seen = true;
     listener->loss_slot = FAULT_NO_ROUTE;
     listener->tcp = socket_is_tcp(spec->fd);
+    if (spec->is_handover && !plane->filters)
+        plane->filters = stream_filters_create(plane);
     if (spec->slot >= plane->listeners_end)
         plane->listeners_end = spec->slot + 1u;
     listener_watch(listener);
@@ -227,18 +232,20 @@ static void apply_table(struct stream_plane *plane, const struct route_table *ta
 }
 
 /* A client that waits to be accepted believes that it is connected under the active plan. When a
- * timeout fault is removed, its connection must therefore be closed too. */
-static void accept_waiting(struct stream_plane *plane)
+ * timeout fault is removed, its connection must therefore be closed too. A connection that
+ * was handed over is already open at both ends, so it always begins under the active plan. */
+static void accept_waiting(struct stream_plane *plane, bool all)
 {
     for (uint32_t i = 0; i < plane->listeners_end && !plane->accept_paused; i++)
-        while (plane->listeners[i].watch.loop && listener_accept(&plane->listeners[i]))
+        while (plane->listeners[i].watch.loop && (all || plane->listeners[i].spec->is_handover) &&
+               listener_accept(&plane->listeners[i]))
             ;
 }
 
 void stream_listeners_leave_plan(struct stream_plane *plane)
 {
-    if (plane->plan && fault_plan_has_type(plane->plan, RULESET_TIMEOUT))
-        accept_waiting(plane);
+    if (plane->plan)
+        accept_waiting(plane, fault_plan_has_type(plane->plan, RULESET_TIMEOUT));
 }
 
 void stream_listeners_apply(struct stream_plane *plane)

@@ -32,6 +32,7 @@ int stream_plane_create(const struct stream_options *options, struct stream_plan
     plane->descriptors = options->descriptors;
     plane->states = options->states;
     plane->resolver = options->resolver;
+    plane->may_filter = options->filters;
     plane->flow_bytes_max =
         options->flow_bytes_max ? options->flow_bytes_max : pool_limit_bytes(options->pool) / 2;
     plane->connections_max = count;

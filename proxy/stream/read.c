@@ -70,10 +70,10 @@ static bool flow_send_scratch(struct stream_flow *flow, size_t length, size_t *s
     if (result < 0 && !stream_would_block(-errno))
         return false;
     flow->blocked = *sent < length;
-    relaxed_add(&flow->counters->bytes, *sent);
+    relaxed_add(&flow->delivered->bytes, *sent);
     relaxed_add(&flow->route->sent[flow->way], *sent);
     if (*sent == length)
-        relaxed_add(&flow->counters->units, 1);
+        relaxed_add(&flow->delivered->units, 1);
     return true;
 }
 
@@ -197,6 +197,7 @@ bool stream_flow_read(struct stream_flow *flow)
         stream_flow_keep(flow);
         return true;
     }
+    flow->connection->has_request |= flow->way == STREAM_UP;
     if (flow->connection->state == STREAM_CLOSING)
         return stream_flow_drain(flow);
     if (flow->piped)

@@ -22,7 +22,7 @@ bool stream_would_block(ssize_t result)
 static void ready_done(struct stream_flow *flow, struct stream_chunk *chunk)
 {
     if (chunk->length > 0) /* A data limit may have truncated it to nothing. */
-        relaxed_add(&flow->counters->units, 1);
+        relaxed_add(&flow->delivered->units, 1);
     if (chunk->unit.last && flow->connection->ending == STREAM_NOT_ENDING)
         flow->connection->ending = STREAM_TO_CLOSE;
     stream_ready_pop(flow);
@@ -32,7 +32,7 @@ static void ready_done(struct stream_flow *flow, struct stream_chunk *chunk)
 /* Removes the sent bytes and any empty chunks from the ready queue. */
 static void ready_consume(struct stream_flow *flow, size_t sent)
 {
-    relaxed_add(&flow->counters->bytes, sent);
+    relaxed_add(&flow->delivered->bytes, sent);
     relaxed_add(&flow->route->sent[flow->way], sent);
     while (flow->ready_head && flow->ready_head->kind == STREAM_DATA) {
         struct stream_chunk *chunk = flow->ready_head;

@@ -74,8 +74,8 @@ static const char *find_need(const struct ruleset_route *route, unsigned free_po
                              const char **field)
 {
     struct address listen;
-    *field = is_unix(route->upstream) ? "upstream" : "listen";
-    if (is_unix(route->upstream) || is_unix(route->listen))
+    *field = route->handover[0] ? "handover" : is_unix(route->upstream) ? "upstream" : "listen";
+    if (route->handover[0] || is_unix(route->upstream) || is_unix(route->listen))
         return "using a unix socket";
     if (address_parse(route->listen, &listen, NULL) == 0 && address_port(&listen) != 0 &&
         address_port(&listen) < free_port)

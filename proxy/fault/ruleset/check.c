@@ -201,6 +201,12 @@ static int check_route(struct checker *checker, const struct ruleset_route *rout
         return refuse(checker, -EINVAL,
                       "a route that listens on a unix socket cannot be spread over the workers",
                       "routes[%zu].spread", index);
+    if (route->handover[0] && (!text_is_valid(route->handover, sizeof(route->handover), false) ||
+                               route->spread || !route->from[0] || !route->to[0]))
+        return refuse(
+            checker, -EINVAL,
+            "a handover route needs a printable socket name and both nodes, and cannot be spread",
+            "routes[%zu].handover", index);
     if (route->close_unreached && route->protocol == RULESET_UDP)
         return refuse(checker, -EINVAL, "a udp route has no connections to close",
                       "routes[%zu].close_unreached", index);

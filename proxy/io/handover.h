@@ -1,0 +1,17 @@
+/* Passes both sockets of a connection to a route of severd, which then relays between them. The
+ * route receives them on an abstract Unix socket, and only from its own user. */
+#ifndef SEVER_IO_HANDOVER_H
+#define SEVER_IO_HANDOVER_H
+
+#include "proxy/base/error.h"
+
+/* Opens the non-blocking socket with this name. Returns its descriptor or -errno. */
+int handover_listen(const char *name, struct error *error);
+/* Returns the next client's socket, and stores its server's. Returns -EAGAIN if no connection is
+ * waiting, and -EPROTO after it has discarded an invalid message. */
+int handover_accept(int listener, int *server);
+/* Sends copies of two non-blocking TCP sockets. It waits for up to a second if the route's queue is
+ * full. Returns 0 or -errno. */
+int handover_send(const char *name, int client, int server);
+
+#endif
