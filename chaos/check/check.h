@@ -125,6 +125,22 @@ struct check_role {
     bool leads;
     uint64_t term; /* 0 if the node reports no term */
 };
+/* A node gave the same role in consecutive responses. A response may describe any moment
+ * since its request, so the span lasts only from the first response to the last request. */
+struct check_role_span {
+    uint64_t begin_ns, end_ns;
+    size_t node;
+    bool leads;
+    char role[24];
+};
+/* The result of one `check` step. */
+struct check_step {
+    enum check_cause cause; /* This is CAUSE_ABORTED if the step did not run to its end. */
+    unsigned line;
+    uint64_t begin_ns, end_ns;
+    uint64_t limit_ns; /* The command had this long to succeed. */
+    const char *evidence;
+};
 /* A node, or one of its processes, has exited although it was not allowed to. */
 struct check_crash {
     uint64_t at_ns;
@@ -170,6 +186,11 @@ struct check_timeline {
     node_set clientless; /* These nodes get no requests, and are not required to serve. */
     const struct check_role *roles; /* in time order; the first ones may be before the workload */
     size_t role_count;
+    const struct check_role_span *role_spans; /* Those of each node are in time order. */
+    size_t role_span_count;
+    node_set unqueried; /* These nodes have no role. */
+    const struct check_step *checks;
+    size_t check_count;
     const struct check_crash *crashes; /* in time order */
     size_t crash_count;
     const struct check_invariants *invariants; /* NULL unless the run is simulated */

@@ -1,5 +1,6 @@
-/* The expectation "command succeeds", and its coverage condition. */
+/* The expectations "command succeeds" and "checks pass", and their coverage conditions. */
 #include "chaos/check/coverage/conditions.h"
+#include "chaos/check/liveness/progress.h"
 
 void checker_command(struct checker *checker)
 {
@@ -50,4 +51,56 @@ bool coverage_command_met_faults(struct coverage *coverage)
                                     command->ending, timeline->faults[i].line);
     return coverage_met(coverage, "%zu fault%s had an effect while the command ran",
                         command->faults, command->faults == 1 ? "" : "s");
+}
+
+/* Returns the first check with the most serious result, or NULL if all have passed. A stall may
+ * explain a failure if it took more than a tenth of the check's time limit. */
+static const struct check_step *find_worst_check(const struct checker *checker)
+{
+    const struct check_step *worst = NULL;
+    for (size_t i = 0; i < checker->timeline->check_count; i++) {
+        const struct check_step *check = &checker->timeline->checks[i];
+        bool is_excused = checker->excuses_stalls &&
+                          progress_stalled_ns(checker->timeline, check->begin_ns, check->end_ns) >
+                              check->limit_ns / 10;
+        if (!is_excused && check->cause > (worst ? worst->cause : CAUSE_NONE))
+            worst = check;
+    }
+    return worst;
+}
+
+void checker_checks(struct checker *checker)
+{
+    const struct check_step *worst = find_worst_check(checker);
+    size_t count = checker->timeline->check_count;
+    if (count == 0)
+        checker_untested(checker, CAUSE_EXPERIMENT, "no check ran; add a 'check' step");
+    else if (!worst)
+        checker_conclude(checker, CAUSE_NONE, "%zu check%s succeeded", count,
+                         count == 1 ? "" : "s");
+    else if (worst->cause == CAUSE_VIOLATION)
+        checker_conclude(checker, CAUSE_VIOLATION, "the check on line %u failed at %.2f s: %s",
+                         worst->line, checker_time(checker, worst->end_ns), worst->evidence);
+    else if (worst->cause == CAUSE_BROKEN_TEST)
+        checker_conclude(checker, CAUSE_BROKEN_TEST, "the check on line %u does not count: %s",
+                         worst->line, worst->evidence);
+    else
+        checker_untested(checker, CAUSE_EXPERIMENT,
+                         "the run ended before the check on line %u; move it to an earlier time, "
+                         "or write 'at: end'",
+                         worst->line);
+}
+
+bool coverage_check_followed_fault(struct coverage *coverage)
+{
+    const struct checker *checker = &coverage->checker;
+    size_t count = 0;
+    if (!checker->faults)
+        return coverage_met(coverage, "the run had no fault");
+    for (size_t i = 0; i < checker->timeline->check_count; i++)
+        count += checker->timeline->checks[i].end_ns >= checker->begin_ns;
+    return count ? coverage_met(coverage, "%zu ran during or after a fault", count)
+                 : coverage_missing(coverage, CAUSE_EXPERIMENT,
+                                    "every check ended before the first fault; add a later one, or "
+                                    "use 'run' for a precondition");
 }

@@ -152,7 +152,9 @@ static void append_experiment(const struct wrap_options *options, const struct i
                 "expect:\n"
                 "  - linearizable\n"
                 "  - minority stops within 2s\n"
-                "  - recovers within 10s\n",
+                "  - recovers within 10s\n"
+                "  # If the client has a role, this finds a split brain that lasts for over 2s.\n"
+                "  # - at most one leader within 2s\n",
                 first ? first : "n1");
     json_decref(cluster);
 }

@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <limits.h>
+#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -14,18 +15,37 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
+#include "proxy/base/text_file.h"
 #include "proxy/base/units.h"
 #include "proxy/clock/clock_program.h"
+
+#define RETRY_PAUSE_NS (100 * NS_PER_MS)
+enum { SEARCHED_BYTES_MAX = 1 << 20 };
 
 struct cluster_command {
     struct cluster_command *next;
     const struct experiment_step *step;
     size_t node;
-    unsigned number; /* the N of run-N.log */
+    unsigned number; /* the N of run-N.log or check-N.log */
     struct process process;
     char *log_path;
-    uint64_t deadline_ns;
+    char **arguments;
+    unsigned attempts;
+    uint64_t deadline_ns;     /* The current attempt is killed at this time. */
+    uint64_t next_attempt_ns; /* This is 0 unless the command is waiting to be repeated. */
+    uint64_t retry_until_ns;
 };
+
+/* Replaces the placeholders that only steps have. The history is given relative to {dir}, which is
+ * NODE/data on a node, so that its path gets the same quoting in a script. */
+static char *resolve_word(const char *word, const char *leader, bool host)
+{
+    char *named = step_name_leader(word, leader);
+    char *resolved = step_replace_variable(
+        named, "{history}", host ? "{dir}/history.jsonl" : "{dir}/../../history.jsonl");
+    free(named);
+    return resolved;
+}
 
 /* Expands the step's command and finds its program. The caller frees *arguments in any case. */
 static int expand(const struct real_cluster *cluster, const struct experiment_step *step,
@@ -40,7 +60,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
         memcpy(places[0].own, places[0].seen, sizeof(places[0].own));
     for (size_t i = 0; i < words.count; i++)
         placeholders_add_word(&words.items, step_type_of(step->action)->family == STEP_COMMAND
-                                                ? step_name_leader(step->command.items[i], leader)
+                                                ? resolve_word(step->command.items[i], leader, host)
                                                 : memory_copy_text(step->command.items[i]));
     int code = placeholders_expand_words(&cluster->experiment->cluster, places, host ? 0 : node,
                                          host ? cluster->directory : cluster->nodes[node].directory,
@@ -97,58 +117,126 @@ static int start_on_host(const struct real_cluster *cluster, char *const *argume
     return process_start(&setup, &command->process, error);
 }
 
+static int start_attempt(struct real_cluster *cluster, struct cluster_command *command,
+                         struct error *error)
+{
+    command->attempts++;
+    command->next_attempt_ns = 0;
+    command->deadline_ns = monotonic_now_ns() + command->step->within_ns;
+    if (command->node == CLUSTER_HOST)
+        return start_on_host(cluster, command->arguments, command, error);
+    return cluster_launch_in_node(cluster, &cluster->nodes[command->node], command->arguments,
+                                  command->log_path, true, &command->process, error);
+}
+
 int commands_start(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                    const char *leader, struct error *error)
 {
-    struct cluster_command *last = cluster->commands;
+    const struct cluster_command *last = cluster->commands;
     struct cluster_command *command = memory_allocate_zeroed(1, sizeof(*command));
     struct text path = {0};
-    char **arguments = NULL;
     bool host = node == CLUSTER_HOST;
-    *command = (struct cluster_command){.next = last,
+    while (last && last->step->action != step->action)
+        last = last->next;
+    *command = (struct cluster_command){.next = cluster->commands,
                                         .step = step,
                                         .node = node,
                                         .number = last ? last->number + (last->step != step) : 1,
-                                        .deadline_ns = monotonic_now_ns() + step->within_ns};
+                                        .retry_until_ns = monotonic_now_ns() + step->retry_ns};
     cluster->commands = command;
-    text_append(&path, "%s/%s%srun-%u.log", cluster->directory,
-                host ? "" : cluster_node_name(cluster, node), host ? "" : "/", command->number);
+    text_append(&path, "%s/%s%s%s-%u.log", cluster->directory,
+                host ? "" : cluster_node_name(cluster, node), host ? "" : "/",
+                step_action_name(step->action), command->number);
     command->log_path = path.data;
-    int code = expand(cluster, step, node, leader, &arguments, error);
-    if (code == 0)
-        code = host ? start_on_host(cluster, arguments, command, error)
-                    : cluster_launch_in_node(cluster, &cluster->nodes[node], arguments,
-                                             command->log_path, true, &command->process, error);
-    placeholders_free_words(arguments);
-    return code;
+    int code = expand(cluster, step, node, leader, &command->arguments, error);
+    return code < 0 ? code : start_attempt(cluster, command, error);
+}
+
+static struct cluster_command *find_command(const struct real_cluster *cluster,
+                                            const struct experiment_step *step, size_t node)
+{
+    struct cluster_command *command = cluster->commands;
+    while (command->step != step || command->node != node)
+        command = command->next;
+    return command;
+}
+
+const char *commands_log(const struct real_cluster *cluster, const struct experiment_step *step,
+                         size_t node)
+{
+    return find_command(cluster, step, node)->log_path + strlen(cluster->directory) + 1;
+}
+
+/* A pipeline, a negation or a substitution hides the status of a missing program. This therefore
+ * looks for the message of dash, bash or ash, such as "sh: 1: psql: not found". */
+static bool shell_lacked_program(const struct real_cluster *cluster, const char *log)
+{
+    struct text output = {0};
+    struct error ignored = {0};
+    regex_t message;
+    if (regcomp(&message, "^([^ :]+: (line )?[0-9]+|[^ :]*sh): [^ :]+: (command )?not found$",
+                REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0)
+        return false;
+    text_file_read_beneath(cluster->directory_fd, cluster->directory, log, SEARCHED_BYTES_MAX,
+                           &output, &ignored);
+    bool found = regexec(&message, text_get(&output), 0, NULL, 0) == 0;
+    regfree(&message);
+    text_free(&output);
+    return found;
+}
+
+/* The log keeps only the output of the latest attempt. */
+static int retry_when_due(struct real_cluster *cluster, struct cluster_command *command,
+                          struct text *evidence)
+{
+    char own[PATH_MAX];
+    struct error error = {0};
+    if (monotonic_now_ns() < command->next_attempt_ns)
+        return -EAGAIN;
+    unlink(cluster_own_path(cluster, command->log_path, own));
+    if (start_attempt(cluster, command, &error) == 0)
+        return -EAGAIN;
+    text_append(evidence, "%s", error.message);
+    return -ENOEXEC;
 }
 
 int commands_poll(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                   struct text *evidence)
 {
     char status[64], limit[UNITS_TEXT_MAX];
-    struct cluster_command *command = cluster->commands;
-    while (command->step != step || command->node != node)
-        command = command->next;
+    struct cluster_command *command = find_command(cluster, step, node);
+    const char *log = commands_log(cluster, step, node);
+    if (command->next_attempt_ns)
+        return retry_when_due(cluster, command, evidence);
     bool runs = process_poll(&command->process);
-    if (runs && monotonic_now_ns() < command->deadline_ns)
+    uint64_t now_ns = monotonic_now_ns();
+    if (runs && now_ns < command->deadline_ns)
         return -EAGAIN;
     process_kill(&command->process);
-    if (runs)
+    int code = runs || command->process.status != 0 ? -ECHILD : 0;
+    if (step_is_check(step->action) &&
+        (process_could_not_execute(command->process.status) || shell_lacked_program(cluster, log)))
+        code = -ENOEXEC;
+    if (code == -ECHILD && now_ns < command->retry_until_ns) {
+        command->next_attempt_ns = now_ns + RETRY_PAUSE_NS;
+        return -EAGAIN;
+    }
+    if (code == -ENOEXEC)
+        text_append(evidence, "the command could not find or execute a program");
+    else if (runs)
         text_append(evidence, "the command did not finish within %s and was killed",
                     units_format_duration(step->within_ns, limit));
     else
         text_append(evidence, "%s",
                     process_describe_status(command->process.status, status, sizeof(status)));
+    if (command->attempts > 1)
+        text_append(evidence, " in attempt %u", command->attempts);
     /* A success reads the same for every node, so that the step reports it only once. */
-    bool succeeded = !runs && command->process.status == 0;
     text_append(evidence, " (its output is in %s)",
-                succeeded ? strrchr(command->log_path, '/') + 1
-                          : command->log_path + strlen(cluster->directory) + 1);
-    if (succeeded)
-        return 0;
-    cluster_append_log_tail(cluster, command->log_path, evidence);
-    return -ECHILD;
+                code == 0 ? strrchr(command->log_path, '/') + 1 : log);
+    if (code < 0)
+        cluster_append_log_tail(cluster, command->log_path, evidence);
+    return code;
 }
 
 void commands_free(struct real_cluster *cluster)
@@ -158,6 +246,7 @@ void commands_free(struct real_cluster *cluster)
         cluster->commands = command->next;
         process_kill(&command->process);
         free(command->log_path);
+        placeholders_free_words(command->arguments);
         free(command);
     }
 }

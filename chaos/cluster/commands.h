@@ -1,5 +1,5 @@
-/* The programs that steps of the timeline start: the command of `run`, and the new command of
- * `restart`. The node of a `run` may be CLUSTER_HOST. */
+/* The programs that steps of the timeline start: the commands of `run` and `check`, and the new
+ * command of `restart`. The node of the first two may be CLUSTER_HOST. */
 #ifndef SEVER_CHAOS_CLUSTER_COMMANDS_H
 #define SEVER_CHAOS_CLUSTER_COMMANDS_H
 
@@ -15,13 +15,17 @@ int commands_replace(struct real_cluster *cluster, const struct experiment_step 
                      struct error *error);
 
 /* Starts the step's command and does not wait for it. `leader` is the name for {leader}. The output
- * goes to run-N.log in the directory of the node or of the run, where N counts these steps. */
+ * goes to ACTION-N.log in the directory of the node or of the run, where N counts these steps. */
 int commands_start(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                    const char *leader, struct error *error);
 /* Returns -EAGAIN while the command runs, 0 if it has succeeded, and -ECHILD if it has failed or
- * was killed at its time limit. Unless it returns -EAGAIN, it appends the result to `evidence`. */
+ * was killed at its time limit. Unless it returns -EAGAIN, it appends the result to `evidence`.
+ * A check returns -ENOEXEC if one of its programs could not be executed. */
 int commands_poll(struct real_cluster *cluster, const struct experiment_step *step, size_t node,
                   struct text *evidence);
+/* Returns the path of a started command's log, relative to the run's directory. */
+const char *commands_log(const struct real_cluster *cluster, const struct experiment_step *step,
+                         size_t node);
 /* Kills the commands that are still running. */
 void commands_free(struct real_cluster *cluster);
 

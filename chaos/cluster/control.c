@@ -226,6 +226,11 @@ static int poll_command(void *context, const struct experiment_step *step, size_
     return commands_poll(cluster_of(context), step, node, evidence);
 }
 
+static const char *command_log(void *context, const struct experiment_step *step, size_t node)
+{
+    return commands_log(cluster_of(context), step, node);
+}
+
 static bool membership(void *context, size_t node, struct cluster_membership *out)
 {
     return cluster_get_membership(cluster_of(context), node, out);
@@ -265,6 +270,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .confirm = confirm,
         .start_command = start_command,
         .poll_command = poll_command,
+        .command_log = command_log,
         .membership = membership,
         .send_request = send_request,
         .poll_request = poll_request,

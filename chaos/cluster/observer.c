@@ -16,17 +16,25 @@
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/nemesis/observations.h"
+#include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
 #define ROUND_NS (50 * NS_PER_MS)
 #define SILENCE_NS NS_PER_S
 enum { STACK_BYTES = 512 * 1024 };
 
+struct query {
+    uint64_t sent_ns, answered_ns;
+};
+
 struct watched {
     struct observer *observer;
     size_t node;
     pthread_t thread;
     struct observer_state state;
+    struct query last; /* This query is the last one of the open span, or zero if none is open. */
+    size_t span;       /* the index of that span */
 };
 
 struct observer {
@@ -35,7 +43,9 @@ struct observer {
     observer_fn fn;
     void *context;
     int stop_fd;
-    pthread_mutex_t lock; /* Changes are reported one at a time. */
+    pthread_mutex_t lock; /* It serializes the reports of changes, and protects the spans. */
+    struct check_role_span *spans;
+    size_t span_count;
     struct watched *nodes;
     size_t started;
 };
@@ -65,6 +75,62 @@ static void process_status(struct watched *self, const struct text *info)
     pthread_mutex_unlock(&observer->lock);
 }
 
+static uint64_t read_time(const struct text *info, const char *field)
+{
+    char digits[24];
+    resp_info_field(text_get(info), info->length, field, digits, sizeof(digits));
+    return strtoull(digits, NULL, 10);
+}
+
+/* Returns whether a response follows the previous one so closely that the role is known in between.
+ * It does not if a step has affected the node, or if the response was unusually late. */
+static bool is_consecutive(const struct watched *self, struct query query)
+{
+    uint64_t usual_ns = self->last.answered_ns - self->last.sent_ns;
+    return self->last.sent_ns > atomic_load(&self->observer->cluster->nodes[self->node].since_ns) &&
+           query.answered_ns < self->last.answered_ns + SILENCE_NS + 4 * usual_ns;
+}
+
+/* Extends the node's span or begins a new one. A server that turns a built-in driver away is not a
+ * leader, whereas a timeout or a failure of the user's client leaves the role unknown. */
+static void record_span(struct watched *self, int code, const struct text *info, uint64_t sent_ns)
+{
+    struct observer *observer = self->observer;
+    struct observer_state now = {.role = "unavailable"};
+    struct query query = {sent_ns, monotonic_now_ns()};
+    uint64_t term;
+    if (code == 0)
+        observer_parse(text_get(info), info->length, &now);
+    if (cluster_programs(
+            observer->cluster)) /* Their driver returns the result of an earlier query. */
+        query =
+            (struct query){read_time(info, "role_sent_ns"), read_time(info, "role_answered_ns")};
+    if (code == -ETIMEDOUT || !query.sent_ns || !now.role[0] ||
+        cluster_node_state(observer->cluster, self->node) != CLUSTER_RUNNING) {
+        self->last = (struct query){0};
+        return;
+    }
+    if (query.sent_ns == self->last.sent_ns)
+        return;
+    struct check_role_span span = {
+        query.answered_ns, query.answered_ns, self->node,
+        .leads =
+            code == 0 && cluster_info_leads(&observer->cluster->experiment->cluster, info, &term)};
+    memcpy(span.role, now.role, sizeof(span.role));
+    pthread_mutex_lock(&observer->lock);
+    struct check_role_span *open =
+        is_consecutive(self, query) ? &observer->spans[self->span] : NULL;
+    if (open && open->leads == span.leads && strcmp(open->role, span.role) == 0 &&
+        (!span.leads || strcmp(self->state.term, now.term) == 0)) {
+        open->end_ns = query.sent_ns;
+    } else {
+        self->span = observer->span_count;
+        ARRAY_APPEND(observer->spans, observer->span_count, span);
+    }
+    pthread_mutex_unlock(&observer->lock);
+    self->last = query;
+}
+
 static void poll_status(struct watched *self, void *client)
 {
     struct observer *observer = self->observer;
@@ -76,6 +142,7 @@ static void poll_status(struct watched *self, void *client)
         atomic_store(unanswered_ns, sent_ns);
     if (cluster_node_state(observer->cluster, self->node) != CLUSTER_DOWN)
         code = observer->driver->read_status(client, sent_ns + SILENCE_NS, &info);
+    record_span(self, code, &info, sent_ns);
     if (code != -ETIMEDOUT)
         atomic_store(unanswered_ns, 0);
     /* Other systems may give their status before they serve, as Redis does while it loads. */
@@ -169,6 +236,15 @@ int observer_start(const struct real_cluster *cluster, enum experiment_system sy
     return 0;
 }
 
+struct check_role_span *observer_copy_spans(struct observer *self, size_t *count)
+{
+    pthread_mutex_lock(&self->lock);
+    struct check_role_span *spans = memory_copy(self->spans, self->span_count, sizeof(*spans));
+    *count = self->span_count;
+    pthread_mutex_unlock(&self->lock);
+    return spans;
+}
+
 void observer_stop(struct observer *self)
 {
     if (self->stop_fd >= 0)
@@ -179,5 +255,6 @@ void observer_stop(struct observer *self)
         close(self->stop_fd);
     pthread_mutex_destroy(&self->lock);
     free(self->nodes);
+    free(self->spans);
     free(self);
 }

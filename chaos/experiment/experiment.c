@@ -74,15 +74,13 @@ static void set_defaults(const struct document_node *root, struct experiment *ex
         experiment->duration_ns = COMMAND_LIMIT_NS;
 }
 
-/* With a nemesis, only the cluster is required. A command has its own duration and expectation, and
- * probes can take the place of the workload. */
+/* With a nemesis, only the cluster is required. A command has its own duration and expectation. */
 static int check_required(const struct reader *reader, const struct document_node *root)
 {
-    static const char *const keys[] = {"name", "duration", "cluster", "workload", "expect"};
+    static const char *const keys[] = {"name", "duration", "cluster", "expect"};
     const struct document_node *workload = document_get(root, "workload");
     bool has_command = workload && document_get(workload, "command");
-    bool optional[] = {false, has_command, false, document_get(root, "probes") != NULL,
-                       has_command};
+    bool optional[] = {false, has_command, false, has_command};
     if (document_get(root, "nemesis") && document_get(root, "cluster"))
         return 0;
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)

@@ -21,7 +21,7 @@ static const struct {
     {FIELD_COMMAND, {"cluster", "membership", "join add remove transfer snapshot"}},
     {FIELD_COMMAND, {"cluster", "client", "command"}},
     {FIELD_COMMAND, {"workload", "command"}},
-    {FIELD_COMMAND, {"timeline", "run"}},
+    {FIELD_COMMAND, {"timeline", "run check"}},
     {FIELD_COMMAND, {"timeline", "*", "command"}},
     {FIELD_SCRIPT, {"requires"}},
     {FIELD_SCRIPT, {"cluster", "client", REQUESTS}},

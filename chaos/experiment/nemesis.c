@@ -285,6 +285,8 @@ const struct document_node *nemesis_default_expectations(const struct experiment
 {
     const char *words[] = {workload_type_of(experiment->workload.kind)->main_expectation,
                            "serves again"};
+    if (experiment->workload.is_absent)
+        words[0] = experiment->cluster.leader_line ? "at most one leader" : "no node crashes";
     bool is_audited = workload_has_clients(&experiment->workload) || experiment->probe_count;
     return make_section(experiment, document, DOCUMENT_LIST, words,
                         is_audited && experiment->nemesis.is_random ? 2 : 1);

@@ -324,7 +324,16 @@ bool experiment_lacks_clients(const struct document_node *root)
     const struct document_node *workload = document_get(root, "workload");
     if (workload && (document_get(workload, "kind") || document_get(workload, "clients")))
         return false;
-    return document_get(root, "probes") || (workload && document_get(workload, "command"));
+    if (document_get(root, "probes"))
+        return true;
+    if (workload)
+        return document_get(workload, "command") ||
+               (workload->kind == DOCUMENT_MAP && !workload->count);
+    /* A nemesis has a default workload, unless the client has no operation for it. */
+    const struct document_node *client = document_get(document_get(root, "cluster"), "client");
+    return !document_get(root, "nemesis") ||
+           (client && !document_get(client, "command") && !document_get(client, "read") &&
+            !document_get(client, "write"));
 }
 
 static int check_argument(const struct reader *reader, const struct document_node *argument)
@@ -352,6 +361,7 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
     const struct document_node *command = document_get(map, "command");
     *workload = (struct experiment_workload){
         .kind = command ? EXPERIMENT_COMMAND : EXPERIMENT_PROBES,
+        .is_absent = !command && !document_get(root, "probes"),
         .clients = (unsigned)cluster->node_count + 1,
         .weights = {1},
         .side = reader_adopts(reader) ? EXPERIMENT_WITH_NODE : EXPERIMENT_WITH_MAJORITY};

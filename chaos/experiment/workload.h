@@ -47,6 +47,7 @@ enum experiment_resend {
 
 struct experiment_workload {
     enum experiment_workload_kind kind;
+    bool is_absent; /* The experiment has no clients, no probes and no command. */
     char port[RULESET_NAME_MAX];
     char sentinel[RULESET_NAME_MAX]; /* the name of the sentinels' port, or "" */
     char final[RULESET_NAME_MAX];    /* the node for the final read, or "" for the leader */

@@ -7,6 +7,7 @@
 #include "chaos/experiment/document.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/experiment/type.h"
 #include "chaos/experiment/variables.h"
 #include "proxy/base/units.h"
 
@@ -95,7 +96,7 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     append_head(out, experiment);
     append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
     const struct document_node *probes = document_get(root, "probes");
-    if (!workload && !probes)
+    if (!workload && workload_has_clients(&experiment->workload))
         workload = nemesis_default_workload(experiment, &document);
     if (workload && workload->count)
         append_section(out, "workload", workload, edits, edit_count);

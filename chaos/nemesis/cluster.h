@@ -152,14 +152,17 @@ struct cluster_operations {
     int (*confirm)(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error);
 
-    /* Starts the command of a `run` step on a node or on CLUSTER_HOST, and does not wait for it.
+    /* Starts the command of a step on a node or on CLUSTER_HOST, and does not wait for it.
      * `leader` is the name of the leader if the command mentions it. */
     int (*start_command)(void *context, const struct experiment_step *step, size_t node,
                          const char *leader, struct error *error);
     /* Returns -EAGAIN while that command runs. Then it describes the result, and returns 0 for a
-     * success or -ECHILD for a failure. It is required together with start_command. */
+     * success, -ECHILD for a failure, or -ENOEXEC if a check could not execute a program. It
+     * repeats a failed command for step->retry_ns. It is required together with start_command. */
     int (*poll_command)(void *context, const struct experiment_step *step, size_t node,
                         struct text *evidence);
+    /* Returns the name of that command's log. A `check` step requires this function. */
+    const char *(*command_log)(void *context, const struct experiment_step *step, size_t node);
 
     /* Reads what a running node knows, or has reported a moment ago. Returns false if that is
      * unknown. The nemesis asks every node 50 times a second if the experiment has `membership`. */

@@ -117,6 +117,8 @@ void nemesis_note_clock(struct nemesis *nemesis, size_t node, const struct clock
 
 /* Records the commands that have ended. If `last` is set, unfinished ones count as failed. */
 void nemesis_poll_commands(struct nemesis *nemesis, bool last);
+/* Returns whether a check is still running. The timeline does not end before it has a result. */
+bool nemesis_is_checking(const struct nemesis *nemesis);
 
 /* ---- step/disk.c ----------------------------------------------------------------------------- */
 

@@ -40,7 +40,8 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     nemesis->context = setup->cluster.context;
     nemesis->origin_ns = setup->start_ns;
     for (size_t i = 0; i < experiment->step_count; i++)
-        nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
+        if (!experiment->steps[i].is_final)
+            nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
     nemesis->state.count = experiment->cluster.node_count;
     nemesis->state.alive = node_set_all(nemesis->state.count);
     declare_votes(&experiment->cluster, nemesis->state.membership);
@@ -59,6 +60,7 @@ void nemesis_free_record(struct nemesis_record *record)
     free(record->owned_step);
     free(record->named);
     free(record->description);
+    free(record->output);
     free(record->evidence);
 }
 
@@ -104,7 +106,7 @@ void nemesis_set_proof(struct nemesis *nemesis, size_t index, enum nemesis_proof
     struct nemesis_record *record = &nemesis->records[index];
     bool is_new = record->proof != proof;
     record->proof = proof;
-    if (proof == NEMESIS_PROVED && is_new)
+    if ((proof == NEMESIS_PROVED || proof == NEMESIS_VIOLATED) && is_new)
         record->proved_ns = nemesis_now(nemesis);
     free(record->evidence);
     record->evidence = memory_copy_text(evidence);

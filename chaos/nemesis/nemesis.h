@@ -52,6 +52,8 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
 int nemesis_play(struct nemesis *nemesis, struct error *error);
 /* Settles the proofs that are still pending, and removes all partitions and faults. */
 int nemesis_finish(struct nemesis *nemesis, struct error *error);
+/* Plays the checks with `at: end` one after another. Call it after nemesis_finish. */
+int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error);
 /* Returns -ECHILD if a node has ended by itself without an excuse. The run has then tested
  * something other than its timeline. If "no node crashes" is expected, that fails instead. */
 int nemesis_check_exits(struct nemesis *nemesis, struct error *error);

@@ -15,6 +15,8 @@ struct observations {
     const struct periods *periods; /* This is NULL if the run did not complete. */
     struct report_role_change *roles;
     size_t role_count;
+    struct check_role_span *role_spans;
+    size_t role_span_count;
 
     const struct history *history;
     /* This is the history of the probes, with their names as keys. It is the same as `history` if

@@ -5,14 +5,14 @@
 
 const char *nemesis_proof_name(enum nemesis_proof proof)
 {
-    static const char *const names[] = {"not needed", "pending", "proved", "unproved"};
+    static const char *const names[] = {"not needed", "pending", "proved", "unproved", "violated"};
     return names[proof];
 }
 
 const char *nemesis_proof_word(const struct nemesis_record *record)
 {
     enum experiment_action action = record->step->action;
-    if (record->proof != NEMESIS_UNPROVED)
+    if (record->proof != NEMESIS_UNPROVED && record->proof != NEMESIS_VIOLATED)
         return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
     return step_type_of(action)->on_failure == STEP_BLOCKS_PASS ? "FAILED" : "NO EFFECT";
 }

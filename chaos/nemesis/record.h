@@ -17,6 +17,7 @@ enum nemesis_proof {
     NEMESIS_PENDING,
     NEMESIS_PROVED,
     NEMESIS_UNPROVED, /* The step ended without evidence of an effect. */
+    NEMESIS_VIOLATED, /* The command of a check has run and failed. */
 };
 const char *nemesis_proof_name(enum nemesis_proof proof);
 
@@ -40,6 +41,7 @@ struct nemesis_record {
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
+    char *output;   /* the log of a violated check, relative to the run's directory; owned */
 };
 
 /* Returns the phrase that reports use for a step's proof, such as "took effect" or "FAILED". */

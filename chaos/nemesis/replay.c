@@ -97,15 +97,20 @@ static uint64_t time_of(const struct nemesis_record *record, uint64_t start_ns, 
 void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
                      bool is_simulated, struct experiment *experiment)
 {
-    struct experiment_step *steps = memory_allocate_zeroed(record_count + 1, sizeof(*steps));
+    const struct experiment_step *planned = experiment->steps;
+    size_t planned_count = experiment->step_count;
+    struct experiment_step *steps =
+        memory_allocate_zeroed(record_count + planned_count + 1, sizeof(*steps));
     bool *is_merged = memory_allocate_zeroed(2 * record_count + 1, sizeof(bool));
     struct replay replay = {records, steps, is_merged + record_count};
     uint64_t last_ns = 0, shift_ns = 0;
     size_t played = 0;
-    for (; played < record_count && records[played].named; played++) {
+    for (; played < record_count && records[played].named && !records[played].step->is_final;
+         played++) {
         const struct nemesis_record *record = &records[played];
         uint64_t at_ns = time_of(record, start_ns, is_simulated);
-        steps[played] = *record->named;
+        /* A check of the leader must go to whichever node leads in the replay. */
+        steps[played] = step_is_check(record->step->action) ? *record->step : *record->named;
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
         steps[played].for_ns = 0;
         is_merged[played] = merge(&replay, played);
@@ -126,5 +131,8 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         if (!is_merged[i])
             steps[experiment->step_count++] = steps[i];
     }
+    for (size_t i = 0; i < planned_count; i++)
+        if (planned[i].is_final)
+            steps[experiment->step_count++] = planned[i];
     free(is_merged);
 }

@@ -112,7 +112,7 @@ static int complete_steps(struct nemesis *nemesis, struct error *error)
         if (code < 0)
             return fail(nemesis, i, code, error);
         record->done_ns = record->effect_ns ? record->effect_ns : nemesis_now(nemesis);
-        record->postponed_ns = postponement(nemesis, record);
+        record->postponed_ns = nemesis->finished ? 0 : postponement(nemesis, record);
         record->origin_ns = nemesis->origin_ns += record->postponed_ns;
         if (events->on_step)
             events->on_step(events->context, record);
@@ -192,7 +192,7 @@ static bool is_due(const struct nemesis *nemesis, uint64_t at_ns)
         if (!nemesis->records[i].done_ns && nemesis->records[i].step->at_ns < at_ns)
             return false;
     }
-    return nemesis_now(nemesis) >= nemesis->origin_ns + at_ns;
+    return nemesis->finished || nemesis_now(nemesis) >= nemesis->origin_ns + at_ns;
 }
 
 /* A node is down until its restart is complete, so a word such as `all` would skip it. */
@@ -292,7 +292,7 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
     bool is_ahead = due_ns > nemesis_now(nemesis);
     if (is_ahead && due_ns < *next_ns)
         *next_ns = due_ns;
-    if (!is_ahead && nemesis->completed == nemesis->record_count)
+    if (!is_ahead && nemesis->completed == nemesis->record_count && !nemesis_is_checking(nemesis))
         *next_ns = 0;
     return code;
 }
@@ -306,7 +306,7 @@ static int wind_down(struct nemesis *nemesis, struct error *error)
     nemesis->next_proof_ns = UINT64_MAX;
     while (code == 0) {
         bool restarting = nemesis->state.restarting && nemesis_now(nemesis) < until_ns;
-        if (!restarting && nemesis->completed == nemesis->played)
+        if (!restarting && nemesis->completed == nemesis->played && !nemesis_is_checking(nemesis))
             break;
         code =
             nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS, error);
@@ -334,4 +334,35 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
             return code;
         nemesis_note_stall(nemesis, next_ns);
     }
+}
+
+static int play_final_check(struct nemesis *nemesis, const struct experiment_step *step,
+                            struct error *error)
+{
+    size_t index = nemesis->played;
+    /* It overtakes the steps that are left if the timeline has ended early. */
+    move_forward(nemesis, nemesis_enqueue(nemesis, (struct nemesis_record){.step = step}), index);
+    int code = 0;
+    while (code == 0 && (nemesis->played == index || nemesis_is_checking(nemesis))) {
+        code = nemesis->played == index ? begin_first(nemesis, error) : 0;
+        if (code == 0 || code == -EAGAIN)
+            code = complete_steps(nemesis, error);
+        if (code == 0)
+            code = nemesis->cluster->wait(nemesis->context, nemesis_now(nemesis) + NEMESIS_TICK_NS,
+                                          error);
+        if (code == 0)
+            nemesis_poll_commands(nemesis, false);
+    }
+    return code;
+}
+
+int nemesis_play_final_checks(struct nemesis *nemesis, struct error *error)
+{
+    const struct experiment *experiment = nemesis->setup.experiment;
+    int code = 0;
+    assert(nemesis->finished);
+    for (size_t i = 0; code == 0 && i < experiment->step_count; i++)
+        if (experiment->steps[i].is_final)
+            code = play_final_check(nemesis, &experiment->steps[i], error);
+    return code;
 }

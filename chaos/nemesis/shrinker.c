@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/step/step.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -18,6 +19,22 @@
 enum { RATE_MIN_PER_S = 10 };
 
 /* ---- the original ---------------------------------------------------------------------------- */
+
+/* A failed check and the commands that may prepare for it are the test itself. Without them, or at
+ * other times, the check could fail for a new reason. */
+static bool is_pinned(const struct experiment *experiment, const struct experiment_step *step)
+{
+    return step_type_of(step->action)->family == STEP_COMMAND &&
+           expectation_any_examines(experiment, INPUT_CHECKS);
+}
+
+static size_t count_pinned(const struct experiment *experiment)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        count += is_pinned(experiment, &experiment->steps[i]);
+    return count;
+}
 
 static bool ends(const struct experiment_step *end, const struct experiment_step *fault)
 {
@@ -76,9 +93,9 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
             if (strcmp(step->groups[g].members[m].name, leader) == 0 && !leaders++)
                 leader_group = g;
         }
-    if (step_ends_fault(step) || step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS ||
-        step->shape || named > node_count || leaders > 1 || (!leaders && named != 1) ||
-        node_count == 1)
+    if (step_ends_fault(step) || step_is_check(step->action) ||
+        step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS || step->shape ||
+        named > node_count || leaders > 1 || (!leaders && named != 1) || node_count == 1)
         return NULL;
     struct experiment_group *groups = memory_allocate_zeroed(step->group_count, sizeof(*groups));
     for (size_t g = 0; g < step->group_count; g++) {
@@ -111,7 +128,9 @@ struct shrinker shrinker_create(const struct experiment *experiment, const struc
         const struct experiment_step *step = &experiment->steps[i];
         if (join_end(original, step))
             continue;
-        const char *leader = find_leader(experiment, roles, role_count, step->at_ns);
+        const char *leader = is_pinned(experiment, step)
+                                 ? NULL
+                                 : find_leader(experiment, roles, role_count, step->at_ns);
         shrinker.by_role[original->step_count] =
             describe_by_role(step, leader, experiment->cluster.node_count);
         original->steps[original->step_count++] = *step;
@@ -179,11 +198,25 @@ static struct experiment keep_single(const struct shrinker *shrinker,
     return after;
 }
 
+/* Keeps the pinned steps and the step change->from, all at their own times. */
+static struct experiment keep_single_and_pinned(const struct shrinker *shrinker,
+                                                const struct shrinker_change *change)
+{
+    struct experiment after = shrinker->best;
+    after.steps = memory_allocate(after.step_count * sizeof(*after.steps));
+    after.step_count = 0;
+    for (size_t i = 0; i < shrinker->best.step_count; i++)
+        if (i == change->from || is_pinned(&after, &shrinker->best.steps[i]))
+            after.steps[after.step_count++] = shrinker->best.steps[i];
+    return after;
+}
+
 struct experiment shrinker_apply(const struct shrinker *shrinker,
                                  const struct shrinker_change *change)
 {
     if (change->kind == SHRINKER_SINGLE)
-        return keep_single(shrinker, change);
+        return count_pinned(&shrinker->best) ? keep_single_and_pinned(shrinker, change)
+                                             : keep_single(shrinker, change);
     struct experiment after = shrinker->best;
     struct experiment_workload *workload = &after.workload;
     unsigned clients_min =
@@ -210,9 +243,10 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
             use_roles(shrinker, step);
         if (change->kind == SHRINKER_SEEDS)
             step->disk.seed = 0;
-        after.step_count += !(selected && change->kind == SHRINKER_REMOVE) &&
-                            (step->for_ns || !before->for_ns) &&
-                            step->at_ns < after.duration_ns + step_ends_fault(step);
+        after.step_count +=
+            !(selected && change->kind == SHRINKER_REMOVE && !is_pinned(&after, step)) &&
+            (step->for_ns || !before->for_ns) &&
+            step->at_ns < after.duration_ns + (step_ends_fault(step) || step->is_final);
     }
     return after;
 }
@@ -246,17 +280,45 @@ static bool shortens_too_much(const struct shrinker *shrinker, const struct shri
     return false;
 }
 
+static bool brings_too_close(const struct shrinker *shrinker, const struct shrinker_change *change,
+                             uint64_t a_ns, uint64_t b_ns)
+{
+    uint64_t from_ns = a_ns < b_ns ? a_ns : b_ns, until_ns = a_ns < b_ns ? b_ns : a_ns;
+    uint64_t gap_ns = move_time(change, until_ns) - move_time(change, from_ns);
+    if (change->kind == SHRINKER_ROUND)
+        return 2 * gap_ns < until_ns - from_ns;
+    return gap_ns < until_ns - from_ns && gap_ns < shrinker->fault_min_ns;
+}
+
+/* A command needs its time to finish, and the cluster needs its time to recover before a check. */
+static bool crowds_pinned_step(const struct shrinker *shrinker,
+                               const struct shrinker_change *change)
+{
+    const struct experiment *best = &shrinker->best;
+    for (size_t i = 0; i < best->step_count; i++)
+        for (size_t k = 0; is_pinned(best, &best->steps[i]) && k < best->step_count; k++) {
+            const struct experiment_step *other = &best->steps[k];
+            if (brings_too_close(shrinker, change, best->steps[i].at_ns, other->at_ns) ||
+                brings_too_close(shrinker, change, best->steps[i].at_ns,
+                                 other->at_ns + other->for_ns))
+                return true;
+        }
+    return false;
+}
+
 /* Lists a change, unless the sweep has passed it, or it makes no difference. */
 static void offer(struct shrinker *shrinker, const struct shrinker_change *passed, unsigned kind,
                   uint64_t size, uint64_t from)
 {
     struct shrinker_change change = {kind, size, from,
                                      kind == SHRINKER_ALL_ROLES || kind == SHRINKER_ROLES};
-    if ((passed && !comes_after(&change, passed)) || shortens_too_much(shrinker, &change))
+    if ((passed && !comes_after(&change, passed)) || shortens_too_much(shrinker, &change) ||
+        crowds_pinned_step(shrinker, &change))
         return;
     struct experiment after = shrinker_apply(shrinker, &change);
     change.changes_faults |= after.step_count < shrinker->best.step_count;
-    if (!is_same(&after, &shrinker->best) && after.duration_ns >= TIME_UNIT_NS)
+    if (!is_same(&after, &shrinker->best) && after.duration_ns >= TIME_UNIT_NS &&
+        count_pinned(&after) == count_pinned(&shrinker->best))
         ARRAY_APPEND(shrinker->changes, shrinker->count, change);
     free(after.steps);
 }
@@ -301,10 +363,12 @@ void shrinker_list_single_faults(struct shrinker *shrinker)
 {
     const struct experiment_step *steps = shrinker->best.steps;
     shrinker->count = 0;
-    for (size_t i = 0; shrinker->best.step_count > 1 && i < shrinker->best.step_count; i++) {
+    bool has_several = shrinker->best.step_count > 1 + count_pinned(&shrinker->best);
+    for (size_t i = 0; has_several && i < shrinker->best.step_count; i++) {
         struct shrinker_change change = {SHRINKER_SINGLE, shrinker->fault_min_ns, i, true};
         size_t place = shrinker->count;
-        if (step_ends_fault(&steps[i]))
+        if (step_ends_fault(&steps[i]) || step_is_check(steps[i].action) ||
+            is_pinned(&shrinker->best, &steps[i]))
             continue;
         ARRAY_APPEND(shrinker->changes, shrinker->count, change);
         for (; place && steps[shrinker->changes[place - 1].from].for_ns < steps[i].for_ns; place--)

@@ -4,6 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proxy/base/array.h"
+
 bool verdict_is_leader(const struct experiment_cluster *cluster, const char *role)
 {
     const char *line = cluster->leader_line;
@@ -35,6 +37,39 @@ static struct check_crash *find_crashes(const struct nemesis_exit *exits, size_t
     return crashes;
 }
 
+/* A check may depend on an earlier `run` step, so it proves nothing if such a step has failed. */
+static struct check_step *convert_checks(const struct observations *observed, size_t *count)
+{
+    static const enum check_cause causes[] = {[NEMESIS_NOT_NEEDED] = CAUSE_ABORTED,
+                                              [NEMESIS_PENDING] = CAUSE_ABORTED,
+                                              [NEMESIS_PROVED] = CAUSE_NONE,
+                                              [NEMESIS_UNPROVED] = CAUSE_BROKEN_TEST,
+                                              [NEMESIS_VIOLATED] = CAUSE_VIOLATION};
+    struct check_step *checks = NULL;
+    bool is_unprepared = false;
+    for (size_t i = 0; i < observed->record_count; i++) {
+        const struct nemesis_record *record = &observed->records[i];
+        const struct experiment_step *step = record->step;
+        if (!step_is_check(step->action)) {
+            is_unprepared |= step_type_of(step->action)->family == STEP_COMMAND &&
+                             record->proof == NEMESIS_UNPROVED;
+            continue;
+        }
+        struct check_step check = {causes[record->proof],
+                                   step->line,
+                                   record->played_ns,
+                                   record->proved_ns,
+                                   step->retry_ns ?: step->within_ns,
+                                   record->evidence};
+        if (is_unprepared && check.cause == CAUSE_VIOLATION) {
+            check.cause = CAUSE_BROKEN_TEST;
+            check.evidence = "it failed, but so did a 'run' step before it";
+        }
+        ARRAY_APPEND(checks, *count, check);
+    }
+    return checks;
+}
+
 struct verdict_input verdict_input_create(const struct experiment_cluster *cluster,
                                           const struct observations *observed)
 {
@@ -50,6 +85,9 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .clientless = cluster->clientless,
         .roles = roles,
         .role_count = observed->role_count,
+        .role_spans = observed->role_spans,
+        .role_span_count = observed->role_span_count,
+        .unqueried = cluster->unqueried,
         .crashes = crashes,
         .crash_count = crash_count,
         .command = observed->command,
@@ -61,11 +99,14 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .stalls = periods ? periods->stalls : NULL,
         .stall_count = periods ? periods->stall_count : 0,
     };
-    return (struct verdict_input){timeline, roles, crashes};
+    struct check_step *checks = convert_checks(observed, &timeline.check_count);
+    timeline.checks = checks;
+    return (struct verdict_input){timeline, roles, crashes, checks};
 }
 
 void verdict_input_free(struct verdict_input *input)
 {
     free(input->roles);
+    free(input->checks);
     free(input->crashes);
 }

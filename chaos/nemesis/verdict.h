@@ -12,6 +12,7 @@ struct verdict_input {
     struct check_timeline timeline;
     struct check_role *roles; /* The timeline points to these two arrays. */
     struct check_crash *crashes;
+    struct check_step *checks;
 };
 /* The result borrows from the cluster, and from what the observations point to. */
 struct verdict_input verdict_input_create(const struct experiment_cluster *cluster,

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "chaos/check/liveness/overlap.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/verdict.h"
@@ -69,6 +70,8 @@ static json_t *encode_steps(const struct report *report)
         json_object_set_new(
             item, "can_fail",
             json_boolean(step_type_of(record->step->action)->on_failure == STEP_BLOCKS_PASS));
+        if (step_is_check(record->step->action))
+            json_object_set_new(item, "is_check", json_true());
         json_object_set_new(item, "line", json_integer(record->step->line));
         json_object_set_new(item, "planned_ns", json_integer((json_int_t)record->step->at_ns));
         json_object_set_new(item, "began_ns", since_start(report, record->began_ns));
@@ -107,6 +110,36 @@ static json_t *encode_roles(const struct report *report)
         json_object_set_new(item, "leader", clean_string(change->leader));
         json_array_append_new(list, item);
     }
+    return list;
+}
+
+static json_t *encode_role_spans(const struct report *report)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < report->observed.role_span_count; i++) {
+        const struct check_role_span *span = &report->observed.role_spans[i];
+        json_array_append_new(list, json_pack("{s:o, s:o, s:o, s:o, s:b}", "begin_ns",
+                                              since_start(report, span->begin_ns), "end_ns",
+                                              since_start(report, span->end_ns), "node",
+                                              node_name(report, span->node), "role",
+                                              clean_string(span->role), "leads", span->leads));
+    }
+    return list;
+}
+
+static json_t *encode_overlaps(const struct report *report)
+{
+    struct verdict_input input =
+        verdict_input_create(&report->experiment->cluster, &report->observed);
+    struct overlaps overlaps = overlaps_find(&input.timeline);
+    json_t *list = json_array();
+    for (size_t i = 0; i < overlaps.count; i++)
+        json_array_append_new(list,
+                              json_pack("{s:o, s:o}", "begin_ns",
+                                        since_start(report, overlaps.items[i].begin_ns), "end_ns",
+                                        since_start(report, overlaps.items[i].end_ns)));
+    free(overlaps.items);
+    verdict_input_free(&input);
     return list;
 }
 
@@ -306,6 +339,10 @@ json_t *report_journal_json(const struct report *report)
                                         : json_null()));
     json_object_set_new(journal, "timeline", encode_steps(report));
     json_object_set_new(journal, "roles", encode_roles(report));
+    if (report->experiment->cluster.leader_line) {
+        json_object_set_new(journal, "role_spans", encode_role_spans(report));
+        json_object_set_new(journal, "leader_overlaps", encode_overlaps(report));
+    }
     json_object_set_new(journal, "exits", encode_exits(report));
     json_object_set_new(journal, "periods", encode_periods(report));
     json_object_set_new(journal, "cuts", encode_cuts(report));

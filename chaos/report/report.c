@@ -35,6 +35,7 @@ void report_free(struct report *report)
     json_decref(report->search.details);
     text_free(&report->search.summary);
     free(report->observed.roles);
+    free(report->observed.role_spans);
     report_verdicts_free(&report->verdicts);
     text_free(&report->observed.clients);
     text_free(&report->observed.power_doubt);

@@ -218,7 +218,11 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
 {
     if (options->timeout_ns)
         return options->timeout_ns;
-    return 60 * NS_PER_S + 10 * experiment->duration_ns +
+    uint64_t checks_ns = 0;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (step_is_check(experiment->steps[i].action))
+            checks_ns += experiment->steps[i].retry_ns + experiment->steps[i].within_ns;
+    return 60 * NS_PER_S + checks_ns + 10 * experiment->duration_ns +
            (options->simulated ? 0
                                : 4 * experiment->cluster.ready_within_ns +
                                      experiment->audit.within_ns + experiment->audit.catch_up_ns);
@@ -446,6 +450,7 @@ int run_context_close_without_memory(void *argument)
     report.observed.periods = NULL;
     report.observed.logs = NULL;
     report.observed.record_count = report.observed.role_count = report.observed.exit_count = 0;
+    report.observed.role_span_count = 0;
     report.has_html = false;
     if (!context->is_checked) {
         report.verdicts.results = NULL;

@@ -42,7 +42,8 @@ json_t *details_describe_run(const struct report *report)
     json_t *verdict = report_verdict_json(report), *faults = json_object();
     for (size_t i = 0; i < report->observed.record_count; i++) {
         const struct experiment_step *step = report->observed.records[i].step;
-        if (report->observed.records[i].done_ns && !step_ends_fault(step))
+        if (report->observed.records[i].done_ns && !step_ends_fault(step) &&
+            !step_is_check(step->action))
             count_fault(faults, kind_name(step));
     }
     char *explanation = plain_copy(text_get(&report->verdicts.explanation), PLAIN_LINES);

@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "chaos/check/log_search.h"
-#include "chaos/cluster/load.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
@@ -91,14 +90,14 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
     free_log(&log);
 }
 
-void node_logs_append_command_tail(const struct report *report, struct text *out)
+void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out)
 {
     struct log log = {0};
-    text_append(&log.name, CLUSTER_LOAD_LOG);
+    text_append(&log.name, "%s", name);
     read_file(report, &log);
     replace_nul_bytes(&log);
     if (log.content.length)
-        text_append(out, "  The last lines of " CLUSTER_LOAD_LOG " were:\n");
+        text_append(out, "  The last lines of %s were:\n", name);
     log_search_quote(text_get(&log.content), log.content.length, COMMAND_LINES, out);
     free_log(&log);
 }

@@ -11,7 +11,7 @@ void node_logs_search(const struct report *report, const char *pattern,
 /* Appends the last lines that the node had logged at the given time. */
 void node_logs_append_tail(const struct report *report, size_t node, uint64_t at_ns,
                            struct text *out);
-/* Appends the last lines that the workload's command has printed. */
-void node_logs_append_command_tail(const struct report *report, struct text *out);
+/* Appends the last lines of a command's log, whose name is relative to the run's directory. */
+void node_logs_append_command_tail(const struct report *report, const char *name, struct text *out);
 
 #endif

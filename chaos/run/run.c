@@ -327,8 +327,11 @@ static int bring_up(struct run *run, struct error *error)
 
 static void stop_observing(struct run *run)
 {
-    if (run->observer)
-        observer_stop(run->observer);
+    struct observations *observed = &run->context.report.observed;
+    if (!run->observer)
+        return;
+    observed->role_spans = observer_copy_spans(run->observer, &observed->role_span_count);
+    observer_stop(run->observer);
     run->observer = NULL;
 }
 
@@ -355,6 +358,16 @@ static void doubt_power_losses(struct run *run)
     }
     report->observed.data_is_elsewhere =
         cluster_doubt_power_losses(run->cluster, written_ns, &report->observed.power_doubt);
+}
+
+/* The checks at the end may read the history, so it is written before them. */
+static int play_final_checks(struct run *run, struct error *error)
+{
+    const struct experiment *experiment = &run->context.experiment;
+    if (!experiment->step_count || !experiment->steps[experiment->step_count - 1].is_final)
+        return 0;
+    int code = report_write_history(&run->context.report, error);
+    return code < 0 ? code : nemesis_play_final_checks(run->nemesis, error);
 }
 
 static int play(struct run *run, struct error *error)
@@ -393,6 +406,7 @@ static int play(struct run *run, struct error *error)
         cluster_warn_of_shared_files(run->cluster, &report->verdicts.warnings);
         doubt_power_losses(run);
         report->observed.periods = nemesis_periods(run->nemesis);
+        code = play_final_checks(run, error);
     }
     if (nemesis_periods(run->nemesis)->stalled_ns)
         text_append(&report->verdicts.warnings,

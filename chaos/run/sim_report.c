@@ -15,6 +15,8 @@ void sim_report_play(const struct sim_setup *setup, struct sim_result *result,
     report->options.simulated = true;
     report->options.seed = setup->seed;
     sim_result_observe(result, code, &report->observed);
+    report->observed.role_spans =
+        memory_copy(result->role_spans, result->role_span_count, sizeof(*result->role_spans));
     report->observed.roles = memory_copy(result->roles, result->role_count, sizeof(*result->roles));
     if (code < 0)
         report_set_run_error(report, &error);

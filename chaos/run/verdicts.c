@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "chaos/check/log_search.h"
+#include "chaos/cluster/load.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
@@ -121,6 +122,13 @@ static void doubt_passes(struct report *report)
         text_append(&report->verdicts.warnings, "%s\n", doubt);
 }
 
+static void append_check_outputs(const struct report *report, struct text *out)
+{
+    for (size_t i = 0; i < report->observed.record_count; i++)
+        if (report->observed.records[i].output)
+            node_logs_append_command_tail(report, report->observed.records[i].output, out);
+}
+
 static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
                      const struct check_settings *settings)
 {
@@ -153,7 +161,9 @@ static void evaluate(struct report *report, size_t index, struct check_timeline 
                               &result->log);
     if (expectation_type_of(expectation->kind)->input == INPUT_COMMAND &&
         report->observed.command && !report->observed.command->succeeded)
-        node_logs_append_command_tail(report, &result->log);
+        node_logs_append_command_tail(report, CLUSTER_LOAD_LOG, &result->log);
+    if (expectation_type_of(expectation->kind)->input == INPUT_CHECKS)
+        append_check_outputs(report, &result->log);
     log_search_free(&search);
 }
 

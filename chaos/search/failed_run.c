@@ -78,6 +78,26 @@ static void read_roles(const json_t *changes, struct failed_run *run)
     }
 }
 
+/* Removes all checks except the first that failed. Another one might fail only because shrinking
+ * has removed a fault. The journal lists the checks in the same order as the replay. */
+static void keep_failed_check(const json_t *timeline, struct experiment *experiment)
+{
+    size_t failed = 0, checks = 0, kept = 0;
+    for (size_t i = 0; i < json_array_size(timeline); i++) {
+        const json_t *step = json_array_get(timeline, i);
+        if (strcmp(string_of(step, "proof"), nemesis_proof_name(NEMESIS_VIOLATED)) == 0)
+            break;
+        failed += json_is_true(json_object_get(step, "is_check"));
+    }
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        if (step_is_check(experiment->steps[i].action) && checks++ != failed)
+            experiment_free_step(&experiment->steps[i]);
+        else
+            experiment->steps[kept++] = experiment->steps[i];
+    }
+    experiment->step_count = kept;
+}
+
 int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
                     struct error *error)
 {
@@ -99,6 +119,7 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
         code = error_set_at(error, -EINVAL, directory,
                             "the verdict of this run is '%s': only a failed run can be shrunk",
                             string_of(verdict, "verdict"));
+    keep_failed_check(json_object_get(journal, "timeline"), &run->experiment);
     read_roles(json_object_get(journal, "roles"), run);
     run->options.simulated = json_is_true(json_object_get(verdict, "simulated"));
     for (size_t i = 0; json_is_string(json_array_get(words, i)); i++)

@@ -111,10 +111,13 @@ static bool save(struct shrink *shrink)
 
 static json_t *describe(const struct experiment *experiment)
 {
-    return json_pack("{s:I, s:I, s:i, s:i, s:i}", "faults", (json_int_t)experiment->step_count,
-                     "duration_ns", (json_int_t)experiment->duration_ns, "clients",
-                     experiment->workload.clients, "keys", experiment->workload.keys, "rate",
-                     experiment->workload.rate_per_s);
+    json_int_t faults = 0;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        faults += step_type_of(experiment->steps[i].action)->family != STEP_COMMAND;
+    return json_pack("{s:I, s:I, s:i, s:i, s:i}", "faults", faults, "duration_ns",
+                     (json_int_t)experiment->duration_ns, "clients",
+                     experiment->workload.is_absent ? 0 : experiment->workload.clients, "keys",
+                     experiment->workload.keys, "rate", experiment->workload.rate_per_s);
 }
 
 static void print_size(const char *before, const json_t *size)
@@ -266,13 +269,18 @@ static bool take_control(void *context, struct run_result *result)
             error_set(&shrink->error, -EINVAL,
                       "there is nothing to shrink, because the test fails even without faults: %s",
                       run_result_obstacle(result->verdict));
+    if (!result->cancelled && expectation_any_examines(shrink->best, INPUT_CHECKS) &&
+        run_result_find_failure(result->verdict, shrink->best->expectations->text))
+        error_set(&shrink->error, -EINVAL,
+                  "there is nothing to shrink, because the check fails even without faults");
     return true;
 }
 
 /* A command that always fails would otherwise be blamed on whichever fault is left at the end. */
 static int check_command_works(struct shrink *shrink)
 {
-    if (expectation_type_of(shrink->best->expectations->kind)->input != INPUT_COMMAND)
+    enum expectation_input input = expectation_type_of(shrink->best->expectations->kind)->input;
+    if (input != INPUT_COMMAND && input != INPUT_CHECKS)
         return 0;
     children_run(&(struct planner){.context = shrink,
                                    .next = next_control,

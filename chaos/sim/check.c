@@ -94,6 +94,10 @@ static int check_step(const void *context, const struct experiment_step *step, s
 int sim_check(const struct sim_setup *setup, struct error *error)
 {
     const struct experiment *experiment = setup->experiment;
+    if (experiment->workload.is_absent)
+        return error_set_at(error, -EOPNOTSUPP, "workload",
+                            "sever sim needs clients: add workload: {kind: register, clients: 3}, "
+                            "or use sever run");
     if (experiment->probe_count || !workload_has_clients(&experiment->workload))
         return error_set_at(
             error, -EOPNOTSUPP, experiment->probe_count ? "probes" : "workload.command",

@@ -4,10 +4,27 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/verdict.h"
 #include "chaos/sim/world.h"
 #include "proxy/base/array.h"
 
 #define ROUND_NS (50 * NS_PER_MS)
+
+static void record_span(struct sim_node *node, const char *role, bool is_same)
+{
+    struct sim_result *result = node->world->result;
+    uint64_t now_ns = sim_now(node->world);
+    if (is_same && result->role_spans[node->role_span].end_ns + ROUND_NS >= now_ns) {
+        result->role_spans[node->role_span].end_ns = now_ns;
+        return;
+    }
+    struct check_role_span span = {now_ns, now_ns, node->index,
+                                   .leads =
+                                       verdict_is_leader(&node->world->experiment->cluster, role)};
+    snprintf(span.role, sizeof(span.role), "%s", role);
+    node->role_span = result->role_span_count;
+    ARRAY_APPEND(result->role_spans, result->role_span_count, span);
+}
 
 static void observe(struct sim_node *node)
 {
@@ -20,8 +37,10 @@ static void observe(struct sim_node *node)
     struct sim_world *world = node->world;
     struct sim_result *result = world->result;
     struct sim_view view = world->system->view(node->system, sim_now(world));
-    if (node->reported_role && strcmp(node->reported_role, roles[view.role]) == 0 &&
-        node->reported_term == view.term)
+    bool is_same = node->reported_role && strcmp(node->reported_role, roles[view.role]) == 0 &&
+                   node->reported_term == view.term;
+    record_span(node, roles[view.role], is_same);
+    if (is_same)
         return;
     node->reported_role = roles[view.role];
     node->reported_term = view.term;

@@ -262,6 +262,8 @@ void sim_result_observe(const struct sim_result *result, int code, struct observ
     observed->record_count = result->record_count;
     observed->exits = result->exits;
     observed->exit_count = result->exit_count;
+    observed->role_spans = result->role_spans;
+    observed->role_span_count = result->role_span_count;
     observed->roles = result->roles;
     observed->role_count = result->role_count;
 }
@@ -270,6 +272,7 @@ void sim_result_free(struct sim_result *result)
 {
     nemesis_destroy(result->nemesis);
     free(result->roles);
+    free(result->role_spans);
     history_free(&result->history);
     *result = (struct sim_result){0};
 }

@@ -55,6 +55,8 @@ struct sim_result {
     size_t record_count;
     const struct nemesis_exit *exits;
     size_t exit_count;
+    struct check_role_span *role_spans;
+    size_t role_span_count;
     struct report_role_change *roles;
     size_t role_count;
     struct check_invariants invariants; /* They are checked only if the experiment expects them. */

@@ -42,6 +42,7 @@ struct sim_node {
     struct sim_timer soon, due;
     struct sim_mail *first_mail, **mail_end; /* the input that arrived while it was paused */
     struct clock_shift clock;
+    size_t role_span;          /* the index of its latest span, if it has a reported role */
     const char *reported_role; /* the role last observed since its start, or NULL */
     uint64_t reported_term;
     bool exited; /* It exited by itself, and the nemesis has not noticed yet. */

@@ -2,6 +2,7 @@
 
 usage: client.py program PORT ADDRESS
        client.py tests PORT ADDRESS RUN_DIRECTORY SECONDS_BUSY SECONDS_IDLE
+       client.py check PORT ADDRESS HISTORY
 """
 import json
 import os
@@ -82,7 +83,14 @@ def tests(server, run_directory, busy_s, idle_s):
     sys.exit(not passed)
 
 
+def check(server, history):
+    passed = os.path.exists(history) and get(server, ['echo', 1], 2)[0] == OK
+    Record(os.path.dirname(history), 'records', 'check').add('check', passed=passed)
+    sys.exit(not passed)
+
+
 if __name__ == '__main__':
     role, port, address, *rest = sys.argv[1:]
+    roles = {'program': program, 'tests': tests, 'check': check}
     # The address is passed as bytes, because a string would load the slow IDNA codec.
-    {'program': program, 'tests': tests}[role]((address.encode(), int(port)), *rest)
+    roles[role]((address.encode(), int(port)), *rest)

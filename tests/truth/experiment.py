@@ -121,6 +121,10 @@ def write(cell, directory):
                   'audit': audit} | load(cell) | faults(cell)
     if sentence := EXPECTATIONS[cell.expectation].sentence:
         experiment['expect'] = [sentence]
+    if cell.expectation == 'checks':
+        experiment.setdefault('timeline', []).append(
+            {'at': 'end', 'check': {'node': 'n1',
+                                    'command': program(cell, 'check', '{address}', '{history}')}})
     if cell.way == 'expected-fail':
         experiment['expected'] = 'fail'
     (directory / 'experiment.yaml').write_text(json.dumps(experiment, indent=2))

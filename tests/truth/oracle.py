@@ -8,7 +8,7 @@ import itertools
 import os
 
 from store import ACCOUNTS, BALANCE, GARBAGE, INVENTED
-from table import DEAD, EXPECTATIONS, LOSING, UNREACHABLE, WORKLOADS
+from table import DEAD, EXPECTATIONS, LOSING, REACTING, UNREACHABLE, WORKLOADS
 
 PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)  # These are Sever's exit statuses.
 NAMES = 'pass', 'fail', 'cannot run', 'unknown'
@@ -162,6 +162,17 @@ def one_leader(run):
     return HELD if len(terms) == 2 else NO_FAILURE if run.find('election') else UNTESTED
 
 
+def single_leader(run):
+    if run.shows('two-masters'):
+        return in_time(run, run.defect.at < run.end - 1.8, False)
+    return reaction('healthy', *REACTING, undecided=['two-masters'])(run)
+
+
+def checks(run):
+    results = [each.passed for each in run.find('check')]
+    return decide(results == [False], results == [True])
+
+
 RULES = {
     'linearizable': fresh,
     'transactions': fresh,
@@ -191,6 +202,8 @@ RULES = {
     'new-leader': reaction('fails-over', 'shuts-down', undecided=['two-masters']),
     'terms': reaction('healthy', 'waits', 'two-masters'),
     'one-leader': one_leader,
+    'single-leader': single_leader,
+    'checks': checks,
     'invariants': lambda run: {CANNOT_RUN},  # Only a simulation can check them.
 }
 

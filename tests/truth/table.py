@@ -71,6 +71,8 @@ EXPECTATIONS = {
     'new-leader': Expectation('new leader within 800ms', 'partition', ['register']),
     'terms': Expectation('terms rise by at most 0', 'partition', ['register']),
     'one-leader': Expectation('one leader per term', 'partition', ['register']),
+    'single-leader': Expectation('at most one leader within 500ms', 'partition', ['register']),
+    'checks': Expectation('checks pass', 'service', WITH_HISTORY),
     'invariants': Expectation('invariants hold', 'simulation', ['register']),
 }
 
@@ -198,6 +200,8 @@ SAMPLE = '''
     healthy.echo.echoes.none.expected-fail.single.http
     healthy.command.command.pause.test.single.program
     fails-over.register.new-leader.long-partition.run.leader.http
+    two-masters.register.single-leader.long-partition.run.leader.http
+    errors.echo.checks.kill.run.single.http
     wrong-port.probes.availability.pause.expected-fail.single.http
     missing-program.probes.availability.kill.expected-fail.single.shell
     invalid-url.probes.latency.pause.run.single.http

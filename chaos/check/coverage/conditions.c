@@ -157,6 +157,8 @@ bool coverage_fault_was_exercised(struct coverage *coverage)
         return coverage_command_met_faults(coverage);
     if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
+    if (coverage->workload->is_absent)
+        return coverage_met(coverage, "the run had faults, but no workload");
     struct fault fault, all = {.begin_ns = checker->begin_ns, .end_ns = checker->end_ns};
     if (checker->expectation->phase == EXPERIMENT_PHASE_BEFORE) {
         size_t before = count_answers(coverage, &all).before;

@@ -63,6 +63,11 @@ coverage_condition coverage_write_was_acknowledged;
 /* A fault had an effect while the workload's command used the cluster. This is in command.c. */
 coverage_condition coverage_command_met_faults;
 
+/* Two nodes reported their roles, and one led in the phase. This is in liveness/overlap.c. */
+coverage_condition coverage_roles_were_observed;
+/* If the run had faults, a `check` step ran during or after one. This is in command.c. */
+coverage_condition coverage_check_followed_fault;
+
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */
 

@@ -70,6 +70,8 @@ static const struct row no_crash = {{coverage_fault_was_exercised}, NULL};
 static const struct row come_back = {{coverage_node_was_restarted}, NULL};
 static const struct row one_leader = {{coverage_election_was_held, coverage_terms_were_reported},
                                       NULL};
+static const struct row single_leader = {{coverage_roles_were_observed}, NULL};
+static const struct row checks = {{coverage_check_followed_fault}, NULL};
 static const struct row logs = {{coverage_logs_have_lines, coverage_fault_was_exercised}, NULL};
 static const struct row invariants = {
     {coverage_write_was_acknowledged, coverage_fault_was_exercised}, NULL};
@@ -160,6 +162,8 @@ static bool was_serving_at_end(const struct checker *checker)
     const struct check_timeline *timeline = checker->timeline;
     if (timeline->command && !checker->expectation->of_probes)
         return timeline->command->succeeded;
+    if (checker->workload->is_absent && timeline->count)
+        return !timeline->periods[timeline->count - 1].restarting;
     return timeline->audit && timeline->audit->service == CHECK_SERVICE_RESUMED;
 }
 
@@ -196,6 +200,7 @@ void check_coverage(const struct experiment_expectation *expectation, const stru
     }
     struct coverage coverage = {.checker = checker_begin(expectation, run->history, run->timeline),
                                 .workload = run->workload};
+    coverage.checker.workload = run->workload;
     bool needs_advice = row->advice && check_cause_is_untested(result->cause);
     /* A cluster that never served cannot be blamed for not serving again, because its client may be
      * at fault. A simulated startup, however, is part of the test, and uses Sever's own clients. */

@@ -92,6 +92,12 @@ static int check_cluster(const struct sentence *sentence, const struct expectati
 static int check_workload(const struct sentence *sentence, const struct expectation_type *type)
 {
     enum experiment_workload_kind kind = sentence->reader->experiment->workload.kind;
+    if (sentence->reader->experiment->workload.is_absent &&
+        (type->only || type->input == INPUT_REQUESTS || type->input == INPUT_WRITES))
+        return reader_refuse(sentence->reader, sentence->node,
+                             "the experiment needs the key 'workload'%s for '%.80s'",
+                             type->input == INPUT_REQUESTS ? " or 'probes'" : "",
+                             sentence->node->text);
     return suits(sentence, type)
                ? 0
                : reader_refuse(sentence->reader, sentence->node, "%s: write '%s'", type->only,
@@ -332,7 +338,7 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
     if (result)
         return result;
     experiment->expectations =
-        memory_allocate_zeroed(node->count + 2, sizeof(experiment->expectations[0]));
+        memory_allocate_zeroed(node->count + 3, sizeof(experiment->expectations[0]));
     for (size_t i = 0; i < node->count && !result; i++) {
         struct experiment_expectation *here = &experiment->expectations[i];
         experiment->expectation_count++;
@@ -345,6 +351,9 @@ int experiment_read_expectations(const struct reader *reader, const struct docum
     }
     if (!result && workload_type_of(experiment->workload.kind)->runs_command)
         imply(experiment, EXPECT_COMMAND, "command succeeds");
+    for (size_t i = 0; i < experiment->step_count && !result; i++)
+        if (step_is_check(experiment->steps[i].action))
+            imply(experiment, EXPECT_CHECKS, "checks pass");
     if (!result && experiment->random_faults)
         imply(experiment, EXPECT_NO_CRASH, "no node crashes");
     return result;

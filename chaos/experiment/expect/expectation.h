@@ -20,6 +20,7 @@
         EXPECTATION(ECHOES, echoes), EXPECTATION(ORDER, order), EXPECTATION(BEHIND, behind),       \
         EXPECTATION(SHUTS_DOWN, shuts_down), EXPECTATION(NO_CRASH, no_crash),                      \
         EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
+        EXPECTATION(SINGLE_LEADER, single_leader), EXPECTATION(CHECKS, checks),                    \
         EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
         EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME

@@ -227,6 +227,30 @@ const struct expectation_type expectation_type_one_leader = {
     .needs_window = EXPECTATION_NO,
 };
 
+static int parse_single_leader(struct sentence *sentence,
+                               struct experiment_expectation *expectation)
+{
+    if (!(sentence_take(sentence, "most") && sentence_take(sentence, "one") &&
+          sentence_take(sentence, "leader")))
+        return sentence_refuse(sentence, "'at most one leader'");
+    int result =
+        sentence_take(sentence, "within") ? sentence_take_duration(sentence, expectation) : 0;
+    return result ? result : sentence_take_phase(sentence, expectation);
+}
+
+const struct expectation_type expectation_type_single_leader = {
+    .beginnings = {{"at", " most one leader"}},
+    .needs_leader = true,
+    .parse = parse_single_leader,
+    .input = INPUT_ROLES,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_FOR_DEADLINE,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_NO,
+    .survives_abort = EXPECTATION_NO,
+    .needs_window = EXPECTATION_NO,
+};
+
 const struct expectation_type expectation_type_serves_again = {
     .beginnings = {{"serves", " again"}},
     .input = INPUT_REQUESTS,

@@ -1,4 +1,4 @@
-/* The expectations about the nodes' processes and the workload's command. */
+/* The expectations about the nodes' processes and the user's own commands. */
 #include "chaos/experiment/expect/sentence.h"
 #include "chaos/experiment/expect/type.h"
 
@@ -80,6 +80,17 @@ const struct expectation_type expectation_type_command = {
     .only = "this expectation applies only to a workload with a 'command'",
     .workloads = {[EXPERIMENT_COMMAND] = true},
     .input = INPUT_COMMAND,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};
+
+const struct expectation_type expectation_type_checks = {
+    .beginnings = {{"checks", " pass"}},
+    .input = INPUT_CHECKS,
     .demand = DEMAND_SAFETY,
     .fault_free = FAULT_FREE_NOT_NEEDED,
     .preview = PREVIEW_NONE,

@@ -25,6 +25,8 @@ static bool is(const char *word, const char *text)
 /* Returns the number of words of the phrase that begins at words[0], or 0 if none begins there. */
 static size_t phrase_length(const char *const words[], size_t count)
 {
+    if (count >= 4 && is(words[2], "one") && is(words[0], "at"))
+        return 0; /* "at most one leader" is the subject of its sentence. */
     if (count >= 3 && is(words[0], "at") && (is(words[1], "least") || is(words[1], "most")))
         return 3;
     if (count >= 2 && (is(words[0], "of") || is(words[0], "within") || is(words[1], "faults")))

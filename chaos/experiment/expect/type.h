@@ -19,6 +19,7 @@ enum expectation_input {
     INPUT_ROLES,
     INPUT_PROCESSES, /* when the nodes started and exited */
     INPUT_COMMAND,   /* how the workload's command ended */
+    INPUT_CHECKS,    /* how the `check` steps ended */
     INPUT_LOGS,
     INPUT_NODE_STATE, /* the memory of the nodes, which only the simulator can read */
 };

@@ -1,4 +1,4 @@
-/* The step `run`, which runs a command on nodes or on the host. */
+/* The steps `run` and `check`, which run a command on nodes or on the host. */
 #include <stdlib.h>
 
 #include "chaos/experiment/step/syntax.h"
@@ -6,7 +6,7 @@
 
 #define RUN_WITHIN_NS (30 * NS_PER_S)
 
-/* An argument of `run` may also use {leader} and {address.leader}. */
+/* An argument may also use {leader}, {address.leader} and {history}. */
 static int check_node_argument(const struct reader *reader, const struct document_node *argument)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
@@ -16,7 +16,9 @@ static int check_node_argument(const struct reader *reader, const struct documen
                              "{leader} and {address.leader} need the key 'leader' in the cluster: "
                              "the status line that identifies a leader, such as \"role:leader\"");
     char *named = step_name_leader(argument->text, cluster->node_count ? cluster->nodes[0] : "");
-    int result = experiment_check_template(reader, argument, named, cluster->peer_template != NULL);
+    char *plain = step_replace_variable(named, "{history}", "{dir}");
+    int result = experiment_check_template(reader, argument, plain, cluster->peer_template != NULL);
+    free(plain);
     free(named);
     return result;
 }
@@ -28,7 +30,7 @@ static int check_host_argument(const struct reader *reader, const struct documen
         if (step_mentions(argument->text, of_node[i]))
             return reader_refuse(reader, argument,
                                  "%s belongs to a node, but this command runs on the host: write "
-                                 "run: {node: NODE, command: ...}, or use {address.NODE}",
+                                 "{node: NODE, command: ...}, or use {address.NODE}",
                                  of_node[i]);
     return check_node_argument(reader, argument);
 }
@@ -36,10 +38,12 @@ static int check_host_argument(const struct reader *reader, const struct documen
 static int read_run(const struct reader *reader, const struct document_node *value,
                     struct experiment_step *step)
 {
-    static const char *const keys[] = {"command", "node", "within"};
+    static const char *const keys[] = {"command", "node", "within", "retry"};
     const struct document_node *node = document_get(value, "node");
     bool map = value->kind == DOCUMENT_MAP;
-    int result = map ? reader_check_map(reader, value, "run", keys, 3, 1) : 0;
+    int result = map ? reader_check_map(reader, value, step_action_name(step->action), keys,
+                                        step_is_check(step->action) ? 4 : 3, 1)
+                     : 0;
     if (!result && node && reader_adopts(reader))
         return reader_refuse(reader, node,
                              "sever can't run a command on an adopted node: remove 'node', and let "
@@ -50,6 +54,14 @@ static int read_run(const struct reader *reader, const struct document_node *val
         result = experiment_read_command(
             reader, map ? document_get(value, "command") : value, "command",
             node ? check_node_argument : check_host_argument, &step->command);
+    for (size_t i = 0; !result && !step->is_final && i < step->command.count; i++)
+        if (step_mentions(step->command.items[i], "{history}"))
+            return reader_refuse(reader, value,
+                                 "{history} is written when the workload has ended: use it in a "
+                                 "'check' with 'at: end'");
+    if (!result && document_get(value, "retry"))
+        result = reader_duration(reader, document_get(value, "retry"), "retry", NS_PER_MS,
+                                 3600 * NS_PER_S, &step->retry_ns);
     return result ? result : timeline_read_within(reader, value, RUN_WITHIN_NS, step);
 }
 
@@ -59,6 +71,21 @@ const struct step_type step_type_run = {
     .family = STEP_COMMAND,
     .role = STEP_ACTS_ONCE,
     .on_failure = STEP_BLOCKS_PASS,
+    .operand = STEP_TAKES_COMMAND,
+    .read = read_run,
+    .format = step_format_options,
+    .selects = STEP_RUNNING,
+    .candidates = STEP_AMONG_MEMBERS,
+    .memory = STEP_FORGOTTEN,
+};
+
+const struct step_type step_type_check = {
+    .key = "check",
+    .action = EXPERIMENT_CHECK,
+    .family = STEP_COMMAND,
+    .role = STEP_ACTS_ONCE,
+    .on_failure = STEP_BLOCKS_PASS,
+    .is_check = true,
     .operand = STEP_TAKES_COMMAND,
     .read = read_run,
     .format = step_format_options,

@@ -93,6 +93,10 @@ void step_format_options(const struct experiment_step *step, struct text *out)
         text_append(out, ", within: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->within_ns);
     }
+    if (step->retry_ns) {
+        text_append(out, ", retry: ");
+        step_format_number(out, RULESET_PARAMETER_NS, step->retry_ns);
+    }
     text_append(out, step->wipes ? ", wipe: true}" : "}");
 }
 
@@ -106,7 +110,10 @@ void step_format(const struct experiment_step *step, struct text *out)
 {
     bool ends = step_ends_by_name(step->action);
     text_append(out, "{at: ");
-    step_format_number(out, RULESET_PARAMETER_NS, step->at_ns);
+    if (step->is_final)
+        text_append(out, "end");
+    else
+        step_format_number(out, RULESET_PARAMETER_NS, step->at_ns);
     text_append(out, ", ");
     step_format_action(step, out);
     if (step->for_ns) {

@@ -1,6 +1,7 @@
 /* This file holds the words of the timeline, and answers questions about a step. */
 #include "chaos/experiment/step/step.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "proxy/fault/ruleset_parameters.h"
@@ -34,6 +35,11 @@ bool step_has_link_fault(enum experiment_action action)
 bool step_ends_by_name(enum experiment_action action)
 {
     return step_type_of(action)->operand == STEP_TAKES_NAME;
+}
+
+bool step_is_check(enum experiment_action action)
+{
+    return step_type_of(action)->is_check;
 }
 
 bool step_sends_request(enum experiment_action action)
@@ -178,21 +184,26 @@ bool step_mentions_leader(const struct experiment_step *step)
     return false;
 }
 
-char *step_name_leader(const char *template, const char *leader)
+char *step_replace_variable(const char *template, const char *variable, const char *value)
 {
     struct text text = {0};
-    for (const char *from = template;;) {
-        const char *name = find_variable(template, from, "{leader}");
-        const char *address = find_variable(template, from, "{address.leader}");
-        const char *next = !address || (name && name < address) ? name : address;
-        if (!next) {
-            text_append(&text, "%s", from);
-            return text.data ? text.data : memory_copy_text("");
-        }
-        text_append_bytes(&text, from, (size_t)(next - from));
-        text_append(&text, next == name ? "%s" : "{address.%s}", leader);
-        from = strchr(next, '}') + 1;
-    }
+    const char *from = template;
+    for (const char *next; (next = find_variable(template, from, variable));
+         from = next + strlen(variable))
+        text_append(&text, "%.*s%s", (int)(next - from), from, value);
+    text_append(&text, "%s", from);
+    return text.data ? text.data : memory_copy_text("");
+}
+
+char *step_name_leader(const char *template, const char *leader)
+{
+    struct text address = {0};
+    text_append(&address, "{address.%s}", leader);
+    char *addressed = step_replace_variable(template, "{address.leader}", text_get(&address));
+    char *named = step_replace_variable(addressed, "{leader}", leader);
+    free(addressed);
+    text_free(&address);
+    return named;
 }
 
 static bool same_group(const struct experiment_group *a, const struct experiment_group *b)
@@ -224,6 +235,7 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 strcmp(a->name, b->name) == 0 && a->group_count == b->group_count &&
                 a->shape == b->shape && a->wipes == b->wipes && a->both_ways == b->both_ways &&
                 a->command.count == b->command.count && a->within_ns == b->within_ns &&
+                a->retry_ns == b->retry_ns && a->is_final == b->is_final &&
                 same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
                 a->except.count == b->except.count && same_disk(&a->disk, &b->disk);
     for (size_t i = 0; same && i < a->group_count; i++)

@@ -66,7 +66,9 @@ struct experiment_step {
     bool both_ways;                  /* split, cut and faults */
     struct experiment_words command; /* run, and restart if it changes the command */
     uint64_t within_ns;              /* the time limit of stop, run and requests */
-    bool wipes;                 /* A restart empties the directory, and uses the joining command. */
+    uint64_t retry_ns;               /* A check that fails is repeated for this long. */
+    bool is_final; /* The check runs after the audit. Its at_ns is the duration of the run. */
+    bool wipes;    /* A restart empties the directory, and uses the joining command. */
     struct ruleset_fault fault; /* type and parameters */
     struct clock_rule clock;
     struct disk_fault disk;
@@ -80,6 +82,8 @@ void experiment_free_step(struct experiment_step *step); /* frees what the step 
 const char *step_action_name(enum experiment_action action);
 /* Returns true for split, isolate and cut. */
 bool step_is_partition(enum experiment_action action);
+/* Returns true if the step tests the system instead of acting on it. */
+bool step_is_check(enum experiment_action action);
 /* Returns true for add, remove, transfer and snapshot. */
 bool step_sends_request(enum experiment_action action);
 /* Returns true for heal, clear, resume, restart, and a step that restores a clock or a disk. */
@@ -129,6 +133,8 @@ bool step_mentions_leader(const struct experiment_step *step);
 /* Returns a copy of the template in which {leader} is replaced with the name `leader`, and
  * {address.leader} with that node's variable. The caller frees it. */
 char *step_name_leader(const char *template, const char *leader);
+/* Returns a copy of the template with `value` in place of the variable. The caller frees it. */
+char *step_replace_variable(const char *template, const char *variable, const char *value);
 
 /* Appends the step as a YAML map on one line, such as {at: 2s, kill: "n1,n2"}. Reading that line in
  * the same place of the same experiment gives the same step. */

@@ -232,6 +232,23 @@ static int read_length(const struct reader *reader, const struct document_node *
     return result;
 }
 
+/* Reads `at`, which is a duration or the word "end". */
+static int read_time(const struct reader *reader, const struct document_node *at,
+                     struct experiment_step *step)
+{
+    step->is_final = at->text && strcmp(at->text, "end") == 0;
+    if (!step->is_final && step > reader->experiment->steps && step[-1].is_final)
+        return reader_refuse(reader, at,
+                             "this step follows one with 'at: end': put the steps in time order");
+    if (!step->is_final)
+        return reader_duration(reader, at, "at", 0, UINT64_MAX, &step->at_ns);
+    step->at_ns = reader->experiment->duration_ns;
+    return step_is_check(step->action)
+               ? 0
+               : reader_refuse(reader, at,
+                               "only a 'check' can have 'at: end': write a time such as 5s");
+}
+
 static int read_step(struct timeline *timeline, const struct document_node *node,
                      uint64_t previous_ns)
 {
@@ -247,7 +264,7 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     step->line = node->line;
     step->column = node->column;
     at = document_get(node, "at");
-    result = reader_duration(reader, at, "at", 0, UINT64_MAX, &step->at_ns);
+    result = read_time(reader, at, step);
     if (result)
         return result;
     char before[UNITS_TEXT_MAX];
@@ -259,7 +276,7 @@ static int read_step(struct timeline *timeline, const struct document_node *node
         return reader_refuse(reader, at, "'%s' is after the end of the run: the duration is %s",
                              at->text, units_format_duration(experiment->duration_ns, before));
     bool ends = step_type_of(step->action)->role == STEP_ENDS_FAULT;
-    if (step->at_ns == experiment->duration_ns && !ends)
+    if (step->at_ns == experiment->duration_ns && !ends && !step->is_final)
         return reader_refuse(
             reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
             action->word, units_format_duration(experiment->duration_ns, before));

@@ -5,6 +5,8 @@
 #ifndef SEVER_CHAOS_EXPERIMENT_STEP_TYPE_H
 #define SEVER_CHAOS_EXPERIMENT_STEP_TYPE_H
 
+#include <stdbool.h>
+
 #include "chaos/experiment/step/type_list.h"
 
 struct document_node;
@@ -88,6 +90,7 @@ struct step_type {
     enum step_role (*role_of)(const struct experiment_step *step);
     const struct step_type *ended_by; /* It is required with STEP_BEGINS_FAULT. */
     enum step_failure on_failure;
+    bool is_check; /* If its command fails, the system has violated "checks pass". */
 
     enum step_operand operand;
     step_read_fn *read; /* It is NULL with STEP_TAKES_NAME, because the timeline reads names. */

@@ -8,7 +8,8 @@
         STEP(CLEAR, clear), STEP(FAULT, fault), STEP(CLOCK, clock), STEP(KILL, kill),              \
         STEP(PAUSE, pause), STEP(RESUME, resume), STEP(RESTART, restart), STEP(STOP, stop),        \
         STEP(RUN, run), STEP(POWER_OFF, power_off), STEP(DISK, disk), STEP(ADD, add),              \
-        STEP(REMOVE, remove), STEP(TRANSFER, transfer), STEP(SNAPSHOT, snapshot)
+        STEP(REMOVE, remove), STEP(TRANSFER, transfer), STEP(SNAPSHOT, snapshot),                  \
+        STEP(CHECK, check)
 #define STEP_ACTION(NAME, name) EXPERIMENT_##NAME
 enum experiment_action { STEP_TYPE_LIST(STEP_ACTION), EXPERIMENT_ACTIONS };
 

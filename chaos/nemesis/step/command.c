@@ -1,5 +1,5 @@
-/* The step `run`. It is done as soon as its commands have started, so it holds back no other step.
- * Its proof stays pending until all of them have ended. */
+/* The steps `run` and `check`. Such a step is done as soon as its commands have started, so it
+ * holds back no other step. Its proof stays pending until all of them have ended. */
 #include <assert.h>
 #include <errno.h>
 
@@ -37,8 +37,12 @@ static void poll_command(struct nemesis *nemesis, size_t index, size_t node)
         assert(nemesis->command_count > 0);
         nemesis->command_count--;
     }
+    if (code == -ECHILD && record->proof == NEMESIS_PENDING && step_is_check(record->step->action))
+        record->output =
+            memory_copy_text(nemesis->cluster->command_log(nemesis->context, record->step, node));
     if (code < 0 && code != -EAGAIN && record->proof == NEMESIS_PENDING)
-        nemesis_set_proof(nemesis, index, NEMESIS_UNPROVED, text_get(&evidence));
+        nemesis_set_proof(nemesis, index, record->output ? NEMESIS_VIOLATED : NEMESIS_UNPROVED,
+                          text_get(&evidence));
     else if (code == 0 && record->proof == NEMESIS_PENDING)
         nemesis_add_evidence(nemesis, index, record->commands ? NEMESIS_PENDING : NEMESIS_PROVED,
                              text_get(&evidence));
@@ -58,6 +62,19 @@ void nemesis_poll_commands(struct nemesis *nemesis, bool last)
     }
 }
 
+bool nemesis_is_checking(const struct nemesis *nemesis)
+{
+    for (size_t i = 0; nemesis->command_count && i < nemesis->played; i++)
+        if (nemesis->records[i].commands && step_is_check(nemesis->records[i].step->action))
+            return true;
+    return false;
+}
+
+static bool supports_checks(const struct nemesis *nemesis)
+{
+    return nemesis->cluster->command_log != NULL;
+}
+
 static bool is_supported(const struct nemesis *nemesis)
 {
     return nemesis->cluster->start_command != NULL;
@@ -65,8 +82,11 @@ static bool is_supported(const struct nemesis *nemesis)
 
 static void introduce(const struct experiment_step *step, struct text *out)
 {
-    text_append(out, "run %s on %s", step->command.items[0], step->group_count ? "" : "the host");
+    text_append(out, "%s %s on %s", step_action_name(step->action), step->command.items[0],
+                step->group_count ? "" : "the host");
 }
 
 const struct step_player step_player_run = {
     .is_supported = is_supported, .introduce = introduce, .play = start_commands};
+const struct step_player step_player_check = {
+    .is_supported = supports_checks, .introduce = introduce, .play = start_commands};

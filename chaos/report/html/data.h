@@ -70,6 +70,7 @@ void html_append_axis(const struct html_report *html, double bottom);
 void html_append_strip(const struct html_report *html); /* draws the step labels above the charts */
 void html_append_charts(const struct html_report *html);
 void html_append_reasons(const struct html_report *html); /* lists why requests failed */
+void html_append_roles(const struct html_report *html);   /* draws each node's role */
 void html_append_lanes(const struct html_report *html);   /* draws each client's operations */
 void html_append_proof(const struct html_report *html);   /* draws the counterexample */
 void html_append_stages(const struct html_report *html);  /* draws connectivity and leaders */

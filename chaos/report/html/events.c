@@ -50,6 +50,7 @@ static struct event *collect_events(const struct html_report *html, size_t *coun
             unproved = " (no effect)";
         text_append(&event->what, "%s%s%s%s", became, json_text_at(item, "evidence")[0] ? ": " : "",
                     json_text_at(item, "evidence"), strcmp(proof, "unproved") == 0 ? unproved : "");
+        text_append(&event->what, "%s", strcmp(proof, "violated") == 0 ? " (FAILED)" : "");
     }
     json_array_foreach(json_object_get(html->journal, "roles"), i, item)
     {

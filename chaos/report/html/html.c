@@ -168,6 +168,7 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
         append_expectations(&html);
         html_append_proof(&html);
         html_append_charts(&html);
+        html_append_roles(&html);
         html_append_lanes(&html);
         append_event_log(&html);
         html_append_logs(&html, logs, log_count);

@@ -164,7 +164,7 @@ static const struct refusal bad[] = {
     {"{at: 12s, heal: all}", "{at: 12s}",
      "21:5: the step has no action: add one of split, isolate, cut, heal, clear, delay, loss, "
      "rate, fault, clock, kill, pause, resume, restart, stop, run, power-off, disk, add, remove, "
-     "transfer, snapshot"},
+     "transfer, snapshot, check"},
     {"{at: 12s, heal: all}", "{at: 12s, heal: all, kill: n1}",
      "21:26: a step may have only one action, and this one already has 'heal': write two steps "
      "with the same 'at'"},
@@ -307,7 +307,8 @@ static const struct refusal bad[] = {
      "'recovers within 5s', 'availability at least 80%', 'leader steps down within 3s', 'new "
      "leader within 3s', 'terms rise by at most 2', 'writes wait within 1s', 'transactions fit "
      "serializable', '99% of reads within 50ms', 'reads at most 1s behind', 'minority shuts down "
-     "within 2s', 'no node crashes', 'all nodes come back', 'one leader per term', 'logs never "
+     "within 2s', 'no node crashes', 'all nodes come back', 'one leader per term', "
+     "'at most one leader', 'checks pass', 'logs never "
      "match \"panic\"' or 'serves again'"},
     {"- linearizable", "- reads at most 1s",
      "23:5: 'reads at most 1s' is incomplete: 'behind' must follow"},

@@ -243,6 +243,31 @@ static void a_fault_keeps_its_minimum_length(void **state)
     }
 }
 
+static bool has_kill(const struct experiment *candidate)
+{
+    for (size_t i = 0; i < candidate->step_count; i++)
+        if (candidate->steps[i].action == EXPERIMENT_KILL)
+            return true;
+    return false;
+}
+
+static void a_check_keeps_its_preparation_and_its_distance(void **state)
+{
+    (void)state;
+    struct fixture fixture = create("- {at: 0s, run: prepare}\n"
+                                    "- {at: 2s, pause: n2, for: 1s}\n"
+                                    "- {at: 9s, kill: n1, for: 2s}\n"
+                                    "- {at: end, check: {command: verify, retry: 1s}}\n",
+                                    NULL, 0);
+    fixture.shrinker.fault_min_ns = 10 * NS_PER_S;
+    minimize(&fixture.shrinker, has_kill);
+    assert_int_equal(fixture.shrinker.best.duration_ns, 20 * NS_PER_S);
+    expect_timeline(&fixture,
+                    "{at: 0s, run: {command: [\"prepare\"], within: 30s}}\n"
+                    "{at: 9s, kill: \"n1\", for: 2s}\n"
+                    "{at: end, check: {command: [\"verify\"], within: 30s, retry: 1s}}\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -251,6 +276,7 @@ int main(void)
         cmocka_unit_test(a_hundred_faults_shrink_to_the_two_that_matter),
         cmocka_unit_test(a_failure_may_need_no_fault),
         cmocka_unit_test(shrinking_replaces_node_names_with_roles),
+        cmocka_unit_test(a_check_keeps_its_preparation_and_its_distance),
         cmocka_unit_test(a_single_node_keeps_its_name),
         cmocka_unit_test(a_fault_keeps_its_minimum_length),
     };

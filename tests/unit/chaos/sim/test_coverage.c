@@ -105,7 +105,8 @@ static void no_expectation_passes_in_a_partition_without_operations(void **state
     play(RAFTKV REGISTER SPLIT STOPS, 1, &played);
     struct observations observed = {0};
     sim_result_observe(&played.result, 0, &observed);
-    observed.role_count = 0; /* Expectations about leaders need roles instead of operations. */
+    /* Expectations about leaders need roles instead of operations. */
+    observed.role_count = observed.role_span_count = 0;
     struct verdict_input input = verdict_input_create(&played.experiment.cluster, &observed);
     struct check_run run = {&played.experiment.workload, &(struct history){0}, &input.timeline};
     for (unsigned kind = 0; kind < EXPERIMENT_EXPECTATIONS; kind++) {

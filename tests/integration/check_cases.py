@@ -1,0 +1,71 @@
+"""The cases of test_checks.c. The first argument names one, and the second is a directory."""
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+CLUSTER = {'nodes': 2, 'command': 'sleep 600',
+           'ports': {'client': 7000}, 'system': 'client', 'client': {'role': 'echo leader'}}
+
+
+def sever(status, *words):
+    done = subprocess.run(['sever', *words], text=True, stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT)
+    assert done.returncode == status, done.stdout
+    return done.stdout
+
+
+def run(status, *timeline, out='out', **keys):
+    experiment = {'name': 'checks', 'duration': '200ms', 'cluster': CLUSTER,
+                  'timeline': timeline, 'expect': ['no node crashes']}
+    Path('checks.yaml').write_text(json.dumps(experiment | keys))
+    return sever(status, 'run', 'checks.yaml', '--out', out)
+
+
+def check(script, at='end', **keys):
+    return {'at': at, 'check': {'command': ['sh', '-c', script]} | keys}
+
+
+def test_a_failure_is_quoted_and_replayed():
+    assert 'first line' in run(FAIL, check('echo first" "line; echo last; false', node='all'))
+    assert 'first line' in Path('out/report.html').read_text()
+    assert '{at: end, check: {node: "all"' in Path('out/replay.yaml').read_text()
+    assert 'fails even without faults' in sever(CANNOT_RUN, 'shrink', 'out')
+
+
+def test_the_run_waits_for_retries():
+    script = 'echo >>attempts; test $(wc -l <attempts) = 5'
+    assert 'in attempt 5' in run(PASS, check(script, at='100ms', retry='60s'))
+
+
+def test_a_check_that_hangs_fails():
+    assert 'was killed' in run(FAIL, check('sleep 600', within='100ms', retry='200ms'))
+
+
+def test_only_a_final_check_gets_the_history():
+    script = 'test -f {history}'
+    run(PASS, check(script), check(script, node='n2'), out='with space')
+    assert "'at: end'" in run(CANNOT_RUN, check(script, at='0s'))
+
+
+def test_a_missing_program_is_a_broken_test():
+    run(CANNOT_RUN, {'at': 'end', 'check': 'no-such-program'}, out='plain')
+    scripts = 'no-such-program', 'no-such-program | grep 7', '! no-such-program'
+    output = run(CANNOT_RUN, *(check(script, retry='10m') for script in scripts))
+    assert output.count('FAILED  line') == len(scripts), output
+
+
+def test_a_check_after_a_failed_preparation_is_no_finding():
+    run(CANNOT_RUN, {'at': '0s', 'run': 'false'}, check('false'))
+
+
+def test_two_leaders_fail_and_are_drawn():
+    output = run(FAIL, duration='3s', expect=['at most one leader'])
+    assert 'n1 and n2 led at the same time' in output
+    assert 'class="bad overlap"' in Path('out/report.html').read_text()
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()

@@ -1,0 +1,114 @@
+/* Tests "at most one leader" on two nodes. The run lasts 18 s, with a fault from 5 s to 12 s. */
+#include "tests/lib/test.h"
+
+#include "chaos/check/finding.h"
+#include "chaos/experiment/workload.h"
+#include "proxy/base/monotonic.h"
+
+#define SPAN(node, from_ms, until_ms, leads)                                                       \
+    {                                                                                              \
+        NS_PER_MS *(from_ms), NS_PER_MS *(until_ms), node, leads, ""                               \
+    }
+#define LEADS(...) SPAN(__VA_ARGS__, true)
+#define FOLLOWS(...) SPAN(__VA_ARGS__, false)
+#define EXPECT(verdict, phase, within_ms, ...)                                                     \
+    assert_int_equal(evaluate(EXPERIMENT_PHASE_##phase, within_ms,                                 \
+                              (struct check_role_span[SPANS]){__VA_ARGS__}),                       \
+                     verdict)
+
+enum { SPANS = 4 };
+static struct check_period periods[3];
+
+static int reset_periods(void **state)
+{
+    static const uint64_t times_s[] = {0, 5, 12, 18};
+    (void)state;
+    for (size_t i = 0; i < 3; i++)
+        periods[i] = (struct check_period){times_s[i] * NS_PER_S, times_s[i + 1] * NS_PER_S,
+                                           .faulty = i == 1, .alive = node_set_all(2)};
+    return 0;
+}
+
+static enum check_verdict evaluate(enum experiment_phase phase, uint64_t within_ms,
+                                   const struct check_role_span *spans)
+{
+    static const char names[2][RULESET_NAME_MAX] = {"n1", "n2"};
+    struct experiment_expectation expectation = {
+        .kind = EXPECT_SINGLE_LEADER, .phase = phase, .within_ns = within_ms * NS_PER_MS};
+    struct check_timeline timeline = {.periods = periods,
+                                      .count = 3,
+                                      .nodes = names,
+                                      .node_count = 2,
+                                      .role_spans = spans,
+                                      .role_span_count = SPANS};
+    struct check_run run = {&(struct experiment_workload){.is_absent = true}, &(struct history){0},
+                            &timeline};
+    struct check_result result;
+    check_evaluate(&expectation, &run, CHECK_RUN_COMPLETE, NULL, &result);
+    return result.verdict;
+}
+
+static void a_handover_passes(void **state)
+{
+    (void)state;
+    EXPECT(CHECK_PASS, ALL, 0, LEADS(0, 0, 6000), FOLLOWS(0, 6300, 18000), FOLLOWS(1, 0, 5700),
+           LEADS(1, 6000, 18000));
+}
+
+static void an_overlap_counts_only_in_its_phase_and_beyond_its_tolerance(void **state)
+{
+    (void)state;
+#define SPLIT_BRAIN                                                                                \
+    LEADS(0, 0, 18000), FOLLOWS(1, 0, 5900), LEADS(1, 6000, 12400), FOLLOWS(1, 12500, 18000)
+    EXPECT(CHECK_FAIL, ALL, 6399, SPLIT_BRAIN);
+    EXPECT(CHECK_PASS, ALL, 6400, SPLIT_BRAIN);
+    EXPECT(CHECK_PASS, BEFORE, 0, SPLIT_BRAIN);
+    EXPECT(CHECK_FAIL, DURING, 0, SPLIT_BRAIN);
+    EXPECT(CHECK_FAIL, AFTER, 399, SPLIT_BRAIN);
+    EXPECT(CHECK_PASS, AFTER, 400, SPLIT_BRAIN);
+}
+
+static void a_paused_leader_is_blamed_only_after_it_has_run(void **state)
+{
+    (void)state;
+    periods[1].alive = node_set_of(1);
+    EXPECT(CHECK_PASS, ALL, 0, LEADS(0, 0, 12200), FOLLOWS(0, 12300, 18000), FOLLOWS(1, 0, 5900),
+           LEADS(1, 6000, 18000));
+    EXPECT(CHECK_FAIL, ALL, 0, LEADS(0, 0, 12300), FOLLOWS(0, 12400, 18000), FOLLOWS(1, 0, 5900),
+           LEADS(1, 6000, 18000));
+}
+
+static void a_silent_node_neither_fails_nor_passes(void **state)
+{
+    (void)state;
+    EXPECT(CHECK_UNKNOWN, ALL, 0, LEADS(0, 0, 5000), FOLLOWS(0, 12000, 18000), FOLLOWS(1, 0, 5900),
+           LEADS(1, 6000, 18000));
+}
+
+static void a_run_that_ends_in_a_tolerated_overlap_does_not_pass(void **state)
+{
+    (void)state;
+    EXPECT(CHECK_UNKNOWN, ALL, 2000, LEADS(0, 0, 17900), FOLLOWS(1, 0, 16900),
+           LEADS(1, 17000, 17800));
+}
+
+static void a_phase_without_a_leader_does_not_pass(void **state)
+{
+    (void)state;
+    EXPECT(CHECK_UNKNOWN, AFTER, 0, LEADS(0, 0, 6000), FOLLOWS(0, 6100, 18000),
+           FOLLOWS(1, 0, 18000));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_handover_passes, reset_periods),
+        cmocka_unit_test_setup(an_overlap_counts_only_in_its_phase_and_beyond_its_tolerance,
+                               reset_periods),
+        cmocka_unit_test_setup(a_paused_leader_is_blamed_only_after_it_has_run, reset_periods),
+        cmocka_unit_test_setup(a_silent_node_neither_fails_nor_passes, reset_periods),
+        cmocka_unit_test_setup(a_run_that_ends_in_a_tolerated_overlap_does_not_pass, reset_periods),
+        cmocka_unit_test_setup(a_phase_without_a_leader_does_not_pass, reset_periods),
+    };
+    return cmocka_run_group_tests_name("overlap", tests, NULL, NULL);
+}
