@@ -295,8 +295,9 @@ static void wait_at_barrier(struct client_thread *self)
     if (workload->driver->await)
         workload->driver->await(self->connection,
                                 monotonic_now_ns() + workload->setup.start_within_ns, &error);
+    uint32_t process = self->client.index;
     if (!error.code && workload->driver == &driver_probe && self->first_slot == 0)
-        serve_slot(self, &(uint32_t){self->client.index}, 0);
+        serve_slot(self, &process, 0);
     pthread_mutex_lock(&workload->lock);
     if (error.code && !workload->start_error.code)
         error_set(&workload->start_error, error.code, "client %u can't begin: %s",

@@ -262,7 +262,7 @@ node_set nemesis_find_minority(const struct nemesis *nemesis)
     const struct periods_state *state = &nemesis->state;
     uint8_t side[RULESET_NODES_MAX], all_members[RULESET_NODES_MAX] = {CHECK_MEMBER};
     node_set minority = 0;
-    if (!memchr(state->cut, true, state->count * state->count))
+    if (!memchr(state->cut, 1, state->count * state->count))
         return 0;
     declare_votes(&nemesis->setup.experiment->cluster, all_members);
     check_sides(state->cut, state->alive | state->restarting, all_members, state->count, side);
