@@ -60,7 +60,7 @@ static const struct option_row rows[] = {
     {"--cut", "FOR@AT", "cut the network, as in --cut 3s@2s", .read = note_fault},
     {"--clock", "RULE",
      "shift the command's clock by an offset (+1h), to a date (2038-01-19T03:14:00Z) or to another "
-     "rate (drift=10x)",
+     "rate (drift=10x); with manual, the command shifts it with severctl",
      .read = note_fault},
     {0}};
 
@@ -109,6 +109,9 @@ static int complete_plan(struct with_options *options, const struct option_words
     for (size_t i = 0; code == 0 && i < options->fault_count; i++)
         code = with_plan_add_fault(plan, options->faults[i].row->name + strlen("--"),
                                    options->faults[i].text, error);
+    /* A clock needs no network namespace. */
+    if (plan->network == WITH_AUTO && plan->service_count == 0 && !plan->has_dns)
+        plan->network = WITH_ROUTES;
     return code;
 }
 

@@ -1,14 +1,16 @@
 /* A guard process stands between this process and the command. The guard is a subreaper, so every
  * descendant of the command stays below it. It kills them all when the command exits or this
- * process dies, even by SIGKILL. It blocks all signals, and passes on only those that this process
- * has queued for it. The terminal's signals reach the command directly. */
+ * process dies, even by SIGKILL. It blocks all signals, and passes on only those that are
+ * requested (signals.h). */
 #include "chaos/with/command.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
@@ -17,7 +19,10 @@
 
 #include "chaos/cluster/process/proc.h"
 #include "chaos/with/plan.h"
+#include "chaos/with/signals.h"
+#include "chaos/with/ssh.h"
 #include "ctl/clock/environment.h"
+#include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/clock/clock_tracer.h"
@@ -29,14 +34,45 @@ enum { CANNOT_RUN = 2, NOT_EXECUTABLE = 126, NOT_FOUND = 127, BY_SIGNAL = 128 };
 static const int forwarded[] = {SIGINT,  SIGQUIT, SIGTERM, SIGHUP,
                                 SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH};
 
-static _Noreturn void execute(const struct with_command *command, char **arguments, pid_t node,
-                              pid_t guard, const sigset_t *mask)
+struct with_descriptors with_command_list_descriptors(void)
+{
+    struct with_descriptors list = {0};
+    DIR *directory = opendir("/proc/self/fd");
+    if (!directory)
+        return list;
+    for (const struct dirent *entry; (entry = readdir(directory));) {
+        int fd = (int)strtol(entry->d_name, NULL, 10);
+        if (entry->d_name[0] != '.' && fd != dirfd(directory))
+            ARRAY_APPEND(list.items, list.count, fd);
+    }
+    closedir(directory);
+    return list;
+}
+
+/* Libraries such as libcurl open descriptors that would survive execve. */
+static void keep_only(const struct with_descriptors *inherited)
+{
+    kernel_close_from_at_exec(STDERR_FILENO + 1);
+    for (size_t i = 0; i < inherited->count; i++)
+        fcntl(inherited->items[i], F_SETFD, 0);
+}
+
+static void enter_node(pid_t node)
 {
     struct error error = {0};
-    if (node && (lab_entry_join(node, &error) < 0 || lab_entry_use_network(node, &error) < 0)) {
+    struct with_ssh_files files = with_ssh_find_files();
+    if (lab_entry_join(node, &error) < 0 || lab_entry_use_network(node, &error) < 0) {
         dprintf(STDERR_FILENO, "sever: %s\n", error.message);
         _exit(CANNOT_RUN);
     }
+    with_ssh_cover_files(&files);
+}
+
+static _Noreturn void execute(const struct with_command *command, char **arguments, pid_t node,
+                              pid_t guard, const sigset_t *mask)
+{
+    if (node)
+        enter_node(node);
     int code = command->is_traced ? clock_tracer_join(command->tracer, true) : 0;
     if (code < 0) {
         dprintf(STDERR_FILENO,
@@ -48,6 +84,7 @@ static _Noreturn void execute(const struct with_command *command, char **argumen
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != guard)
         _exit(CANNOT_RUN);
+    keep_only(&command->inherited);
     sigprocmask(SIG_SETMASK, mask, NULL);
     execvp(arguments[0], arguments);
     code = errno;
@@ -64,10 +101,23 @@ static int supervise(pid_t command, pid_t parent, const sigset_t *all)
         for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
             if (pid == command)
                 return status;
-        if (sigwaitinfo(all, &info) > 0 && info.si_code == SI_QUEUE && info.si_pid == parent)
-            kill(command, info.si_value.sival_int);
+        if (sigwaitinfo(all, &info) != SIGRTMIN || info.si_code != SI_QUEUE)
+            continue;
+        /* A command that has left the group has missed the group's signal. */
+        if (info.si_value.sival_int > 0 || getpgid(command) != getpgid(parent))
+            kill(command, abs(info.si_value.sival_int));
     }
     return 0;
+}
+
+/* The group may have received signals before the command's process existed. */
+static void forward_pending(pid_t command)
+{
+    sigset_t pending;
+    sigpending(&pending);
+    for (size_t i = 0; i < sizeof(forwarded) / sizeof(forwarded[0]); i++)
+        if (sigismember(&pending, forwarded[i]))
+            kill(command, forwarded[i]);
 }
 
 /* The guard leaves the process group, so that it survives a SIGKILL for the whole group. The
@@ -92,6 +142,8 @@ static _Noreturn void guard(const struct with_command *command, char **arguments
     if (child < 0)
         dprintf(STDERR_FILENO, "sever: can't start a process: %s\n", strerror(errno));
     setpgid(0, 0);
+    if (child > 0)
+        forward_pending(child);
     kernel_close(&left[0]);
     kernel_close(&left[1]);
     if (child > 0)
@@ -141,8 +193,10 @@ int with_command_start(struct with_command *command, char **arguments, pid_t nod
     int code = command->guard < 0 ? -errno : 0;
     kernel_close(&report[1]);
     command->report = report[0];
-    if (code == 0)
+    if (code == 0) {
+        command->witness = with_signals_start_witness(command->guard);
         return 0;
+    }
     kernel_close(&command->report);
     kernel_close(&command->signals);
     return error_set(error, code, "can't start a process: %s", strerror(-code));
@@ -151,7 +205,7 @@ int with_command_start(struct with_command *command, char **arguments, pid_t nod
 void with_command_signal(const struct with_command *command, int number)
 {
     if (!command->has_ended)
-        sigqueue(command->guard, SIGRTMIN, (union sigval){.sival_int = number});
+        with_signals_request(command->guard, number);
 }
 
 /* If somebody has killed the guard, the command has died with it. */
@@ -159,19 +213,20 @@ static void collect(struct with_command *command)
 {
     if (read(command->report, &command->status, sizeof(command->status)) <= 0)
         command->status = W_EXITCODE(0, SIGKILL);
+    if (command->witness > 0 && kill(command->witness, SIGKILL) == 0)
+        waitpid(command->witness, NULL, 0);
     waitpid(command->guard, NULL, 0);
     kernel_close(&command->report);
     kernel_close(&command->signals);
     command->has_ended = true;
 }
 
-/* A terminal signals the whole process group, except that a hangup goes to the session's leader. */
 static void forward_signal(const struct with_command *command)
 {
     struct signalfd_siginfo info;
-    if (read(command->signals, &info, sizeof(info)) == sizeof(info) &&
-        (info.ssi_code != SI_KERNEL || (info.ssi_signo == SIGHUP && getsid(0) == getpid())))
-        with_command_signal(command, (int)info.ssi_signo);
+    if (read(command->signals, &info, sizeof(info)) == sizeof(info))
+        with_signals_request(command->witness > 0 ? command->witness : command->guard,
+                             (int)info.ssi_signo);
 }
 
 bool with_command_wait(struct with_command *command, uint64_t until_ns)

@@ -9,8 +9,14 @@
 
 #include "proxy/wire/client.h"
 
+struct with_descriptors {
+    int *items;
+    size_t count;
+};
+
 struct with_command {
-    pid_t guard;
+    struct with_descriptors inherited; /* The command gets only these descriptors. */
+    pid_t guard, witness;
     int report, signals; /* the guard's pipe, and this process's signalfd */
     bool is_traced;      /* It must join `tracer`, which replaces its vDSO. */
     int tracer;
@@ -18,6 +24,8 @@ struct with_command {
     int status; /* the command's wait status, once it has ended */
 };
 
+/* Lists the open descriptors. Call it before Sever opens any, and free the items. */
+struct with_descriptors with_command_list_descriptors(void);
 /* Lets the command start under its node's clock, or refuses a program that would not use it. */
 int with_command_prepare_clock(struct with_command *command, struct wire_client *client,
                                const char *program, struct error *error);

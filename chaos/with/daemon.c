@@ -15,18 +15,20 @@ int with_daemon_check(struct with_daemon *daemon, struct error *error)
     return severd_check(&daemon->severd, error);
 }
 
-int with_daemon_start(struct with_daemon *daemon, uint64_t seed, struct error *error)
+int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan, struct error *error)
 {
     char token[WIRE_TOKEN_MAX];
     *daemon = (struct with_daemon){0};
     if (wire_token_make(token, error) < 0)
         return -EIO;
     /* This severd keeps its clock pages in a temporary directory, which it has to remove. */
-    struct severd_setup setup = {.options = {"--listen=127.0.0.1:0", "--workers=1"},
-                                 .seed = seed,
-                                 .token = token,
-                                 .cleans_up = true,
-                                 .abort_fd = -1};
+    struct severd_setup setup = {
+        .options = {"--listen=127.0.0.1:0", "--workers=1", "--trust-user",
+                    plan->has_clock ? "--only-clock=" WITH_APP : "--only-clock=-"},
+        .seed = plan->seed,
+        .token = token,
+        .cleans_up = true,
+        .abort_fd = -1};
     int code = severd_start(&setup, &daemon->severd, error);
     if (code < 0)
         return code;

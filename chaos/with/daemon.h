@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "chaos/cluster/severd.h"
+#include "chaos/with/plan.h"
 #include "proxy/wire/client.h"
 
 struct with_daemon {
@@ -15,7 +16,8 @@ struct with_daemon {
 };
 
 /* Sets SEVER_URL and SEVER_TOKEN in the environment. Call with_daemon_stop even after a failure. */
-int with_daemon_start(struct with_daemon *daemon, uint64_t seed, struct error *error);
+int with_daemon_start(struct with_daemon *daemon, const struct with_plan *plan,
+                      struct error *error);
 /* Returns -ECHILD, with the end of its log, if severd has exited. */
 int with_daemon_check(struct with_daemon *daemon, struct error *error);
 /* Returns when severd and its lab are gone. */

@@ -14,13 +14,13 @@
 #include "chaos/run/command.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/random.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/fault/type.h"
 #include "proxy/wire/codec.h"
 
 #define INTERVAL_NS (500 * NS_PER_MS)
-#define ROUND_NS (20 * NS_PER_S)
-#define QUIET_NS (5 * NS_PER_S) /* Each round ends with this time without faults. */
+enum { BURST_MS_MIN = 2000, BURST_MS_MAX = 6000 };
 
 static const char traffic_advice[] =
     "Check that the command uses the service over the network while the fault is active.";
@@ -126,6 +126,11 @@ static void print_random_step(void *context, const struct nemesis_record *record
                            (double)record->step->for_ns / NS_PER_S, record->step->text);
 }
 
+static uint64_t round_seed(const struct with_faults *faults)
+{
+    return random_key_fold(faults->plan->seed, faults->round_count);
+}
+
 static struct nemesis *create_nemesis(struct with_faults *faults, struct experiment *experiment)
 {
     static const struct cluster_operations operations = {.now = now,
@@ -141,7 +146,7 @@ static struct nemesis *create_nemesis(struct with_faults *faults, struct experim
     return nemesis_create(&(struct nemesis_setup){
         .experiment = experiment,
         .cluster = {.operations = &operations, .context = faults},
-        .seed = faults->plan->seed + faults->round_count,
+        .seed = round_seed(faults),
         .start_ns = monotonic_now_ns(),
         .events = {faults, .on_step = experiment->nemesis.is_random ? print_random_step : NULL}});
 }
@@ -230,19 +235,28 @@ int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
         code = add_step(faults, &plan->faults[i], error);
     faults->timeline.steps = faults->steps;
     faults->timeline.duration_ns = 2 * RULESET_SPAN_NS_MAX;
-    faults->round.duration_ns = ROUND_NS;
-    faults->round.nemesis = (struct experiment_nemesis){
-        .is_random = true,
-        .kinds = 1U << NEMESIS_PARTITION | 1U << NEMESIS_DELAY | 1U << NEMESIS_LOSS,
-        .interval_ns = INTERVAL_NS,
-        .quiet_ns = QUIET_NS,
-        .spared = 1}; /* Every fault aims at a service, because the command is node 0. */
     faults->start_ns = monotonic_now_ns();
     faults->scripted = create_nemesis(faults, &faults->timeline);
     return code;
 }
 
 /* ---- playing --------------------------------------------------------------------------------- */
+
+/* TCP doubles its retransmission timeout, so a connection can stay silent for as long again as an
+ * outage lasted. The quiet time must therefore be longer than the burst. */
+void with_faults_draw_round(uint64_t seed, struct experiment *round)
+{
+    uint64_t draw = random_key_fold_text(seed, "burst");
+    uint64_t burst_ns =
+        (BURST_MS_MIN + random_below(draw, BURST_MS_MAX - BURST_MS_MIN)) * NS_PER_MS;
+    round->nemesis = (struct experiment_nemesis){
+        .is_random = true,
+        .kinds = 1U << NEMESIS_PARTITION | 1U << NEMESIS_DELAY | 1U << NEMESIS_LOSS,
+        .interval_ns = INTERVAL_NS,
+        .quiet_ns = burst_ns * 3 / 2,
+        .spared = 1}; /* Every fault aims at a service, because the command is node 0. */
+    round->duration_ns = burst_ns + round->nemesis.quiet_ns;
+}
 
 static int finish_round(struct with_faults *faults, struct error *error)
 {
@@ -264,8 +278,10 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
     uint64_t random_ns = 0;
     int code = nemesis_advance(faults->scripted, next_ns, error);
     if (code == 0 && faults->plan->is_random) {
-        if (!faults->random)
+        if (!faults->random) {
+            with_faults_draw_round(round_seed(faults), &faults->round);
             faults->random = create_nemesis(faults, &faults->round);
+        }
         code = nemesis_advance(faults->random, &random_ns, error);
         if (code == 0 && random_ns == 0)
             code = finish_round(faults, error);

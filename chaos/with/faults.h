@@ -6,6 +6,7 @@
 #include "chaos/with/daemon.h"
 #include "chaos/with/plan.h"
 
+struct experiment;
 struct with_faults;
 
 /* Lets severd validate every fault, and starts the clock. The caller destroys *faults even after a
@@ -19,5 +20,8 @@ int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct er
  * that had none, or a negative errno. The random nemesis counts as one fault. */
 int with_faults_finish(struct with_faults *faults, struct error *error);
 void with_faults_destroy(struct with_faults *faults); /* It accepts NULL. */
+
+/* Sets the duration and the nemesis of one round: a burst of random faults, and a quiet time. */
+void with_faults_draw_round(uint64_t seed, struct experiment *round);
 
 #endif

@@ -248,6 +248,10 @@ int with_plan_add_fault(struct with_plan *plan, const char *verb, const char *te
                         struct error *error)
 {
     struct text option = {0};
+    if (strcmp(verb, "clock") == 0 && strcmp(text, "manual") == 0) {
+        plan->has_clock = true;
+        return 0;
+    }
     if (plan->fault_count == WITH_FAULTS_MAX)
         return error_set(error, -EINVAL, "there can be at most %d faults", WITH_FAULTS_MAX);
     text_append(&option, "--%s %s", verb, text);

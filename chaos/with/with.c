@@ -119,7 +119,7 @@ static int perform(struct session *session, char *const *words, struct error *er
 {
     const struct with_plan *plan = session->plan;
     uint64_t next_ns = 0;
-    int code = with_daemon_start(&session->daemon, plan->seed, error);
+    int code = with_daemon_start(&session->daemon, plan, error);
     if (code == 0)
         code = with_network_build(plan, &session->daemon, &session->path, error);
     if (code == 0 && session->path.why_no_lab.code)
@@ -142,8 +142,10 @@ int with_run(const struct with_plan *plan, char *const *words)
     struct session session = {.plan = plan, .command.tracer = -1};
     struct error error = {0};
     sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+    session.command.inherited = with_command_list_descriptors();
     int idle = perform(&session, words, &error);
     kernel_close(&session.command.tracer);
+    free(session.command.inherited.items);
     with_faults_destroy(session.faults);
     with_relays_close(&session.path.relays);
     with_daemon_stop(&session.daemon);

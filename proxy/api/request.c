@@ -25,6 +25,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "proxy/api/access/permissions.h"
 #include "proxy/api/internal.h"
 #include "proxy/api/toxiproxy/http.h"
 #include "proxy/api/url.h"
@@ -112,6 +113,16 @@ static int check_token(const struct api_server *server, struct MHD_Connection *c
         error, -ENOKEY, "Authorization",
         "this severd requires its token, as a bearer token or as the password in the URL: set "
         "SEVER_TOKEN, or set SEVER_TOKEN_FILE to a file that contains it");
+}
+
+/* Many of Toxiproxy's clients cannot send a token. The check of Host keeps out a web page that the
+ * same user has opened. */
+static bool is_trusted(const struct api_request *request)
+{
+    const struct api_call *call = &request->call;
+    const char *host = header_of(call->connection, MHD_HTTP_HEADER_HOST);
+    return call->api->options.trust_user && request->for_toxiproxy && host &&
+           api_host_is_loopback(host) && api_is_own_user(call);
 }
 
 /* Identifies the caller from X-Sever-By, or else from User-Agent. */
@@ -225,7 +236,7 @@ static int check_headers(struct api_request *request, const struct api_server *s
     int code = check_host(server, call->connection, error);
     if (code == 0)
         code = check_origin(call->connection, error);
-    if (code == 0 && !request->file)
+    if (code == 0 && !request->file && !is_trusted(request))
         code = check_token(server, call->connection, error);
     if (code == 0)
         code = api_check_namespace(call, error);

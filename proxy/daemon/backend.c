@@ -173,6 +173,8 @@ static int prepare(struct backend *backend, const struct ruleset *next, const ch
     if (!result)
         result = lab_state_check(backend->lab, &prepared->ruleset, error);
     if (!result)
+        result = clocks_check(&prepared->ruleset, backend->options.only_clock, error);
+    if (!result)
         result = backend_adopt_check(backend, &prepared->ruleset, error);
     if (result)
         goto fail_ruleset;

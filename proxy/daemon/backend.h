@@ -15,6 +15,7 @@ struct backend_options {
     uint64_t pool_bytes;       /* the limit per worker, or 0 for the default */
     const char *directory;     /* the directory for clock pages (borrowed) */
     bool keep_pages;           /* Clock pages stay for the next backend, reset to true time. */
+    const char *only_clock;    /* If this is set, no other node's clock can be shifted. */
     const char *clock_library; /* the preload library's path, or "" if unknown (borrowed) */
     const char *adopt_by;      /* "ebpf", "nftables", or NULL to choose automatically */
     bool cluster_member;       /* Other hosts adopt the nodes that are not adopted here. */

@@ -2,6 +2,7 @@
  * the ruleset's order, so each lookup starts after the previous match. */
 #include "proxy/daemon/clocks.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -138,6 +139,17 @@ static void remove_pages_from(struct clocks *clocks, struct page **link)
         free(page);
     }
     close_unused_directory(clocks);
+}
+
+int clocks_check(const struct ruleset *ruleset, const char *only, struct error *error)
+{
+    for (size_t i = 0; only && i < ruleset->clock_count; i++)
+        if (strcmp(ruleset->clocks[i].node, only) != 0)
+            return error_set(error, -EINVAL,
+                             "no program runs under the clock of %s: sever with can shift only the "
+                             "command's clock, and needs an option such as --clock manual for that",
+                             ruleset->clocks[i].node);
+    return 0;
 }
 
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error)

@@ -15,6 +15,8 @@ struct clocks *clocks_create(const char *directory, bool keep);
  * take over the pages and the processes that read them. Accepts NULL. */
 void clocks_destroy(struct clocks *clocks);
 
+/* Fails if the ruleset shifts the clock of another node than `only`. NULL allows all nodes. */
+int clocks_check(const struct ruleset *ruleset, const char *only, struct error *error);
 /* Creates the missing pages for the ruleset's nodes. On failure, it removes those that it
  * created. */
 int clocks_prepare(struct clocks *clocks, const struct ruleset *ruleset, struct error *error);

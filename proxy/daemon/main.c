@@ -148,6 +148,7 @@ static struct api_options api_options_of(const struct daemon *daemon)
     return (struct api_options){.token = daemon->token,
                                 .any_host = daemon->token[0] || open,
                                 .open_to_all = options->no_token,
+                                .trust_user = options->trust_user,
                                 .proxy_metrics = options->proxy_metrics,
                                 .runtime_metrics = options->runtime_metrics};
 }
@@ -212,6 +213,7 @@ static int run(struct daemon *daemon, struct error *error)
                                       .cluster_member = options->cluster_member,
                                       .directory = daemon->directory.path,
                                       .keep_pages = !daemon->directory.made,
+                                      .only_clock = options->only_clock,
                                       .clock_library = daemon->clock_library};
     result = choose_token(daemon, error);
     if (!result && (result = backend_create(&backend, &daemon->ruleset, &daemon->backend, error)))

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proxy/base/array.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text.h"
 #include "proxy/io/handover.h"
@@ -40,8 +41,16 @@ struct entry {
     struct route_spec spec; /* Its fd is filled in separately for each worker. */
 };
 
+/* A disabled route remembers its address, so that port 0 gives it the same port again. */
+struct disabled_route {
+    struct ruleset_route route;
+    struct address bound;
+};
+
 struct routes {
     struct entry *entries[ROUTE_SLOTS_MAX];
+    struct disabled_route *disabled;
+    size_t disabled_count;
     size_t slot_end; /* one more than the highest slot in use */
     struct route_source *sources;
     size_t source_count;
@@ -97,6 +106,7 @@ static void routes_free(struct routes *routes)
         sockets_release(routes->entries[slot]->sockets);
         free(routes->entries[slot]);
     }
+    free(routes->disabled);
     free(routes->sources);
     free(routes->specs);
     free(routes);
@@ -115,9 +125,38 @@ static int bind_one(const struct entry *entry, const struct address *address, st
     return socket_listen(address, spread, bound, error);
 }
 
-/* Binds the route's sockets. With port 0, the first socket gets a free port and the others share
- * it. */
-static int entry_bind(struct entry *entry, unsigned workers, struct error *error)
+static bool same_listener(const struct ruleset_route *one, const struct ruleset_route *other)
+{
+    return strcmp(one->name, other->name) == 0 && strcmp(one->listen, other->listen) == 0;
+}
+
+/* Returns the address that the route had before it was disabled, or NULL. */
+static const struct address *find_former_address(const struct routes *routes,
+                                                 const struct ruleset_route *route)
+{
+    for (size_t i = 0; routes && i < routes->disabled_count; i++)
+        if (same_listener(&routes->disabled[i].route, route))
+            return &routes->disabled[i].bound;
+    return NULL;
+}
+
+static void add_disabled(struct routes *next, const struct ruleset_route *route,
+                         const struct fault_plan *plan, const struct routes *current)
+{
+    uint16_t slot = fault_plan_route_slot(plan, route->name);
+    const struct entry *old = current && slot < ROUTE_SLOTS_MAX ? current->entries[slot] : NULL;
+    const struct address *bound = old && same_listener(&old->route, route)
+                                      ? &old->sockets->bound
+                                      : find_former_address(current, route);
+    if (bound)
+        ARRAY_APPEND(next->disabled, next->disabled_count,
+                     ((struct disabled_route){*route, *bound}));
+}
+
+/* Binds the route's sockets, to `former` unless that is NULL. With port 0, the first socket gets a
+ * free port and the others share it. */
+static int entry_bind(struct entry *entry, const struct address *former, unsigned workers,
+                      struct error *error)
 {
     struct address address;
     int result = address_parse(entry->route.listen, &address, error);
@@ -125,6 +164,8 @@ static int entry_bind(struct entry *entry, unsigned workers, struct error *error
         return result;
     if (entry->route.protocol == RULESET_UDP && address.storage.ss_family == AF_UNIX)
         return error_set(error, -EINVAL, "a udp route must listen on host:port");
+    if (former)
+        address = *former;
     socket_remove_stale(&address);
     struct socket_set *sockets = memory_allocate_zeroed(1, sizeof(*sockets));
     sockets->users = 1;
@@ -357,7 +398,11 @@ static int bind_entries(struct routes *next, const struct ruleset *ruleset,
             continue;
         if (!list)
             list = list_listening(current, &count);
-        if (!entry_inherit(entry, list, count) && (result = entry_bind(entry, workers, error)))
+        const struct address *former = find_former_address(current, &entry->route);
+        if (former && entry_bind(entry, former, workers, &(struct error){0}) == 0)
+            continue;
+        if (!entry_inherit(entry, list, count) &&
+            (result = entry_bind(entry, NULL, workers, error)))
             fail_at(error, i, "listen");
     }
     free(list);
@@ -371,8 +416,10 @@ static int fill_entries(struct routes *next, const struct ruleset *ruleset,
     int result;
     *count = 0;
     for (size_t i = 0; i < ruleset->route_count; i++) {
-        if (!ruleset->routes[i].enabled)
+        if (!ruleset->routes[i].enabled) {
+            add_disabled(next, &ruleset->routes[i], plan, current);
             continue;
+        }
         if ((result = add_entry(next, &ruleset->routes[i], i, plan, current, error)))
             return result;
         *count += ruleset->routes[i].spread ? workers : 1;

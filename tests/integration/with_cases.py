@@ -307,6 +307,75 @@ def test_signals_reach_the_command_once():
     assert os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]) == signal.SIGTERM
 
 
+def test_a_signal_for_the_group_arrives_once():
+    counter = ('wanted = [signal.SIGINT, signal.SIGTERM]\n'
+               'signal.pthread_sigmask(signal.SIG_BLOCK, wanted); print(flush=True)\n'
+               'while signal.sigwait(wanted) == signal.SIGINT: print("interrupted", flush=True)')
+    for prelude in '', 'os.setpgid(0, 0)\n':
+        process = start(f'--port {serve()}', client(prelude + counter), start_new_session=True)
+        assert process.stdout.readline() == '\n'
+        os.killpg(process.pid, signal.SIGINT)
+        assert process.stdout.readline() == 'interrupted\n'
+        process.terminate()
+        assert 'interrupted' not in process.stdout.read()
+        finish(process, 0)
+
+
+def test_the_command_shifts_its_clock_or_is_refused():
+    shift = ['sh', '-c', 'severctl clock app 2100-06-01T00:00:00Z && date +year=%Y']
+    finish(start('--clock manual', shift), 0, 'year=2100')
+    finish(start(f'--port {serve()}', shift), 1, '--clock manual')
+    finish(start(f'--port db={serve()} --clock manual', 'severctl clock db +1h'.split()), 1)
+    network = '/proc/self/ns/net'
+    finish(start('--clock +1h', ['readlink', network]), 0, os.readlink(network))
+
+
+def call_without_token(url, body=None, **headers):
+    request = urllib.request.Request(url, body and json.dumps(body).encode(), headers)
+    try:
+        return urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).status
+    except urllib.error.HTTPError as error:
+        return error.code
+
+
+def use_toxiproxys_api(port):
+    url = os.environ['SEVER_URL']
+    for action in 'disable', 'enable':
+        subprocess.run(['severctl', 'routes', action, 'db'], check=True, capture_output=True)
+    toxic = {'type': 'latency', 'attributes': {'latency': 50}}
+    assert call_without_token(f'{url}/proxies/db/toxics', toxic) == 200 and echo(port) >= 0.05
+    assert call_without_token(f'{url}/proxies', Host='rebound.example') == 401
+    assert call_without_token(f'{url}/v1/status') == 401
+    input(url + '\n')
+
+
+@also_as_nobody
+def test_only_the_users_toxiproxy_clients_need_no_token():
+    for network in 'lab', 'routes':
+        process = start(f'--network {network} --port db={serve()}',
+                        client('use_toxiproxys_api({port.db})'), stdin=subprocess.PIPE)
+        url = process.stdout.readline().strip()
+        if os.getuid() == 0 and url.startswith('http'):
+            assert call_without_token(f'{url}/proxies') == 200
+            os.seteuid(65534)
+            assert call_without_token(f'{url}/proxies') == 401
+            os.seteuid(0)
+        finish(process, 0, given='\n')
+
+
+def test_ssh_accepts_roots_configuration():
+    """Only root can set this up, by mounting another configuration in a private namespace."""
+    if os.getuid() != 0 or not shutil.which('ssh'):
+        return
+    script = ('mount -t tmpfs -o mode=755 none /etc/ssh; cd /etc/ssh; umask 022\n'
+              f'cp {shutil.which("sever")} {shutil.which("severd")} .\n'
+              'echo "Include *.conf" >ssh_config; echo "Include /etc/ssh/inner" >outer.conf\n'
+              'echo "Port 2222" >inner; unset TMPDIR; PATH=/etc/ssh:$PATH\n'
+              'exec setpriv --reuid=65534 --regid=65534 --clear-groups "$@"')
+    finish(start(f'--port {serve()}', ['ssh', '-G', 'localhost'],
+                 ['unshare', '--mount', 'sh', '-ec', script, 'sh']), 0, 'port 2222')
+
+
 @also_as_nobody
 def test_nothing_is_left_behind():
     script = '(setsid sleep 600 &); sleep 600 & echo ready; read line'

@@ -23,6 +23,12 @@ static int socket_of(const struct api_call *call)
     return info ? info->connect_fd : -1;
 }
 
+bool api_is_own_user(const struct api_call *call)
+{
+    uid_t user = 0;
+    return api_peer_of(socket_of(call), &user) == API_PEER_OWN;
+}
+
 static bool lab_is_up(const struct api_call *call)
 {
     const struct api_backend *backend = &call->api->backend;

@@ -18,6 +18,8 @@ struct api_need {
     enum { API_SCOPE_LAB, API_SCOPE_ADOPTED, API_SCOPE_PACKETS /* a lab or adopted nodes */ } scope;
 };
 
+/* Returns whether the kernel identifies the caller as severd's user or as root. */
+bool api_is_own_user(const struct api_call *call);
 /* Keeps a lab node from healing its own partition. While a lab is up, returns -EPERM for a request
  * without the token that comes over a Unix socket from another network namespace. Nodes cannot
  * reach the API over TCP. */
