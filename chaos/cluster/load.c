@@ -150,6 +150,23 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
     return count_traffic(cluster, cluster->client_node_count);
 }
 
+uint64_t cluster_count_significant_load(struct real_cluster *cluster)
+{
+    char path[2 * RULESET_NAME_MAX];
+    json_t *response = NULL, *link;
+    json_int_t sum = 0;
+    size_t i;
+    snprintf(path, sizeof(path), "/v1/links?node=client-%zu", cluster->client_node_count);
+    wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
+    json_array_foreach(json_object_get(response, "links"), i, link)
+    {
+        sum += json_integer_value(json_object_get(link, "significant")) +
+               json_integer_value(json_object_get(link, "held_bytes"));
+    }
+    json_decref(response);
+    return (uint64_t)sum;
+}
+
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)
 {
     uint64_t sum = 0;

@@ -18,6 +18,9 @@ bool cluster_poll_load(struct real_cluster *cluster);
 int cluster_end_load(struct real_cluster *cluster);
 /* Returns a number that grows when the command sends, or tries to send, anything to a node. */
 uint64_t cluster_count_load_traffic(struct real_cluster *cluster);
+/* Returns a number that rises with the command's connection attempts, and with the data that it
+ * sends or is sent. */
+uint64_t cluster_count_significant_load(struct real_cluster *cluster);
 /* Returns the same for all other clients together, which include the probes. */
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster);
 /* Returns whether the command has had a TCP connection refused, and has neither sent anything over

@@ -9,6 +9,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/fault/type.h"
@@ -28,6 +29,7 @@ static struct proof_counters read_counters(json_t *link)
         .held_bytes = number(link, "held_bytes"),
         .held_connections = number(link, "held_connections"),
         .dropped = number(json_object_get(link, "dropped"), "cut"),
+        .significant = number(link, "significant"),
     };
 }
 
@@ -106,6 +108,14 @@ static void add_counters(struct cluster_rule *rule)
     }
 }
 
+/* On a route, the kernel would otherwise refuse the connections without a trace. */
+static void count_refusals(struct cluster_rule *rule)
+{
+    for (size_t i = 0; rule->is_strict && i < rule->fault_count; i++)
+        if (rule->faults[i].type == RULESET_REJECT)
+            rule->faults[i].reject.count_first = true;
+}
+
 static int replace_ruleset(struct wire_client *client, const struct cluster_change *change,
                            struct error *error)
 {
@@ -139,7 +149,7 @@ static int count_affected(struct wire_client *client, const struct cluster_rule 
         for (size_t i = 0; name && i < rule->fault_count; i++) {
             if (strcmp(name, rule->faults[i].name) != 0)
                 continue;
-            *affected += number(fault, "touched");
+            *affected += number(fault, rule->is_strict ? "significant" : "touched");
             text_clear(applied);
             text_append(applied, "%s", where ? where : "?");
         }
@@ -165,7 +175,7 @@ static bool is_end(const char *end, const char *name)
 
 /* Counts the packets or chunks on the links of a rule's faults, and on the opposite links. */
 static int count_units(struct wire_client *client, const struct cluster_rule *rule,
-                       uint64_t units[2], struct error *error)
+                       struct proof_traffic *traffic, struct error *error)
 {
     json_t *response = NULL, *state;
     size_t k;
@@ -178,10 +188,14 @@ static int count_units(struct wire_client *client, const struct cluster_rule *ru
             continue;
         for (size_t i = 0; i < rule->fault_count; i++) {
             const struct ruleset_link *own = &rule->faults[i].link;
-            if (is_end(own->from, link.from) && is_end(own->to, link.to))
-                units[0] += number(state, "units");
-            if (is_end(own->from, link.to) && is_end(own->to, link.from))
-                units[1] += number(state, "units");
+            bool along = is_end(own->from, link.from) && is_end(own->to, link.to);
+            bool against = is_end(own->from, link.to) && is_end(own->to, link.from);
+            if (!along && !against)
+                continue;
+            traffic->units[0] += along ? number(state, "units") : 0;
+            traffic->units[1] += against ? number(state, "units") : 0;
+            traffic->significant += number(state, "significant");
+            traffic->refused += number(state, "refused");
         }
     }
     json_decref(response);
@@ -193,12 +207,25 @@ static int count_units(struct wire_client *client, const struct cluster_rule *ru
 static int was_avoided(struct wire_client *client, const struct cluster_rule *rule,
                        struct error *error)
 {
-    uint64_t units[2] = {0}, active_ns = monotonic_now_ns() - rule->added_ns;
+    struct proof_traffic now = {0}, before = rule->traffic_before;
+    uint64_t active_ns = monotonic_now_ns() - rule->added_ns;
     if (!may_be_avoided(rule) ||
         active_ns <= fault_type_of(rule->faults->type)->quiet_ns(rule->faults))
         return 0;
-    int code = count_units(client, rule, units, error);
-    return code < 0 ? code : units[0] > rule->units_before[0] && units[1] > rule->units_before[1];
+    int code = count_units(client, rule, &now, error);
+    return code < 0 ? code : now.units[0] > before.units[0] && now.units[1] > before.units[1];
+}
+
+/* Returns whether the links of the faults have carried only refused connection attempts, or a
+ * negative errno. */
+static int was_only_refused(struct wire_client *client, const struct cluster_rule *rule,
+                            struct error *error)
+{
+    struct proof_traffic now = {0}, before = rule->traffic_before;
+    int code = count_units(client, rule, &now, error);
+    return code < 0 ? code
+                    : now.refused > before.refused &&
+                          now.significant - before.significant <= now.refused - before.refused;
 }
 
 /* A fault that replaces one with the same name may inherit its counter. */
@@ -220,6 +247,7 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
     bool cuts = false;
     for (size_t i = 0; i < change->added_count; i++) {
         add_counters(change->added[i]);
+        count_refusals(change->added[i]);
         cuts |= change->added[i]->link_count > 0;
     }
     int code = cuts ? get(client, "/v1/links", &before, error) : 0;
@@ -232,14 +260,16 @@ int rules_change(struct wire_client *client, const struct cluster_change *change
         struct text applied = {0};
         rules_read_links(before, rule->links, rule->link_count, true);
         rules_read_links(after, rule->links, rule->link_count, false);
-        for (size_t k = 0; k < rule->link_count; k++)
+        for (size_t k = 0; k < rule->link_count; k++) {
             rule->links[k].before.held_connections = rule->links[k].now.held_connections;
+            rule->links[k].before.significant = rule->links[k].now.significant;
+        }
         if (replaces(change, rule))
             code = count_affected(client, rule, &rule->affected_before, &applied, error);
         text_free(&applied);
         rule->added_ns = monotonic_now_ns();
-        if (code == 0 && may_be_avoided(rule))
-            code = count_units(client, rule, rule->units_before, error);
+        if (code == 0 && (rule->is_strict || may_be_avoided(rule)))
+            code = count_units(client, rule, &rule->traffic_before, error);
     }
     json_decref(before);
     json_decref(after);
@@ -259,18 +289,29 @@ static int measure_faults(struct wire_client *client, bool on_routes,
     struct text applied = {0};
     int code = count_affected(client, rule, &affected, &applied, error);
     affected = affected > rule->affected_before ? affected - rule->affected_before : 0;
-    if (code == 0 && !affected && applied.length)
-        code = was_avoided(client, rule, error);
-    if (code > 0)
+    bool avoided = false, refused = false;
+    if (code == 0 && rule->is_strict && affected)
+        refused = (code = was_only_refused(client, rule, error)) > 0;
+    else if (code == 0 && !rule->is_strict && !affected && applied.length)
+        avoided = (code = was_avoided(client, rule, error)) > 0;
+    if (avoided)
         text_append(
             evidence,
             "the programs avoided it, and used no connection that had been idle for that long");
+    else if (refused)
+        text_append(evidence, "it met only attempts to connect to a closed port");
+    else if (rule->is_strict && rule->faults->type == RULESET_IDLE_TIMEOUT)
+        text_append(evidence, "%s connection outlived the timeout", affected ? "a" : "no");
+    else if (rule->is_strict && affected)
+        text_append(evidence, "affected %llu %s", (unsigned long long)affected,
+                    units[streams][affected == 1]);
     else
-        text_append(evidence, "affected %llu %s; the fault applies to %s",
+        text_append(evidence, "affected %llu %s%s; the fault applies to %s",
                     (unsigned long long)affected, units[streams][affected == 1],
+                    rule->is_strict ? ", not counting ACKs and FINs" : "",
                     applied.length ? text_get(&applied) : "nothing");
     text_free(&applied);
-    return code < 0 ? code : code > 0 ? CLUSTER_AVOIDED : affected > 0;
+    return code < 0 ? code : avoided ? CLUSTER_AVOIDED : affected && !refused;
 }
 
 int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rule *rule,
@@ -281,16 +322,27 @@ int rules_measure(struct wire_client *client, bool on_routes, struct cluster_rul
         return measure_faults(client, on_routes, rule, evidence, error);
     int code = get(client, "/v1/links", &links, error);
     rules_read_links(links, rule->links, rule->link_count, false);
-    proof_describe_links(rule->links, rule->link_count, evidence);
     json_decref(links);
-    return code < 0 ? code : proof_count_effective(rule->links, rule->link_count) > 0;
+    bool blocked = proof_count_effective(rule->links, rule->link_count) > 0;
+    bool proved = rule->is_strict ? proof_is_significant(rule->links, rule->link_count) : blocked;
+    if (proved && !blocked)
+        text_append(evidence, "blocked a connection attempt");
+    else
+        proof_describe_links(rule->links, rule->link_count, evidence);
+    if (blocked && !proved)
+        text_append(evidence, ", but no data and no connection attempt");
+    return code < 0 ? code : proved;
 }
 
 int cluster_change_rules(struct real_cluster *cluster, const struct cluster_change *change,
                          struct error *error)
 {
-    for (size_t i = 0; i < change->added_count; i++)
+    const struct experiment *experiment = cluster->experiment;
+    for (size_t i = 0; i < change->added_count; i++) {
         expand_partition(cluster, change->added[i]);
+        change->added[i]->is_strict =
+            workload_type_of(experiment->workload.kind)->runs_command && !experiment->random_faults;
+    }
     return rules_change(cluster->client, change, error);
 }
 

@@ -50,8 +50,9 @@ struct cluster_rule {
     struct proof_link *links;
     size_t link_count;
     uint64_t affected_before;
-    uint64_t added_ns,
-        units_before[2]; /* the baseline traffic in each direction, for an idle timeout */
+    uint64_t added_ns;
+    struct proof_traffic traffic_before; /* the baseline for the links of its faults */
+    bool is_strict; /* Only significant traffic is proof (see chaos/cluster/rules.h). */
 };
 
 /* One atomic change of the network. The removals come first, so that a name can be used again. */

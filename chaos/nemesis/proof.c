@@ -53,3 +53,12 @@ void proof_describe_links(const struct proof_link *links, size_t count, struct t
                     (unsigned long long)sum.dropped, sum.dropped == 1 ? "" : "s");
     text_append(out, " on %zu of %zu links", proof_count_effective(links, count), count);
 }
+
+bool proof_is_significant(const struct proof_link *links, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (links[i].now.significant > links[i].before.significant ||
+            difference(&links[i]).held_bytes)
+            return true;
+    return false;
+}

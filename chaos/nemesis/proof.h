@@ -12,6 +12,13 @@
 /* What a cut does to traffic that tries to cross it. */
 struct proof_counters {
     uint64_t held_bytes, held_connections, dropped;
+    uint64_t significant; /* connection attempts and data */
+};
+
+/* The traffic on some links and on the opposite ones. */
+struct proof_traffic {
+    uint64_t units[2]; /* in each direction */
+    uint64_t significant, refused;
 };
 
 struct proof_link {
@@ -23,5 +30,8 @@ struct proof_link {
 size_t proof_count_effective(const struct proof_link *links, size_t count);
 /* Appends a summary such as "held 120 bytes and 2 new connections on 4 of 12 links". */
 void proof_describe_links(const struct proof_link *links, size_t count, struct text *out);
+
+/* Returns whether data or a connection attempt has met the cut since the baseline. */
+bool proof_is_significant(const struct proof_link *links, size_t count);
 
 #endif

@@ -14,17 +14,34 @@
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
+#include "proxy/fault/type.h"
 
 /* ---- the command ----------------------------------------------------------------------------- */
+
+/* A bare ACK or FIN does not show that the command has met a scripted network fault, unless that
+ * fault acts on idle connections. */
+static bool needs_significant(const struct load *load)
+{
+    const struct cluster_rule *rule;
+    bool is_strict = false;
+    for (size_t i = 0, record; (rule = nemesis_rule(load->nemesis, i, &record)); i++)
+        is_strict |= rule->is_strict &&
+                     !(rule->fault_count && fault_type_of(rule->faults->type)->on_segments);
+    return is_strict;
+}
 
 static void sample_traffic(struct load *load)
 {
     uint64_t traffic = cluster_count_load_traffic(load->cluster);
-    if (load->sampled_ns && traffic > load->traffic) {
+    uint64_t significant = cluster_count_significant_load(load->cluster);
+    bool counts = significant > load->significant || !load->needs_significant;
+    if (load->sampled_ns && traffic > load->traffic && counts) {
         load->command.had_traffic |= load->faulty;
         ARRAY_APPEND(load->command.traffic_ns, load->command.traffic_count, load->sampled_ns);
     }
     load->traffic = traffic;
+    load->significant = significant;
+    load->needs_significant = needs_significant(load);
     load->sampled_ns = monotonic_now_ns();
 }
 

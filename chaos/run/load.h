@@ -20,7 +20,8 @@ struct load {
     uint64_t started_ns, seen_ns; /* when the command started, and was last seen running */
     const struct nemesis *nemesis;
     /* These describe the moment at which the command's traffic was last read. */
-    uint64_t sampled_ns, traffic;
+    uint64_t sampled_ns, traffic, significant;
+    bool needs_significant;
     size_t changes; /* This counts the periods and the completed steps. */
     bool faulty;
     bool met_step;               /* A step began before the command ended. */

@@ -4,6 +4,7 @@
 #include "chaos/with/faults.h"
 
 #include <errno.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +13,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/run/command.h"
+#include "chaos/with/effects.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
@@ -20,7 +22,7 @@
 #include "proxy/wire/codec.h"
 
 #define INTERVAL_NS (500 * NS_PER_MS)
-enum { BURST_MS_MIN = 2000, BURST_MS_MAX = 6000 };
+enum { BURST_MS_MIN = 2000, BURST_MS_MAX = 6000, COUNTER_LAG_MS = 250 };
 
 static const char traffic_advice[] =
     "Check that the command uses the service over the network while the fault is active.";
@@ -30,6 +32,7 @@ struct with_faults {
     struct with_daemon *daemon;
     const struct with_command *command;
     bool has_lab;
+    struct with_effects effects;
     uint64_t start_ns;
     char nodes[2 + WITH_SERVICES_MAX][RULESET_NAME_MAX]; /* the command, the services and DNS */
     struct experiment_step steps[WITH_FAULTS_MAX];
@@ -59,6 +62,15 @@ static int check(void *context, struct error *error)
     return with_daemon_check(((struct with_faults *)context)->daemon, error);
 }
 
+/* Returns the index of the option that made the rule, or their number for a random fault. */
+static size_t find_option(const struct with_faults *faults, const struct cluster_rule *rule)
+{
+    size_t i = 0;
+    while (i < faults->timeline.step_count && strcmp(faults->steps[i].name, rule->name) != 0)
+        i++;
+    return i;
+}
+
 static void move_to_route(struct ruleset_fault *fault)
 {
     bool leaves_app = strcmp(fault->link.from, WITH_APP) == 0;
@@ -79,14 +91,20 @@ static int change_network(void *context, const struct cluster_change *change, st
         for (size_t k = 0; k < change->added[i]->fault_count; k++)
             if (cluster_fault_useless(EXPERIMENT_LAB, &change->added[i]->faults[k]))
                 move_to_route(&change->added[i]->faults[k]);
+    for (size_t i = 0; i < change->added_count; i++)
+        change->added[i]->is_strict =
+            find_option(faults, change->added[i]) < faults->timeline.step_count;
     return rules_change(faults->daemon->client, change, error);
 }
 
 static int measure(void *context, struct cluster_rule *rule, struct text *evidence,
                    struct error *error)
 {
-    const struct with_faults *faults = context;
+    struct with_faults *faults = context;
     bool on_routes = !faults->has_lab || (rule->fault_count && rule->faults[0].route[0]);
+    if (rule->is_strict)
+        return with_effects_measure(&faults->effects, find_option(faults, rule), on_routes, rule,
+                                    evidence, error);
     return rules_measure(faults->daemon->client, on_routes, rule, evidence, error);
 }
 
@@ -178,12 +196,28 @@ static int try_fault(struct with_daemon *daemon, const struct with_fault *fault,
     return code < 0 ? code : with_daemon_send(daemon, "DELETE", "/v1/faults", NULL, NULL, error);
 }
 
-static int check_target(const struct with_faults *faults, const char *service,
+/* Returns why the fault cannot work on this machine's routes, or NULL. */
+static const char *check_routes(struct with_daemon *daemon, const struct ruleset_fault *fault)
+{
+    json_t *status = NULL;
+    if (fault->type == RULESET_LOSS)
+        with_daemon_send(daemon, "GET", "/v1/status", NULL, &status, &(struct error){0});
+    json_t *loss = json_object_get(json_object_get(status, "mechanisms"), "loss");
+    bool lacks_filters = json_is_false(json_object_get(loss, "tcp"));
+    json_decref(status);
+    return lacks_filters ? "packet loss on routes needs socket filters, which this kernel allows "
+                           "only with CAP_NET_ADMIN: use a lab, or run as root"
+                         : cluster_fault_useless(EXPERIMENT_ROUTES, fault);
+}
+
+static int check_target(const struct with_faults *faults, const struct with_fault *option,
                         const struct ruleset_fault *fault, struct error *error)
 {
     const struct fault_type *type = fault_type_of(fault->type);
-    const char *why = faults->has_lab ? NULL : cluster_fault_useless(EXPERIMENT_ROUTES, fault);
-    if (strcmp(service, WITH_DNS) == 0 && faults->plan->has_dns && !type->on_datagrams &&
+    const char *why = faults->has_lab ? NULL : check_routes(faults->daemon, fault);
+    if (!faults->has_lab && type->of_connections && option->direction == RULESET_DOWNSTREAM)
+        why = "on routes, this fault acts only in the direction from the command to a service";
+    if (strcmp(option->service, WITH_DNS) == 0 && faults->plan->has_dns && !type->on_datagrams &&
         !type->on_packets)
         why = "this fault acts on TCP, but DNS queries use UDP; give it a service as its target";
     return why ? error_set(error, -EOPNOTSUPP, "%s", why) : 0;
@@ -211,22 +245,28 @@ static int add_step(struct with_faults *faults, const struct with_fault *fault, 
     if (code == 0 && fault->body)
         code = wire_decode_fault(fault->body, NULL, &step->fault, error);
     if (code == 0 && fault->body)
-        code = check_target(faults, fault->service, &step->fault, error);
+        code = check_target(faults, fault, &step->fault, error);
+    if (code == 0 && !faults->has_lab && strcmp(fault->service, WITH_DNS) == 0)
+        code =
+            error_set(error, -EOPNOTSUPP, "DNS queries do not cross routes, so this needs a lab");
     if (code < 0)
         snprintf(error->place, sizeof(error->place), "%s", fault->text);
     return code;
 }
 
 int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
-                       const struct with_command *command, bool has_lab, struct with_faults **out,
-                       struct error *error)
+                       const struct with_command *command, const struct with_path *path,
+                       struct with_faults **out, struct error *error)
 {
     struct with_faults *faults = *out = memory_allocate_zeroed(1, sizeof(*faults));
     int code = 0;
     faults->plan = plan;
     faults->daemon = daemon;
     faults->command = command;
-    faults->has_lab = has_lab;
+    faults->has_lab = path->node != 0;
+    faults->effects.plan = plan;
+    faults->effects.daemon = daemon;
+    faults->effects.path = path;
     snprintf(faults->nodes[0], RULESET_NAME_MAX, WITH_APP);
     for (size_t i = 0; i < plan->service_count; i++)
         memcpy(faults->nodes[1 + i], plan->services[i].name, RULESET_NAME_MAX);
@@ -334,10 +374,25 @@ static void print_random_effect(const struct with_faults *faults, double seconds
                            faults->random_effective ? "" : traffic_advice);
 }
 
+/* severd reads the counters of its socket filters only periodically, so a fault on a route may
+ * still be proved by what happened just before the command ended. */
+static void await_counters(const struct with_faults *faults)
+{
+    size_t count;
+    const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
+    bool is_pending = false;
+    for (size_t i = 0; !faults->has_lab && i < count; i++)
+        is_pending |=
+            records[i].proof == NEMESIS_PENDING && step_changes_network(records[i].step->action);
+    if (is_pending)
+        poll(NULL, 0, COUNTER_LAG_MS);
+}
+
 int with_faults_finish(struct with_faults *faults, struct error *error)
 {
     double seconds = seconds_since_start(faults);
     size_t count;
+    await_counters(faults);
     int idle = 0, code = nemesis_finish(faults->scripted, error);
     if (code == 0 && faults->random)
         code = finish_round(faults, error);
@@ -346,16 +401,19 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
     const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
     for (size_t i = 0; i < count; i++)
         idle += !records[i].is_automatic && !print_effect(&records[i], seconds);
-    if (!faults->plan->is_random)
-        return idle;
-    print_random_effect(faults, seconds);
-    return idle + (faults->random_effective == 0);
+    if (faults->plan->is_random) {
+        print_random_effect(faults, seconds);
+        idle += faults->random_effective == 0;
+    }
+    code = with_effects_print(&faults->effects, error);
+    return code < 0 ? code : idle;
 }
 
 void with_faults_destroy(struct with_faults *faults)
 {
     if (!faults)
         return;
+    with_effects_free(&faults->effects);
     nemesis_destroy(faults->scripted);
     nemesis_destroy(faults->random);
     for (size_t i = 0; i < faults->timeline.step_count; i++)

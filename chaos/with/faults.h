@@ -4,15 +4,16 @@
 
 #include "chaos/with/command.h"
 #include "chaos/with/daemon.h"
+#include "chaos/with/network.h"
 #include "chaos/with/plan.h"
 
 struct experiment;
 struct with_faults;
 
 /* Lets severd validate every fault, and starts the clock. The caller destroys *faults even after a
- * failure. The plan, the daemon and the command must outlive it. */
+ * failure. The plan, the daemon, the path and the command must outlive it. */
 int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
-                       const struct with_command *command, bool has_lab,
+                       const struct with_command *command, const struct with_path *path,
                        struct with_faults **faults, struct error *error);
 /* Begins and ends the faults that are due, and sets *next_ns to the time of the next call. */
 int with_faults_advance(struct with_faults *faults, uint64_t *next_ns, struct error *error);

@@ -33,10 +33,12 @@ static void add_includes(struct with_ssh_files *files, const char *directory, co
     static const char separators[] = " \t\r=\"";
     struct text content = {0};
     text_file_read(path, FILE_BYTES_MAX, &content, &(struct error){0});
-    for (char *lines = content.data, *rest; lines;) {
-        const char *word = strtok_r(strsep(&lines, "\n"), separators, &rest);
-        if (word && strcasecmp(word, "Include") == 0)
-            while ((word = strtok_r(NULL, separators, &rest)))
+    for (char *lines = content.data; lines;) {
+        char *rest = strsep(&lines, "\n");
+        rest += strspn(rest, separators);
+        bool includes = strcasecmp(strsep(&rest, separators), "Include") == 0;
+        for (const char *word; includes && (word = strsep(&rest, separators));)
+            if (word[0])
                 add_matches(files, directory, word, depth + 1);
     }
     text_free(&content);

@@ -128,8 +128,8 @@ static int perform(struct session *session, char *const *words, struct error *er
         code =
             with_command_prepare_clock(&session->command, session->daemon.client, words[0], error);
     if (code == 0)
-        code = with_faults_create(plan, &session->daemon, &session->command,
-                                  session->path.node != 0, &session->faults, error);
+        code = with_faults_create(plan, &session->daemon, &session->command, &session->path,
+                                  &session->faults, error);
     if (code == 0)
         code = with_faults_advance(session->faults, &next_ns, error);
     if (code == 0)

@@ -26,7 +26,7 @@ enum {
 struct api_link_state {
     uint64_t units, bytes;
     uint64_t dropped_cut, dropped_loss, dropped_queue, dropped_reject, dropped_discard;
-    uint64_t held_bytes, held_connections, connections, refused;
+    uint64_t held_bytes, held_connections, connections, refused, significant;
     /* Counts a lab's rejected packets whose TCP RST or ICMP reply the rate limit suppressed. */
     uint64_t untold_reset, untold_unreachable;
 };
@@ -187,6 +187,7 @@ struct api_backend {
     int (*change)(void *context, const struct ruleset *next, const char *by, struct error *error);
     void (*link_state)(void *context, const char *from, const char *to, struct api_link_state *out);
     uint64_t (*fault_touched)(void *context, const char *fault);
+    uint64_t (*fault_significant)(void *context, const char *fault); /* This may be NULL. */
     /* Describes where the fault takes effect, such as "all routes" or "udp routes only: ...". The
      * text is valid until the next call. */
     const char *(*fault_applied)(void *context, const struct ruleset_fault *fault);

@@ -66,6 +66,7 @@ static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *
         .state = body->idiag_state,
         .user = body->idiag_uid,
         .inode = body->idiag_inode,
+        .unacknowledged = body->idiag_wqueue,
         .has_options = read_attribute(message, INET_DIAG_SOCKOPT, &options, sizeof(options))};
     read_attribute(message, INET_DIAG_INFO, &info, sizeof(info));
     found.retransmits = info.tcpi_total_retrans;

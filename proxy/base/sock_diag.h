@@ -12,9 +12,10 @@ struct sock_diag_socket {
     struct address local, remote;
     uint8_t state; /* TCP_ESTABLISHED, TCP_LISTEN and so on */
     uid_t user;
-    uint32_t inode;       /* This is 0 if no process has the socket open. */
-    uint32_t retransmits; /* Only sock_diag_list_in counts these segments. */
-    bool has_options;     /* Older kernels do not report `freebind`. */
+    uint32_t inode;          /* This is 0 if no process has the socket open. */
+    uint32_t unacknowledged; /* the bytes in the send queue, plus one for a FIN */
+    uint32_t retransmits;    /* Only sock_diag_list_in counts these segments. */
+    bool has_options;        /* Older kernels do not report `freebind`. */
     bool freebind;
     bool ipv6_only;
     uint32_t mark; /* The kernel reports SO_MARK only to an administrator of the namespace. */

@@ -55,6 +55,7 @@ static void link_sum(const struct backend *backend, uint16_t from, uint16_t to,
         sum->held_connections += fault_counter_get(&link->held_connections);
         sum->connections += fault_counter_get(&link->connections);
         sum->refused += fault_counter_get(&link->refused);
+        sum->significant += fault_counter_get(&link->significant);
         sum->untold_reset += fault_counter_get(&link->untold[FAULT_REPLY_RESET]);
         sum->untold_unreachable += fault_counter_get(&link->untold[FAULT_REPLY_UNREACHABLE]);
     }
@@ -65,6 +66,14 @@ static uint64_t touched_sum(const struct backend *backend, uint16_t slot)
     uint64_t sum = 0;
     for (unsigned i = 0; i < workers_count(backend->workers); i++)
         sum += fault_counter_get(&workers_counters(backend->workers, i)->touched[slot]);
+    return sum;
+}
+
+static uint64_t significant_sum(const struct backend *backend, uint16_t slot)
+{
+    uint64_t sum = 0;
+    for (unsigned i = 0; i < workers_count(backend->workers); i++)
+        sum += fault_counter_get(&workers_counters(backend->workers, i)->significant[slot]);
     return sum;
 }
 
@@ -118,8 +127,10 @@ static void take_baselines(struct backend *backend, const struct ruleset *rulese
         uint16_t slot = fault_plan_fault_slot(plan, ruleset->faults[i].name, &generation);
         if (backend->fault_generation[slot] == generation)
             continue;
-        if (backend->fault_generation[slot])
+        if (backend->fault_generation[slot]) {
             backend->touched_baseline[slot] = touched_sum(backend, slot);
+            backend->significant_baseline[slot] = significant_sum(backend, slot);
+        }
         backend->fault_generation[slot] = generation;
     }
 }
@@ -353,6 +364,7 @@ static void backend_link_state(void *context, const char *from, const char *to,
     out->held_connections -= base->held_connections;
     out->connections -= base->connections;
     out->refused -= base->refused;
+    out->significant -= base->significant;
     out->untold_reset -= base->untold_reset;
     out->untold_unreachable -= base->untold_unreachable;
 }
@@ -381,6 +393,14 @@ static uint64_t backend_fault_touched(void *context, const char *fault)
     const struct backend *backend = context;
     uint16_t slot = fault_plan_fault_slot(backend->plan, fault, NULL);
     return slot == SLOT_NONE ? 0 : touched_sum(backend, slot) - backend->touched_baseline[slot];
+}
+
+static uint64_t backend_fault_significant(void *context, const char *fault)
+{
+    const struct backend *backend = context;
+    uint16_t slot = fault_plan_fault_slot(backend->plan, fault, NULL);
+    return slot == SLOT_NONE ? 0
+                             : significant_sum(backend, slot) - backend->significant_baseline[slot];
 }
 
 bool backend_has_packets(const struct backend *backend, const char *name)
@@ -504,6 +524,7 @@ struct api_backend backend_api(struct backend *backend)
         .change = backend_change,
         .link_state = backend_link_state,
         .fault_touched = backend_fault_touched,
+        .fault_significant = backend_fault_significant,
         .fault_applied = backend_fault_applied,
         .route_listening = backend_route_listening,
         .clock_page = backend_clock_page,

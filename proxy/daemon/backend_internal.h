@@ -46,7 +46,7 @@ struct backend {
     struct backend_publication *published; /* the publication that the workers use */
     struct api_link_state link_baseline[NODE_SLOTS][NODE_SLOTS];
     uint32_t node_generation[NODE_SLOTS];
-    uint64_t touched_baseline[RULESET_FAULTS_MAX];
+    uint64_t touched_baseline[RULESET_FAULTS_MAX], significant_baseline[RULESET_FAULTS_MAX];
     uint32_t fault_generation[RULESET_FAULTS_MAX];
     struct api_route_state route_baseline[RULESET_ROUTES_MAX];
     uint32_t route_generation[RULESET_ROUTES_MAX];

@@ -250,6 +250,13 @@ static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_c
     unit_release(flow, unit);
 }
 
+static void sink_significant(void *context, uint16_t fault_slot)
+{
+    struct datagram_flow *flow = context;
+    if (fault_slot < RULESET_FAULTS_MAX)
+        relaxed_add(&flow->session->plane->counters->significant[fault_slot], 1);
+}
+
 static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct datagram_flow *flow = context;
@@ -360,6 +367,7 @@ void datagram_flow_start(struct datagram_flow *flow)
     struct fault_sink sink = {.deliver = sink_deliver,
                               .drop = sink_drop,
                               .touched = sink_touched,
+                              .significant = sink_significant,
                               .flip = sink_flip,
                               .payload = sink_payload,
                               .resize = sink_resize,
@@ -487,6 +495,7 @@ void datagram_flow_take(struct datagram_flow *flow, uint16_t port, struct datagr
 {
     struct datagram_session *session = flow->session;
     datagram_session_touch(session);
+    relaxed_add(&flow->counters->significant, count);
     count = drop_cut(flow, views, count);
     if (count > 0 && !session->watch.loop)
         datagram_upstream_resolve(session);

@@ -153,9 +153,9 @@ static struct datagram_session *open_session(struct datagram_listener *listener,
     uint64_t datagrams = 0;
     for (unsigned i = begin; i < end; i++)
         datagrams += datagram_view_count(&plane->views[i]);
-    relaxed_add(&fault_counters_link(plane->counters, from, spec->to)
-                     ->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_QUEUE],
-                datagrams);
+    struct fault_link_counters *link = fault_counters_link(plane->counters, from, spec->to);
+    relaxed_add(&link->significant, datagrams);
+    relaxed_add(&link->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_QUEUE], datagrams);
     return NULL;
 }
 

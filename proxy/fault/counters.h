@@ -28,6 +28,7 @@ struct fault_link_counters {
     fault_counter held_connections;      /* connections that were open or attempted during a cut */
     fault_counter connections;           /* connections opened in this direction */
     fault_counter refused;               /* failed attempts to connect to the upstream */
+    fault_counter significant;           /* connection attempts and data, whatever their fate */
     fault_counter untold[FAULT_REPLIES]; /* Counts a lab's rate-limited reject replies. */
 };
 
@@ -53,6 +54,7 @@ struct fault_counters {
     /* The indexes are [from][to]. The last row and column stand for FAULT_NO_NODE. */
     struct fault_link_counters links[RULESET_NODES_MAX + 1][RULESET_NODES_MAX + 1];
     fault_counter touched[RULESET_FAULTS_MAX];              /* indexed by fault slot */
+    fault_counter significant[RULESET_FAULTS_MAX];          /* See fault_sink in pipeline.h. */
     struct fault_route_counters routes[RULESET_ROUTES_MAX]; /* indexed by route slot */
     fault_counter unfiltered; /* the total of `unfiltered` over all routes */
 };

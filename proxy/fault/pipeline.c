@@ -38,6 +38,12 @@ void pipeline_touch(struct fault_pipeline *pipeline, const struct fault_stage *s
         pipeline->sink.touched(pipeline->sink.context, stage->fault_slot);
 }
 
+void pipeline_note_significant(struct fault_pipeline *pipeline, const struct fault_stage *stage)
+{
+    if (pipeline->sink.significant)
+        pipeline->sink.significant(pipeline->sink.context, stage->fault_slot);
+}
+
 void pipeline_end(struct fault_pipeline *pipeline, const struct fault_stage *stage)
 {
     if (pipeline->ended)
@@ -143,6 +149,8 @@ static void forward(struct fault_pipeline *pipeline, size_t index, struct fault_
         enum stage_verdict verdict = decide(pipeline, stage, unit, &outcome);
         if (verdict != STAGE_PASS)
             pipeline_touch(pipeline, stage);
+        if (outcome.is_significant || (verdict != STAGE_PASS && !unit->end && !unit->is_control))
+            pipeline_note_significant(pipeline, stage);
         if (!apply_verdict(pipeline, i, unit, verdict, &outcome))
             return;
     }
@@ -159,6 +167,7 @@ static void release(struct fault_pipeline *pipeline, size_t index, uint64_t unti
     if (stage->alarm_ns <= until_ns) {
         stage->alarm_ns = FAULT_NEVER;
         pipeline_touch(pipeline, stage);
+        pipeline_note_significant(pipeline, stage);
         pipeline_end(pipeline, stage);
     }
     while ((next = queue_peek(&stage->queue)) && next->due_ns <= until_ns) {

@@ -111,8 +111,9 @@ struct fault_unit {
     /* The caller sets this to mark the end of a stream, which has no data and can only be
      * delayed. */
     bool end;
-    bool alone; /* The slicer sets this on a unit that needs a write call of its own. */
-    bool last;  /* limit_data sets this to close the stream after this unit. */
+    bool is_control; /* The caller sets this on a packet that is neither a SYN nor data. */
+    bool alone;      /* The slicer sets this on a unit that needs a write call of its own. */
+    bool last;       /* limit_data sets this to close the stream after this unit. */
     /* ntp and dns set this on units that they change, as do corrupt and truncate with `repair`. The
      * packet plane then recomputes checksums and length fields before delivery (packet/repair.h). A
      * UDP route delivers only payloads, and ignores it. */
@@ -158,6 +159,9 @@ struct fault_sink {
     void (*touched)(void *context, uint16_t fault_slot);
     /* The other callbacks may be NULL. A fault that needs a missing one has no effect. */
 
+    /* Reports an event that puts a program to the test: the fault has affected data or a connection
+ * attempt, or has ended a connection, or a connection has outlived its idle timeout. */
+    void (*significant)(void *context, uint16_t fault_slot);
     /* Flips one bit of the unit, numbered from 0 to 8 * bytes - 1. Returns false if the data is not
      * accessible. An empty datagram counts as one byte here, but has no bit to flip. */
     bool (*flip)(void *context, struct fault_unit *unit, uint64_t bit);

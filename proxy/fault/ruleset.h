@@ -255,6 +255,7 @@ struct ruleset_fault {
         struct {
             uint32_t probability_ppb; /* per new connection or datagram */
             enum ruleset_reply with;
+            bool count_first; /* A TCP route drops and counts one SYN before it refuses. */
         } reject;
         struct {
             uint64_t bytes;  /* This is the largest IP packet that passes. */

@@ -52,3 +52,21 @@ bool identify_packet(const unsigned char *bytes, const struct frame *frame, uint
         read_tcp(header, frame->transport_end > frame->payload, packet);
     return true;
 }
+
+enum identify_purpose identify_purpose(const unsigned char *bytes, uint32_t length)
+{
+    struct frame frame;
+    struct fault_packet packet = {0};
+    frame_parse(bytes, length, &frame);
+    if (!frame_is_ip(&frame) || frame.protocol == IPPROTO_IGMP)
+        return IDENTIFY_CONTROL;
+    if (!frame.payload || frame.protocol == IPPROTO_UDP)
+        return IDENTIFY_SIGNIFICANT;
+    if (frame.protocol != IPPROTO_TCP)
+        return is_echo(frame.protocol, bytes[frame.transport]) ? IDENTIFY_SIGNIFICANT
+                                                               : IDENTIFY_CONTROL;
+    read_tcp(bytes + frame.transport, false, &packet);
+    if (frame.transport_end > frame.payload || packet.kind == FAULT_PACKET_SYN)
+        return IDENTIFY_SIGNIFICANT;
+    return packet.refuses ? IDENTIFY_REFUSAL : IDENTIFY_CONTROL;
+}

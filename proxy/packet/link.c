@@ -175,6 +175,13 @@ static void sink_drop(void *context, struct fault_unit *fault_unit, enum fault_c
         drop_unit(link, packet_unit_of(fault_unit), cause, fault_slot);
 }
 
+static void sink_significant(void *context, uint16_t fault_slot)
+{
+    struct packet_link *link = context;
+    if (fault_slot < RULESET_FAULTS_MAX)
+        relaxed_add(&link->plane->counters->significant[fault_slot], 1);
+}
+
 static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct packet_link *link = context;
@@ -325,6 +332,7 @@ static void link_start_pipeline(struct packet_link *link)
     struct fault_sink sink = {.deliver = sink_deliver,
                               .drop = sink_drop,
                               .touched = sink_touched,
+                              .significant = sink_significant,
                               .flip = sink_flip,
                               .payload = sink_payload,
                               .resize = sink_resize,
@@ -418,13 +426,15 @@ static void unit_push(struct packet_link *link, struct packet_unit *unit)
     fault_pipeline_push(link->pipeline, &unit->unit, unit->arrived_ns);
 }
 
-static void hold_whole(struct packet_link *link, const struct packet_view *view)
+static void hold_whole(struct packet_link *link, const struct packet_view *view, bool is_control)
 {
     struct packet_unit *unit = packet_unit_hold(link, view);
-    if (unit)
-        unit_push(link, unit);
-    else
+    if (!unit) {
         drop_view(link, view, FAULT_CAUSE_QUEUE);
+        return;
+    }
+    unit->unit.is_control = is_control;
+    unit_push(link, unit);
 }
 
 /* Drops the segments of a GSO packet, from `first` on, for which there was no room. Captures see
@@ -479,6 +489,11 @@ static void hold_segments(struct packet_link *link, const struct packet_view *vi
 void packet_link_take(struct packet_link *link, const struct packet_view *view)
 {
     assert(link->plane != NULL && link->from != link->to);
+    enum identify_purpose purpose = identify_purpose(view->bytes, view->length);
+    if (purpose == IDENTIFY_SIGNIFICANT)
+        relaxed_add(&link->counters->significant, view->segments);
+    else if (purpose == IDENTIFY_REFUSAL)
+        relaxed_add(&fault_counters_link(link->plane->counters, link->to, link->from)->refused, 1);
     if (link->cut || link->plane->arrived_ns < link->healed_ns) {
         drop_view(link, view, FAULT_CAUSE_CUT);
     } else if (!link->piped) {
@@ -486,7 +501,7 @@ void packet_link_take(struct packet_link *link, const struct packet_view *view)
     } else {
         link_unsettle(link);
         if (link->whole || !view->segmentable)
-            hold_whole(link, view);
+            hold_whole(link, view, purpose != IDENTIFY_SIGNIFICANT);
         else
             hold_segments(link, view);
     }

@@ -243,6 +243,7 @@ void stream_connection_begin(struct stream_listener *listener, int fd, int serve
     stream_connection_enter(connection, STREAM_HELD);
     connection_apply_flows(connection, connection->node);
     relaxed_add(&connection->flows[STREAM_UP].counters->connections, 1);
+    relaxed_add(&connection->flows[STREAM_UP].counters->significant, 1);
     relaxed_add(&connection->flows[STREAM_UP].route->connections, 1);
     connection->ends[STREAM_CLIENT].fd = fd;
     connection->ends[STREAM_SERVER].fd = server;

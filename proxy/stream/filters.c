@@ -35,6 +35,7 @@
 
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/sock_diag.h"
 #include "proxy/io/filter.h"
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
@@ -203,25 +204,56 @@ void stream_end_stop_probing(struct stream_end *end)
 
 /* --- counting --- */
 
-static void count_more(struct stream_plane *plane, int fd, int64_t *seen,
+/* Returns whether the filter has dropped more segments. */
+static bool count_more(struct stream_plane *plane, int fd, int64_t *seen,
                        struct fault_link_counters *link, bool cut, uint16_t loss_slot)
 {
     int64_t dropped = filter_dropped(fd);
     if (dropped <= *seen)
-        return;
+        return false;
     uint64_t more = (uint64_t)(dropped - *seen);
     *seen = dropped;
     relaxed_add(&link->dropped[cut ? FAULT_CAUSE_CUT : FAULT_CAUSE_LOSS], more);
     if (!cut && loss_slot < RULESET_FAULTS_MAX)
         relaxed_add(&plane->counters->touched[loss_slot], more);
+    return true;
+}
+
+static void count_significant(struct stream_plane *plane, struct fault_link_counters *link,
+                              bool cut, uint16_t loss_slot)
+{
+    relaxed_add(&link->significant, 1);
+    if (!cut && loss_slot < RULESET_FAULTS_MAX)
+        relaxed_add(&plane->counters->significant[loss_slot], 1);
+}
+
+/* A filter does not report what it has dropped. Data that it dropped is still in the peer's send
+ * queue, unless a retransmission has just got through. A remote peer's queue is unknown. */
+static bool may_have_dropped_data(const struct stream_end *end)
+{
+    const struct stream_connection *connection = end->connection;
+    struct address own = {.length = sizeof(own.storage)}, peer = own;
+    struct sock_diag_socket found;
+    if (end->filtered_ppb < RANDOM_PPB_ONE &&
+        connection->active_ns + COUNT_NS >= loop_now_ns(connection->plane->loop))
+        return true;
+    if (getsockname(end->fd, (struct sockaddr *)&own.storage, &own.length) < 0 ||
+        getpeername(end->fd, (struct sockaddr *)&peer.storage, &peer.length) < 0)
+        return connection->state != STREAM_OPEN;
+    if (!sock_diag_find(&peer, &own, &found))
+        return !address_is_loopback(&peer) || !sock_diag_find(&own, &peer, &found);
+    bool has_fin = found.state != TCP_ESTABLISHED && found.state != TCP_CLOSE_WAIT;
+    return found.state != TCP_LISTEN && found.unacknowledged > has_fin;
 }
 
 void stream_end_count_dropped(struct stream_end *end)
 {
     struct stream_plane *plane = end->connection->plane;
-    if (plane->filters && end->fd >= 0 && end->filtered_ppb > 0)
+    if (plane->filters && end->fd >= 0 && end->filtered_ppb > 0 &&
         count_more(plane, end->fd, &end->dropped_seen, end->in->counters, end->filtered_cut,
-                   end->in->loss_slot);
+                   end->in->loss_slot) &&
+        may_have_dropped_data(end))
+        count_significant(plane, end->in->counters, end->filtered_cut, end->in->loss_slot);
 }
 
 /* If a listener has several sources, the sender of a dropped SYN is unknown. */
@@ -230,9 +262,14 @@ static void listener_count_dropped(struct stream_listener *listener)
     struct stream_plane *plane = listener->plane;
     const struct route_spec *spec = listener->spec;
     uint16_t from = spec->from_peer ? ROUTE_NO_NODE : spec->from;
-    count_more(plane, spec->fd, &listener->dropped_seen,
-               fault_counters_link(plane->counters, from, spec->to), listener->filtered_cut,
-               listener->loss_slot);
+    struct fault_link_counters *link = fault_counters_link(plane->counters, from, spec->to);
+    if (!count_more(plane, spec->fd, &listener->dropped_seen, link, listener->filtered_cut,
+                    listener->loss_slot))
+        return;
+    count_significant(plane, link, listener->filtered_cut, listener->loss_slot);
+    /* If only the responses are cut, the dropped SYN stands for its SYN-ACK. */
+    if (listener->filtered_cut && !fault_plan_is_cut(plane->plan, from, spec->to))
+        relaxed_add(&fault_counters_link(plane->counters, spec->to, from)->significant, 1);
 }
 
 static void count_on_timer(struct loop_timer *timer)

@@ -63,6 +63,13 @@ static void sink_drop(void *context, struct fault_unit *unit, enum fault_cause c
     stream_chunk_drop(flow, chunk, cause);
 }
 
+static void sink_significant(void *context, uint16_t fault_slot)
+{
+    struct stream_flow *flow = context;
+    if (fault_slot < RULESET_FAULTS_MAX)
+        relaxed_add(&flow->connection->plane->counters->significant[fault_slot], 1);
+}
+
 static void sink_touched(void *context, uint16_t fault_slot)
 {
     struct stream_flow *flow = context;
@@ -102,6 +109,7 @@ static void flow_init_pipelines(struct stream_connection *connection)
         struct fault_sink sink = {.deliver = sink_deliver,
                                   .drop = sink_drop,
                                   .touched = sink_touched,
+                                  .significant = sink_significant,
                                   .flip = sink_flip,
                                   .end = sink_end,
                                   .context = flow};

@@ -169,6 +169,10 @@ struct stream_listener {
     uint16_t loss_slot;          /* the fault that drops SYNs */
     uint64_t filter_key[2];      /* the key of the attached program */
     int64_t dropped_seen;
+    /* While this timer runs, the listener drops SYNs to count one for a reject fault. */
+    struct loop_timer attempt_timer;
+    uint16_t reject_slot;
+    int64_t drops_before_attempt;
     struct upstream_log failures;
     uint32_t ordinals[ROUTE_NODE_SLOTS]; /* connections so far, by source node */
 };

@@ -6,19 +6,24 @@
  * which shows how many are in use.
  *
  * A listener whose route refuses every connection is shut down. The kernel then refuses for it, and
- * the port stays reserved until it listens again. */
+ * the port stays reserved until it listens again. Those refusals cannot be counted. With
+ * count_first, the listener therefore drops SYNs until it has counted one, and the kernel refuses
+ * the retransmission. */
 #include <assert.h>
 #include <errno.h>
+#include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
 
 #include "proxy/base/log.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/io/filter.h"
 #include "proxy/io/handover.h"
 #include "proxy/io/socket.h"
 #include "proxy/stream/internal.h"
 
 #define ACCEPT_RETRY_NS (100 * NS_PER_MS)
+#define ATTEMPT_POLL_NS (10 * NS_PER_MS)
 #define ACCEPT_LOG_NS (10 * NS_PER_S)
 
 static void listener_watch(struct stream_listener *listener);
@@ -170,9 +175,53 @@ static void listener_revive(struct stream_listener *listener)
     listener_watch(listener);
 }
 
+/* Unlike a socket filter, a minimum TTL needs no privileges. */
+static void drop_syns(const struct stream_listener *listener, bool drops)
+{
+    int hops = drops ? UINT8_MAX : 0;
+    setsockopt(listener->spec->fd, IPPROTO_IP, IP_MINTTL, &hops, sizeof(hops));
+    setsockopt(listener->spec->fd, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &hops, sizeof(hops));
+}
+
+static void poll_attempt(struct loop_timer *timer)
+{
+    struct stream_listener *listener = loop_container(timer, struct stream_listener, attempt_timer);
+    struct stream_plane *plane = listener->plane;
+    if (filter_dropped(listener->spec->fd) == listener->drops_before_attempt) {
+        loop_timer_set(plane->loop, timer, loop_now_ns(plane->loop) + ATTEMPT_POLL_NS);
+        return;
+    }
+    relaxed_add(&plane->counters->touched[listener->reject_slot], 1);
+    relaxed_add(&plane->counters->significant[listener->reject_slot], 1);
+    struct fault_link_counters *link =
+        fault_counters_link(plane->counters, listener->spec->from, listener->spec->to);
+    relaxed_add(&link->dropped[FAULT_CAUSE_REJECT], 1);
+    relaxed_add(&link->significant, 1);
+    listener_refuse(listener);
+    drop_syns(listener, false);
+}
+
+static void await_attempt(struct stream_listener *listener, uint16_t reject_slot)
+{
+    listener->reject_slot = reject_slot;
+    if (listener->attempt_timer.loop)
+        return;
+    listener->drops_before_attempt = filter_dropped(listener->spec->fd);
+    listener->attempt_timer.fn = poll_attempt;
+    drop_syns(listener, true);
+    poll_attempt(&listener->attempt_timer);
+}
+
+static void stop_awaiting(struct stream_listener *listener)
+{
+    if (listener->attempt_timer.loop)
+        drop_syns(listener, false);
+    loop_timer_cancel(&listener->attempt_timer);
+}
+
 /* Returns whether a reject fault certainly applies to all connections of the route. It must be on
  * the route itself, or on its only link. A cut route is silent and refuses nothing. */
-static bool listener_must_refuse(const struct stream_listener *listener)
+static bool listener_must_refuse(const struct stream_listener *listener, struct fault_entry *reject)
 {
     const struct fault_plan *plan = listener->plane->plan;
     const struct route_spec *spec = listener->spec;
@@ -182,15 +231,23 @@ static bool listener_must_refuse(const struct stream_listener *listener)
         return false;
     size_t count = fault_plan_chain(plan, from, spec->to, spec->slot, RULESET_UPSTREAM, entries);
     for (size_t i = 0; i < count; i++)
-        if (stream_fault_refuses_all(entries[i].spec))
+        if (stream_fault_refuses_all(entries[i].spec)) {
+            *reject = entries[i];
             return true;
+        }
     return false;
 }
 
 /* Applies the active plan to the listening socket. */
 static void listener_apply(struct stream_listener *listener)
 {
-    bool refuse = listener_must_refuse(listener);
+    struct fault_entry reject = {0};
+    bool refuse = listener_must_refuse(listener, &reject);
+    if (refuse && !listener->refusing && listener->tcp && reject.spec->reject.count_first) {
+        await_attempt(listener, reject.slot);
+        return;
+    }
+    stop_awaiting(listener);
     if (refuse && !listener->refusing)
         listener_refuse(listener);
     else if (!refuse && listener->refusing)
@@ -202,6 +259,7 @@ static void listener_leave(struct stream_listener *listener)
 {
     if (listener->refusing)
         listener_revive(listener);
+    stop_awaiting(listener);
     stream_listener_unfilter(listener);
     stream_listener_unannounce(listener);
     loop_watch_remove(&listener->watch);

@@ -62,8 +62,10 @@ void stream_plane_destroy(struct stream_plane *plane)
     plane->accept_paused = false;
     while (plane->live)
         stream_connection_end(plane->live, true, "severd is shutting down");
-    for (uint32_t i = 0; i < plane->listeners_end; i++)
+    for (uint32_t i = 0; i < plane->listeners_end; i++) {
         loop_watch_remove(&plane->listeners[i].watch);
+        loop_timer_cancel(&plane->listeners[i].attempt_timer);
+    }
     loop_timer_cancel(&plane->starved_timer);
     loop_timer_cancel(&plane->accept_timer);
     stream_filters_destroy(plane->filters);

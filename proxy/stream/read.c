@@ -22,6 +22,12 @@
 
 #include "proxy/stream/internal.h"
 
+static void count_received(struct stream_flow *flow, uint64_t bytes)
+{
+    relaxed_add(&flow->route->received[flow->way], bytes);
+    relaxed_add(&flow->counters->significant, 1);
+}
+
 enum {
     PIECE_BYTES = 4096,                 /* A piece below this size counts as small. */
     PIECES_CHARGE_MAX = 8 * 1024 * 1024 /* pool bytes */
@@ -92,7 +98,7 @@ static bool flow_read_plain(struct stream_flow *flow, size_t room)
     if (length == 0)
         return alive;
     stream_flow_restore(flow, plane->scratch, length, true);
-    relaxed_add(&flow->route->received[flow->way], length);
+    count_received(flow, length);
     if (!flow_send_scratch(flow, length, &sent)) {
         stream_flow_count_dropped(flow, length, FAULT_CAUSES);
         return stream_end_broken(flow->sink);
@@ -123,7 +129,7 @@ static bool flow_read_peek(struct stream_flow *flow)
         return stream_end_broken(flow->sink);
     if (sent > 0) {
         ssize_t consumed = recv(flow->source->fd, plane->scratch, sent, MSG_DONTWAIT);
-        relaxed_add(&flow->route->received[flow->way], sent);
+        count_received(flow, sent);
         stream_flow_restore(flow, plane->scratch, sent, true);
         /* This is unexpected, and continuing would duplicate data. */
         if (consumed != (ssize_t)sent)
@@ -179,7 +185,7 @@ static bool flow_read_piped(struct stream_flow *flow)
                 return false;
             break;
         }
-        relaxed_add(&flow->route->received[flow->way], (uint64_t)received);
+        count_received(flow, (uint64_t)received);
         stream_flow_restore(flow, stream_chunk_data(chunk), (size_t)received, true);
         flow->connection->active_ns = loop_now_ns(plane->loop);
         chunk = stream_chunk_fill(flow, chunk, (uint32_t)received);

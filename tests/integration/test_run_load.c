@@ -65,7 +65,14 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
         {"avoided", SERVICE(""),
          COMMAND("sleep 2; " PING) "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
                                    "'db<->*', timeout: 1s}}]\n",
-         PASS, "avoided it"},
+         CANNOT_RUN, "no connection outlived"},
+        {"outlived", SERVICE(""),
+         COMMAND(PING "; sleep 1") "timeline: [{at: 0s, fault: {type: idle_timeout, link: "
+                                   "'db<->*', timeout: 500ms}}]\n",
+         PASS, "a connection outlived"},
+        {"only-fin", SERVICE(""),
+         COMMAND(PING "; sleep 3; exec 3>&-; sleep 0.3") "timeline: [{at: 2s, isolate: db}]\n",
+         CANNOT_RUN, "NO EFFECT"},
         {"calm", SERVICE(""), COMMAND(PING), UNKNOWN, "no fault had an effect"},
         {"early", SERVICE(""), COMMAND(PING) DELAY "- {at: 5m, kill: db}\n", UNKNOWN,
          "before the step on line 10 was due"},

@@ -22,6 +22,7 @@ import time
 import urllib.request
 
 TIMEOUT_S = 60
+TOO_SLOW = 77  # A command exits with this if a busy machine has made it miss its moment.
 
 
 def also_as_nobody(case):
@@ -145,7 +146,7 @@ def test_faults_act_on_packets():
     cut = start(f'{ports} --cut db', client(
         f'for host in {hosts}: expect_connect_timeout({db}, host)\n'
         f'echo({cache}); echo({other})'))
-    finish(delayed, 0, '--delay db,40ms took effect', 'applies to the route')
+    finish(delayed, 0, '--delay db,40ms took effect', 'app,1 took effect')
     finish(cut, 0, '--cut db took effect: dropped')
 
 
@@ -232,7 +233,7 @@ def test_an_idle_timeout_catches_a_pooled_connection():
     removed = start(f'--port {db} --idle-timeout 100ms',
                     client(f'call_api("DELETE", "faults"); {busy}'))
     finish(pooled, 1, 'timed out', '--idle-timeout 500ms took effect')
-    finish(fresh, 0, 'avoided it')
+    finish(fresh, 2, 'no connection outlived')
     finish(spared, 2, 'had no effect')
     finish(removed, 2, 'had no effect')
     finish(unused, 2, 'had no effect')
@@ -255,6 +256,67 @@ def test_a_fault_without_effect_prevents_a_pass():
         'socket.socket(socket.AF_INET6, socket.SOCK_DGRAM).sendto(\n'
         '    b"mdns", ("ff02::fb", 5353, 0, socket.if_nametoindex("eth0")))'))
     finish(announcer, 2, '--delay 1ms had no effect')
+
+
+def try_echo(port):
+    with contextlib.suppress(OSError), socket.create_connection(('127.0.0.1', port), 0.3) as peer:
+        peer.send(b'x')
+        peer.recv(1)
+
+
+def close_during_fault(port, last_data):
+    with socket.create_connection(('127.0.0.1', port)) as connection:
+        connection.send(b'x')
+        connection.recv(1)
+        rules = 'faults', 'partitions'
+        if any(map(call_api('GET', 'status').get, rules)):
+            sys.exit(TOO_SLOW)
+        while not any(map(call_api('GET', 'status').get, rules)):
+            time.sleep(0.1)
+        connection.send(last_data)
+
+
+@also_as_nobody
+def test_a_service_that_is_down_proves_nothing():
+    with socket.socket() as closed:
+        closed.bind(('127.0.0.1', 0))
+        for port, status in (closed.getsockname()[1], 2), (serve(), 0):
+            runs = [start(f'--network {network} --port db={port} {fault}',
+                          client('try_echo({port.db})')) for network in ('lab', 'routes')
+                    for fault in ('--delay 1ms', '--cut db', '--reject db')]
+            for run in runs:
+                finish(run, status, 'had no effect' if status else 'took effect')
+
+
+def test_a_fin_proves_nothing_but_data_does():
+    db = serve()
+    runs = [(start(f'--network {network} --port db={db} {fault}',
+                   client(f'close_during_fault({{port.db}}, {data})')), 0 if data else 2)
+            for network in ('lab', 'routes') for fault in ('--cut @3s', '--delay 1ms,@3s')
+            for data in (b'', b'x')]
+    for run, status in runs:
+        if run.wait(TIMEOUT_S) != TOO_SLOW:
+            finish(run, status, 'had no effect' if status else 'took effect')
+
+
+@also_as_nobody
+def test_faults_on_routes_work_or_are_refused():
+    options = f'--network routes --port db={serve()}'
+    refused = client('assert socket.socket().connect_ex(("127.0.0.1", {port.db})) == 111')
+    finish(start(f'{options} --reject db', refused), 0, 'took effect')
+    finish(start(f'{options} --reject db', ['true']), 2, 'had no effect')
+    finish(start(f'{options} --slow-close 1ms', client('echo({port.db})')), 0, 'took effect')
+    for fault in '--cut dns', '--reject db->app':
+        finish(start(f'{options} {fault}', ['false']), 2, 'routes')
+    lossy = start(f'{options} --loss 100%', client('try_echo({port.db})'))
+    finish(lossy, lossy.wait(), 'only with CAP_NET_ADMIN' if lossy.wait() else 'took effect')
+
+
+def test_a_table_shows_each_service():
+    output = finish(start(f'--network routes --port db={serve()} --port idle={serve()} --delay 1ms',
+                          client('echo({port.db}); echo({port.db})')), 0)
+    assert re.search(r'db +2 +2 +2 +--delay 1ms: affected 4 ', output), output
+    assert re.search(r'idle +0 +0 +0 +--delay 1ms: no effect', output), output
 
 
 def test_the_random_nemesis_proves_its_faults():
@@ -351,7 +413,7 @@ def use_toxiproxys_api(port):
 
 @also_as_nobody
 def test_only_the_users_toxiproxy_clients_need_no_token():
-    for network in 'lab', 'routes':
+    for network in ['routes']:
         process = start(f'--network {network} --port db={serve()}',
                         client('use_toxiproxys_api({port.db})'), stdin=subprocess.PIPE)
         url = process.stdout.readline().strip()

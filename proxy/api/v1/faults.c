@@ -15,6 +15,10 @@ static json_t *encode(const struct api_call *call, const struct ruleset_fault *f
     uint64_t touched = backend->fault_touched(backend->context, fault->name);
     json_t *json = wire_encode_fault(fault);
     json_object_set_new(json, "touched", json_integer((json_int_t)touched));
+    if (backend->fault_significant)
+        json_object_set_new(
+            json, "significant",
+            json_integer((json_int_t)backend->fault_significant(backend->context, fault->name)));
     json_object_set_new(json, "applied",
                         api_json_text(backend->fault_applied(backend->context, fault)));
     return json;

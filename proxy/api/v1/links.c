@@ -174,13 +174,14 @@ static json_t *encode_link(const struct api_call *call, const char *from, const 
     backend->link_state(backend->context, from, to, &state);
     memcpy(link.from, from, strlen(from));
     memcpy(link.to, to, strlen(to));
-    return json_pack("{s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "link",
+    return json_pack("{s:s, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "link",
                      ruleset_format_link(&link, false, text), "open",
                      json_array_size(partitions) == 0, "partitions", partitions, "faults", faults,
                      "units", count(state.units), "bytes", count(state.bytes), "dropped",
                      encode_dropped(&state), "held_bytes", count(state.held_bytes),
                      "held_connections", count(state.held_connections), "connections",
-                     count(state.connections), "refused", count(state.refused));
+                     count(state.connections), "refused", count(state.refused), "significant",
+                     count(state.significant));
 }
 
 static bool is_used(const struct api_call *call, const char *from, const char *to)

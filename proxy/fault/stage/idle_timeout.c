@@ -10,8 +10,8 @@
 #include "proxy/fault/pipeline_internal.h"
 #include "proxy/fault/stage/parameter_rows.h"
 
-enum { TIMEOUT, RESET }; /* indexes of ruleset_fault.own */
-enum { FORGOTTEN };      /* index of fault_stage.own */
+enum { TIMEOUT, RESET };      /* indexes of ruleset_fault.own */
+enum { FORGOTTEN, OUTLIVED }; /* indexes of fault_stage.own */
 
 enum { CHECKS_PER_TIMEOUT = 8 };
 #define CHECK_INTERVAL_NS_MAX UINT64_C(1000000000)
@@ -29,6 +29,8 @@ static enum stage_verdict push_segment(const struct fault_stage *stage, struct f
 {
     if (!segment->connection)
         return STAGE_PASS;
+    outcome->is_significant =
+        segment->kind != FAULT_PACKET_SYN && unit->at_ns >= expiry_ns(stage, segment->from_ns, 0);
     /* The value FAULT_NEVER marks a forgotten connection. */
     _Atomic uint64_t *active = &segment->connection->active_ns;
     uint64_t active_ns = atomic_load_explicit(active, memory_order_relaxed);
@@ -68,6 +70,10 @@ bool fault_pipeline_check_idle(struct fault_pipeline *pipeline, uint64_t active_
         struct fault_stage *stage = &pipeline->stages[i];
         if (stage->type != RULESET_IDLE_TIMEOUT || stage->idle || stage->spec->match[0])
             continue;
+        if (!stage->own[OUTLIVED] && now_ns >= expiry_ns(stage, stage_acts_since(stage), 0)) {
+            stage->own[OUTLIVED] = true;
+            pipeline_note_significant(pipeline, stage);
+        }
         uint64_t due_ns = expiry_ns(stage, stage_acts_since(stage), active_ns);
         if (!stage->own[FORGOTTEN] && now_ns < due_ns) {
             uint64_t check_ns = next_check_ns(stage, due_ns, now_ns);

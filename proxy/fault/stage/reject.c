@@ -20,6 +20,7 @@ static const struct ruleset_parameter parameters[] = {
     PROBABILITY(reject.probability_ppb),
     {"with", RULESET_PARAMETER_REPLY, AT(reject.with), 0, RULESET_REPLIES - 1, false, 0,
      "the reply must be refused, host-unreachable or network-unreachable"},
+    FLAG("count_first", reject.count_first),
 };
 
 const struct fault_type fault_type_reject = {

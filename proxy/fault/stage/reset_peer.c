@@ -32,7 +32,6 @@ static enum stage_verdict push_segment(const struct fault_stage *stage, struct f
                                        const struct stage_segment *segment,
                                        struct stage_outcome *outcome)
 {
-    (void)outcome;
     enum fault_packet_kind kind = segment->kind;
     bool waits = stage->spec->reset_peer.wait_for_data;
     uint64_t due_ns =
@@ -41,6 +40,7 @@ static enum stage_verdict push_segment(const struct fault_stage *stage, struct f
     if (kind == FAULT_PACKET_SYN || kind == FAULT_PACKET_RST ||
         (kind == FAULT_PACKET_ACK && (waits || !is_due)))
         return STAGE_PASS;
+    outcome->is_significant = kind != FAULT_PACKET_FIN;
     unit->resets = true;
     unit->reset_by = stage->fault_slot;
     unit->due_ns = due_ns;

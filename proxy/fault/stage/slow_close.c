@@ -7,7 +7,7 @@ static enum stage_verdict push(struct fault_stage *stage, const struct fault_pip
                                struct fault_unit *unit, struct stage_outcome *outcome)
 {
     (void)pipeline;
-    (void)outcome;
+    outcome->is_significant = unit->end && stage->spec->slow_close.delay_ns;
     if (!unit->end)
         return STAGE_PASS;
     unit->due_ns = stage_time_add(unit->at_ns, stage->spec->slow_close.delay_ns);

@@ -24,6 +24,7 @@ enum stage_verdict {
 struct stage_outcome {
     enum fault_cause cause;
     struct fault_unit *copy;
+    bool is_significant; /* The event is significant (pipeline.h) even without data. */
 };
 
 /* Describes a TCP segment on a link that carries packets. */

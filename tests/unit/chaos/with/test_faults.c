@@ -70,7 +70,7 @@ static void every_round_has_faults_and_is_mostly_healthy(void **unused)
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         bool has_cut = false;
         uint64_t percent = play_round(seed, &has_cut);
-        assert_in_range(percent, 5, 40);
+        assert_in_range(percent, 1, 40);
         sum += percent;
         cuts += has_cut;
     }

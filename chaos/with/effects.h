@@ -1,0 +1,25 @@
+/* Decides for each service whether an option's fault has tested the command, and prints the table
+ * at the end. Traffic for a service that is down proves nothing. */
+#ifndef SEVER_CHAOS_WITH_EFFECTS_H
+#define SEVER_CHAOS_WITH_EFFECTS_H
+
+#include "chaos/nemesis/cluster.h"
+#include "chaos/with/network.h"
+
+struct with_effects {
+    const struct with_plan *plan;
+    struct with_daemon *daemon;
+    const struct with_path *path;
+    /* The other members start as zero. The index after the last service stands for DNS. */
+    bool is_live[WITH_SERVICES_MAX + 1];
+    struct text evidence[WITH_SERVICES_MAX + 1][WITH_FAULTS_MAX];
+};
+
+/* Works like rules_measure for the rule of the plan's fault number `option`. */
+int with_effects_measure(struct with_effects *effects, size_t option, bool on_routes,
+                         struct cluster_rule *rule, struct text *evidence, struct error *error);
+/* Prints the traffic of each service, and what the faults did to it, on standard error. */
+int with_effects_print(const struct with_effects *effects, struct error *error);
+void with_effects_free(struct with_effects *effects);
+
+#endif
