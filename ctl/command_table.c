@@ -123,7 +123,7 @@ static const struct command others[] = {
     {"power-off", "NODE...", "cut the power of nodes, so that unsynced writes are lost",
      "This works in a cluster that sever wrap --disks has started. All processes of the nodes are "
      "killed at once, and whatever they wrote below {dir} but did not sync is lost. The command "
-     "prints which files lost how many bytes. NODE can be all. A node stays down until severctl "
+     "prints which files lost how many bytes. NODE can be all. A node is silent until severctl "
      "lab restart NODE, or for the time of --for.",
      "severctl power-off all --for 2s", OPTION_FOR | OPTION_TORN | OPTION_PATH | OPTION_SEED, 1,
      RULESET_NODES_MAX, run_power_off},

@@ -55,6 +55,7 @@ struct cluster_disk {
     /* The following fields are preserved across a power loss. */
     struct disk_fault fault;
     uint64_t affected_before;
+    uint64_t power_lost_ns; /* when the last power loss stopped its processes */
     bool was_written;
     bool is_off;        /* The node has not been started since its power loss. */
     bool serves;        /* The workload has begun, and the node has responded since its start. */
@@ -74,6 +75,7 @@ struct cluster_disk {
 
 struct cluster_node {
     struct cluster_disk disk;
+    struct power *power; /* the state to which a power loss resets it, or NULL */
     struct cluster_silence_test silence_test;
     bool dying; /* It was running when it was sent SIGKILL, and has not been awaited yet. */
     struct process process;

@@ -8,6 +8,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/power.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
@@ -42,6 +43,7 @@ void cluster_free_nodes(struct real_cluster *cluster)
         struct cluster_node *node = &cluster->nodes[i];
         process_kill(&node->process);
         cluster_launch_free(node);
+        power_free(node->power);
         placeholders_free_words(node->arguments);
         placeholders_free_words(node->environment);
         free(node->clock.page);

@@ -11,6 +11,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/power.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
@@ -310,6 +311,7 @@ static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadl
 static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, struct error *error)
 {
     int code = run_init(cluster, i, deadline_ns, error);
+    code = code < 0 ? code : power_save(cluster, i, error);
     code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
     return code < 0 ? code : cluster_start_node(cluster, i, error);
 }

@@ -9,20 +9,18 @@
 #define WARNING_NS (10 * NS_PER_S)  /* the time to catch up if the result is only a warning */
 #define LONGEST_NS (3600 * NS_PER_S)
 
-/* A replay depends on the exact operations of its clients. Every replay and shrunk file has
- * `paths`, and one that does not mention `read_back` was recorded without those reads. */
+/* A replay depends on the exact operations of its clients. One that does not mention `read_back`
+ * was recorded without those reads. */
 int experiment_read_audit(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"within", "catch_up", "replicated", "read_back"};
     const struct experiment *experiment = reader->experiment;
     const struct document_node empty = {.kind = DOCUMENT_MAP}, *node;
     struct experiment_audit *audit = &reader->experiment->audit;
-    bool is_replay =
-        !experiment->nemesis.is_random && (experiment->random_faults || experiment->file_directory);
     *audit = (struct experiment_audit){
         .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
-        .reads_back = !is_replay,
+        .reads_back = !reader_is_replay(reader),
     };
     map = map ? map : &empty;
     int result = reader_check_map(reader, map, "the audit", keys, 4, 0);

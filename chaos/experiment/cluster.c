@@ -125,6 +125,14 @@ static int read_simulate_startup(const struct reader *reader, const struct docum
                        &reader->experiment->cluster.simulates_startup);
 }
 
+static int read_silent_power_off(const struct reader *reader, const struct document_node *node)
+{
+    bool is_silent = true;
+    int result = reader_flag(reader, node, "silent_power_off", &is_silent);
+    reader->experiment->cluster.power_off_only_kills = !is_silent;
+    return result;
+}
+
 const char *experiment_network_name(enum experiment_network network)
 {
     return cluster_type_of(network)->network;
@@ -309,6 +317,7 @@ static int read_optional(const struct reader *reader, const struct document_node
                  {"user", read_user},
                  {"minority_exit", read_minority_exit},
                  {"restart", experiment_read_restart},
+                 {"silent_power_off", read_silent_power_off},
                  {"private", read_private},
                  {"subnet", read_subnet},
                  {"dns", read_dns},
@@ -339,27 +348,52 @@ static int check_start(const struct reader *reader, const struct document_node *
                                "it can wait for them to open");
 }
 
+static const char *const cluster_keys[] = {"nodes",
+                                           "command",
+                                           "ports",
+                                           "peers",
+                                           "environment",
+                                           "leader",
+                                           "ready",
+                                           "system",
+                                           "files",
+                                           "init",
+                                           "also",
+                                           "overrides",
+                                           "first",
+                                           "user",
+                                           "network",
+                                           "minority_exit",
+                                           "private",
+                                           "privileged",
+                                           "subnet",
+                                           "start",
+                                           "once",
+                                           "client",
+                                           "adopt",
+                                           "dns",
+                                           "simulate_startup",
+                                           "disk",
+                                           "membership",
+                                           "kubernetes",
+                                           "restart",
+                                           "without_clients",
+                                           "silent_power_off"};
+enum { KEYS = sizeof(cluster_keys) / sizeof(cluster_keys[0]), REQUIRED = 2 };
+
 int experiment_read_cluster(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {
-        "nodes",         "command",    "ports",      "peers",   "environment",
-        "leader",        "ready",      "system",     "files",   "init",
-        "also",          "overrides",  "first",      "user",    "network",
-        "minority_exit", "private",    "privileged", "subnet",  "start",
-        "once",          "client",     "adopt",      "dns",     "simulate_startup",
-        "disk",          "membership", "kubernetes", "restart", "without_clients"};
-    enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     cluster->ready_within_ns = 10 * NS_PER_S;
     cluster->disk.memory_bytes = DISK_MEMORY_DEFAULT;
     const char *text;
-    int result = reader_check_map(reader, node, "the cluster", keys, KEYS, 0);
+    int result = reader_check_map(reader, node, "the cluster", cluster_keys, KEYS, 0);
     if (!result)
         result = read_network(reader, document_get(node, "network"));
     bool adopts = !result && (reader_adopts(reader) || document_get(node, "adopt") ||
                               document_get(node, "kubernetes"));
     if (!result && !adopts)
-        result = reader_check_map(reader, node, "the cluster", keys, KEYS, REQUIRED);
+        result = reader_check_map(reader, node, "the cluster", cluster_keys, KEYS, REQUIRED);
     if (!result)
         result = adopts ? experiment_read_adopt(reader, node)
                         : read_nodes(reader, document_get(node, "nodes"));

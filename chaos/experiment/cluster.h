@@ -77,6 +77,7 @@ struct experiment_cluster {
     bool simulates_startup; /* A simulated run does not wait until the cluster is ready. */
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
     bool has_disks;
+    bool power_off_only_kills; /* A node without power is not silent, and does not reboot. */
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

@@ -49,6 +49,9 @@ int reader_flag(const struct reader *reader, const struct document_node *node, c
 const char *reader_append_choice(struct text *out, const char *const *words, size_t count);
 
 bool reader_adopts(const struct reader *reader);
+/* Returns whether Sever wrote the file as a replay or a shrunk run. Such a file keeps the earlier
+ * behaviour of each setting that it does not mention. The nemesis must have been read. */
+bool reader_is_replay(const struct reader *reader);
 /* Returns true before adoption, when any node name and any number of nodes are accepted. */
 bool reader_awaits_nodes(const struct reader *reader);
 /* Returns true for host, peers and world in an adopted cluster. */

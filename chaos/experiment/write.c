@@ -80,6 +80,14 @@ static void append_head(struct text *out, const struct experiment *experiment)
     text_append(out, "}\n");
 }
 
+static bool has_silent_power_loss(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].disk.kind == DISK_POWER_OFF)
+            return !experiment->cluster.power_off_only_kills;
+    return false;
+}
+
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error)
@@ -95,6 +103,9 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     const struct document_node *root = document.root, *workload = document_get(root, "workload");
     append_head(out, experiment);
     append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
+    if (has_silent_power_loss(experiment) &&
+        !document_get(document_get(root, "cluster"), "silent_power_off"))
+        text_append(out, "  silent_power_off: true\n");
     const struct document_node *probes = document_get(root, "probes");
     if (!workload && workload_has_clients(&experiment->workload))
         workload = nemesis_default_workload(experiment, &document);

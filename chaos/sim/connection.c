@@ -5,8 +5,9 @@
  *     200 ms and doubles that timeout each time. Once that one gets through, each of the others
  *     that were in flight follows as soon as its predecessor is acknowledged.
  *   - The receiver takes each message once, in the order in which they were sent.
- *   - A handshake is one packet each way. A dead node refuses it. A cut drops packets silently,
- *     including those in flight. Clients have no links, because no step can name one (session.c).
+ *   - A handshake is one packet each way. A dead node refuses it, unless it has no power. A cut
+ *     drops packets silently, including those in flight. Clients have no links, because no step can
+ *     name one (session.c).
  *
  * As in both servers (common/net/peers.c), each node connects to each other node. It gives up a
  * connection and its queue after a second without progress, or a handshake after half a second, and
@@ -270,7 +271,8 @@ static void arrive(const struct sim_packet *packet)
     const struct sim_link *link = packet->link;
     const struct sim_network_hooks *hooks = &link->network->hooks;
     const struct sim_datagram *datagram = packet->datagram;
-    enum sim_fate fate = link->cut ? SIM_CUT : packet->damaged ? SIM_LOST : SIM_ARRIVED;
+    bool is_lost = packet->damaged || node_set_has(link->network->unpowered, link->to);
+    enum sim_fate fate = link->cut ? SIM_CUT : is_lost ? SIM_LOST : SIM_ARRIVED;
     if (fate == SIM_ARRIVED && datagram)
         hooks->take(hooks->context, link->to, link->from, datagram->bytes, datagram->length);
     else if (fate == SIM_ARRIVED)
@@ -338,7 +340,7 @@ void sim_disconnect_all(struct sim_network *network, size_t node)
             continue;
         close_connection(connection_at(network, node, i));
         incoming->broken = true;
-        if (incoming->state != SIM_CLOSED)
+        if (incoming->state != SIM_CLOSED && !node_set_has(network->unpowered, node))
             send_control(incoming, SIM_RESET, false, 0);
     }
 }

@@ -8,6 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/experiment/node_set.h"
 #include "chaos/sim/events.h"
 #include "proxy/base/random.h"
 #include "proxy/fault/pipeline.h"
@@ -102,6 +103,7 @@ struct sim_network {
     struct sim_network_hooks hooks;
     size_t node_count;
     unsigned client_cuts[RULESET_NODES_MAX]; /* how many partitions keep clients from each node */
+    node_set unpowered;                      /* These nodes neither send nor receive anything. */
     struct sim_link *links;                  /* [from * node_count + to] */
     struct sim_connection *connections;      /* [from * node_count + to] */
     struct ruleset ruleset;

@@ -149,6 +149,8 @@ static void lose_power(void *object)
 {
     struct sim_node *node = object;
     sim_timer_set(&node->power_ends, SIM_NEVER);
+    if (!node->world->experiment->cluster.power_off_only_kills)
+        node->world->network.unpowered |= node_set_of(node->index);
     sim_node_kill(node);
     disk_inject(node->files->model, &node->power_loss, &node->lost);
     node->world->has_news |= node->files->power != SIM_POWER_ON; /* The nemesis is waiting. */
@@ -296,6 +298,7 @@ int sim_node_start(struct sim_node *node, struct error *error)
     };
     struct call call = {.node = node, .setup = &setup, .error = error};
     sim_timer_set(&node->restart, SIM_NEVER);
+    world->network.unpowered &= ~node_set_of(node->index);
     node->failure[0] = '\0';
     node->stop_began_ns = 0;
     if (!call_node(call_start, &call)) {

@@ -12,14 +12,20 @@
 
 #define RETRANSMISSION_NS (200 * NS_PER_MS)
 
-/* Returns whether a partition holds up what has arrived, and if so schedules it again. */
+static bool lacks_power(const struct sim_session *session)
+{
+    return node_set_has(session->world->network.unpowered, session->node);
+}
+
+/* Returns whether a packet cannot be delivered yet, and if so schedules it again. */
 static bool is_held(struct sim_session *session, sim_event_fn *run)
 {
     struct sim_world *world = session->world;
-    if (!world->network.client_cuts[session->node])
+    if (!world->network.client_cuts[session->node] && (!lacks_power(session) || session->answered))
         return false;
-    sim_events_add(&world->events, sim_now(world) + RETRANSMISSION_NS, run, session,
-                   session->request);
+    if (!session->is_half_open || !session->answered) /* A lost response is not sent again. */
+        sim_events_add(&world->events, sim_now(world) + RETRANSMISSION_NS, run, session,
+                       session->request);
     return true;
 }
 
@@ -37,9 +43,10 @@ static struct sim_node *node_of(const struct sim_session *session)
 
 static void hang_up(struct sim_session *session)
 {
-    if (session->connection)
+    if (session->connection && !session->is_half_open)
         sim_node_take(node_of(session), SIM_DISCONNECT, session->connection, NULL, 0);
     session->connection = 0;
+    session->is_half_open = false;
 }
 
 static void send_request(struct sim_session *session);
@@ -105,7 +112,11 @@ static void on_request(void *object, uint64_t number)
 {
     struct sim_session *session = object;
     const struct text *request = &session->exchange.request;
-    if (session->request == number && session->connection && !is_held(session, on_request))
+    if (session->request != number || !session->connection || is_held(session, on_request))
+        return;
+    if (session->is_half_open)
+        later(session, on_end);
+    else
         sim_node_take(node_of(session), SIM_REQUEST, session->connection, text_get(request),
                       request->length);
 }
@@ -193,6 +204,9 @@ void sim_sessions_lose(struct sim_world *world, size_t node)
     for (size_t i = 0; i < world->session_count; i++) {
         struct sim_session *session = &world->sessions[i];
         if (session->node != node || !session->connection)
+            continue;
+        session->is_half_open |= lacks_power(session);
+        if (session->is_half_open)
             continue;
         session->connection = 0;
         /* A response in flight arrives before the close. */

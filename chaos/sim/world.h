@@ -64,6 +64,7 @@ struct sim_session {
     struct sim_timer timer; /* the operation's timeout */
     bool waits, answered;   /* whether a response is awaited, and whether it has been sent */
     bool sent;              /* The node may have received the request. */
+    bool is_half_open;      /* The node has lost the connection together with its power. */
     struct text answer;
     struct exchange exchange;
     struct exchange_session *client_session;   /* Its writes use this, unless it is NULL. */
@@ -168,7 +169,7 @@ void sim_session_give_up(struct sim_session *session); /* Cancels the pending op
 /* Sends a node's response to the client. */
 void sim_session_response(struct sim_world *world, unsigned connection, const void *bytes,
                           size_t length);
-/* Closes all client connections to a node that has gone down. */
+/* Closes all client connections to a node that has gone down. Without power, it tells no client. */
 void sim_sessions_lose(struct sim_world *world, size_t node);
 
 /* ---- the workload's clients ------------------------------------------------------------------ */

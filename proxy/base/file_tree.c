@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -49,6 +50,15 @@ int file_tree_open(int root, const char *path, int flags)
     return -EXDEV;
 }
 
+/* The kernel protects only the mount points of the caller's own namespace from deletion. */
+static bool is_mount(int directory, const char *name)
+{
+    int fd = file_tree_open(directory, name, 0);
+    if (fd >= 0)
+        close(fd);
+    return fd == -EXDEV;
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): The depth is limited by DEPTH_MAX. */
 static int empty(int root, const char *path, int depth)
 {
@@ -62,7 +72,13 @@ static int empty(int root, const char *path, int depth)
     DIR *directory = memory_must(fdopendir(fd));
     for (const struct dirent *entry; (entry = readdir(directory));) {
         const char *name = entry->d_name;
-        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || unlinkat(fd, name, 0) == 0)
+        if (strcmp(name, ".") == 0 || strcmp(name, "..") == 0)
+            continue;
+        if (is_mount(fd, name)) {
+            first = first ? first : -EXDEV;
+            continue;
+        }
+        if (unlinkat(fd, name, 0) == 0)
             continue;
         int code = errno == EISDIR ? empty(fd, name, depth + 1) : -errno;
         if (unlinkat(fd, name, AT_REMOVEDIR) < 0 && first == 0)

@@ -12,6 +12,8 @@
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
 
+#include "proxy/base/text.h"
+
 enum { DATAGRAM_BYTES = 32768 };
 
 static struct address address_of(uint8_t family, const uint32_t host[4], uint16_t port)
@@ -63,6 +65,7 @@ static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *
     struct sock_diag_socket found = {
         .local = address_of(body->idiag_family, body->id.idiag_src, body->id.idiag_sport),
         .remote = address_of(body->idiag_family, body->id.idiag_dst, body->id.idiag_dport),
+        .message = body,
         .state = body->idiag_state,
         .user = body->idiag_uid,
         .inode = body->idiag_inode,
@@ -148,6 +151,33 @@ int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context)
     int result = list(fd, (struct inet_diag_req_v2){.idiag_states = states}, fn, context);
     close(fd);
     return result;
+}
+
+static bool append_destroy_request(void *context, const struct sock_diag_socket *found)
+{
+    struct {
+        struct nlmsghdr header;
+        struct inet_diag_req_v2 body;
+    } request = {{sizeof(request), SOCK_DESTROY, NLM_F_REQUEST, 0, 0},
+                 {found->message->idiag_family, IPPROTO_TCP, .id = found->message->id}};
+    text_append_bytes(context, (const char *)&request, sizeof(request));
+    return true;
+}
+
+/* The listing is completed first, because it could skip sockets if others disappeared. */
+void sock_diag_destroy_connections(void)
+{
+    const size_t size = NLMSG_LENGTH(sizeof(struct inet_diag_req_v2));
+    const uint32_t states = ((2U << TCP_CLOSING) - 1) & ~(1U << TCP_LISTEN);
+    struct text requests = {0};
+    int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
+    if (fd < 0)
+        return;
+    list(fd, (struct inet_diag_req_v2){.idiag_states = states}, append_destroy_request, &requests);
+    for (size_t at = 0; at < requests.length; at += size)
+        send(fd, requests.data + at, size, MSG_NOSIGNAL);
+    text_free(&requests);
+    close(fd);
 }
 
 static bool keep_first(void *context, const struct sock_diag_socket *found)

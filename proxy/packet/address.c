@@ -3,7 +3,7 @@
  * node that takes over, and back. The new owner announces the move, also through each of its own
  * queries, but nothing announces the return. After a move, the possible owners therefore answer for
  * themselves. severd answers only across a cut, with what the querying node would have learned from
- * all nodes except those behind the cut. */
+ * all nodes except those behind the cut. It never answers for a node whose device is down. */
 #include <assert.h>
 #include <string.h>
 
@@ -125,6 +125,8 @@ bool packet_respond_neighbour(struct packet_node *node, const struct packet_fram
     if (!length)
         return false;
     const struct packet_node *other = packet_node_find(plane, frame_source(answer.bytes), node);
+    if (other && packet_port_is_down(other->spec->port))
+        return false;
     struct packet_fate fate = {.from = node->slot,
                                .to = other ? other->slot : FAULT_NO_NODE,
                                .arrived_ns = plane->arrived_ns,

@@ -34,9 +34,11 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <net/if.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -624,4 +626,16 @@ unsigned packet_port_send(const struct packet_port *port, const struct packet_pa
         }
     }
     return sent;
+}
+
+bool packet_port_is_down(const struct packet_port *port)
+{
+    struct sockaddr_ll bound = {0};
+    socklen_t size = sizeof(bound);
+    if (getsockname(port->sender, (struct sockaddr *)&bound, &size) ||
+        bound.sll_family != AF_PACKET)
+        return false;
+    struct ifreq device = {.ifr_ifindex = bound.sll_ifindex};
+    return ioctl(port->sender, SIOCGIFNAME, &device) == 0 &&
+           ioctl(port->sender, SIOCGIFFLAGS, &device) == 0 && !(device.ifr_flags & IFF_RUNNING);
 }

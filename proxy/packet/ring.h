@@ -90,4 +90,7 @@ struct packet_parts {
 unsigned packet_port_send(const struct packet_port *port, const struct packet_parts *parts,
                           unsigned count);
 
+/* Returns whether the port has no carrier, because the node's device is down. */
+bool packet_port_is_down(const struct packet_port *port);
+
 #endif

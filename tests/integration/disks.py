@@ -224,6 +224,83 @@ def test_nothing_is_left_whoever_is_killed():
             assert Path(victim, 'a/data/file').read_text() == 'one\ntwo\n'
 
 
+MACHINES = '''
+name: machines
+duration: 1s
+cluster:
+  network: lab
+  nodes: [a, b]
+  disk: {}
+  private: [/run, /tmp, /dev/shm, /mnt]
+  init:
+    - sh
+    - -ec
+    - mkdir -m 750 /run/app; echo init > /run/app/file; ln -s file /run/app/link; ipcmk -M 64;
+      ip address add 10.1.0.1/24 dev eth0; ip route add 10.2.0.0/24 via 10.1.0.2
+  command: [/usr/bin/python3, -m, http.server, '8000']
+  ports: {client: 8000}
+probes: {idle: {shell: 'true'}}
+expect: [no node crashes]
+'''
+CHANGES = '''
+ip address add 10.77.0.100/24 dev eth0; ip address add 10.3.0.1/32 dev lo; ip link set eth0 mtu 1400
+ip route del 10.2.0.0/24; ip route add blackhole 10.4.0.0/24; ip link add added type veth
+echo later > /run/app/file; rm /run/app/link; touch /run/new /tmp/new /dev/shm/new /mnt/kept
+ipcmk -M 64 -S 1 -Q'''
+STATE = '''
+ip -o address | sort; ip -o link; ip route; ip -6 route | sort; ipcs
+ls -A /run /tmp /dev/shm; stat -c '%a %y' /run/app; cat /run/app/link'''
+# The client prints what it has received whenever it reads a line, and first sends that line's word.
+CLIENT = '''
+import socket, sys, time
+while (connection := socket.socket()).connect_ex(('10.77.0.1', 8000)):
+    time.sleep(0.02)
+for line in sys.stdin:
+    connection.settimeout(30 if line.strip() else 0.2)
+    try:
+        connection.send(line.strip().encode())
+        print(connection.recv(1), flush=True)
+    except OSError as error:
+        print(error, flush=True)'''
+
+
+def check_reboot():
+    def shell(node, script):
+        return run('severctl', 'lab', 'exec', node, '--', 'sh', '-ec', script)
+
+    def receive(word=''):
+        print(word, file=client.stdin, flush=True)
+        return client.stdout.readline()
+
+    before = shell('a', STATE)
+    shell('a', CHANGES)
+    words = ['severctl', 'lab', 'exec', 'b', '--', '/usr/bin/python3', '-c', CLIENT]
+    with subprocess.Popen(words, stdin=subprocess.PIPE, **CAPTURE, **USER) as client:
+        assert 'timed out' in receive()
+        run('severctl', 'power-off', 'a')
+        shell('b', 'ip neighbour flush all; bash -c "echo > /dev/udp/10.77.0.1/9"')
+        assert 'timed out' in receive()
+        assert 'lladdr' not in shell('b', 'ip neighbour show 10.77.0.1')
+        assert '10.77.0.100' not in shell('a', 'ip address')
+        run('severctl', 'power-off', 'a')
+        run('severctl', 'lab', 'restart', 'a')
+        assert 'reset' in receive('GET')
+    after = shell('a', STATE)
+    assert after == before, before + after
+    shell('a', 'test -e /mnt/kept -a -e machines.yaml')
+
+
+def test_a_node_without_power_is_silent_and_reboots():
+    Path('machines.yaml').write_text(MACHINES)
+    words = ['sever', 'wrap', '--json', '--out', 'machines', 'machines.yaml']
+    with subprocess.Popen(words, stdout=subprocess.PIPE, **USER) as process:
+        try:
+            os.environ['SEVER_URL'] = json.loads(process.stdout.readline())['url']
+            check_reboot()
+        finally:
+            process.terminate()
+
+
 def test_an_ordinary_user_needs_only_dev_fuse():
     os.mkdir('devices')
     run('mount', '-t', 'tmpfs', 'none', 'devices')
@@ -252,6 +329,7 @@ def test_an_ordinary_user_needs_only_dev_fuse():
         on('lab.a', 'echo one > file; sync; echo two >> file')
         assert '4 bytes of file' in run('severctl', 'power-off', 'a', '--for', '10ms')
         assert on('lab.a', 'cat file') == 'one\n'
+    test_a_node_without_power_is_silent_and_reboots()
 
 
 signal.signal(signal.SIGALRM, lambda *_: sys.exit('timed out'))

@@ -25,6 +25,7 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/disk/control.h"
@@ -313,7 +314,8 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
 }
 
 /* Finding the processes takes much longer than killing them, so all are found first. The reapers
- * then kill whatever was forked in between. */
+ * then kill whatever was forked in between. The processes are stopped while their nodes are
+ * disconnected, so that they can neither react to that nor use the time to sync. */
 void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
 {
     struct proc_tree tree;
@@ -332,6 +334,13 @@ void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
                          node->sidecars[k].process.running ? node->sidecars[k].process.reaper : 0);
     }
     proc_read_tree(roots, count, &tree);
+    for (size_t k = 0; k < tree.count; k++)
+        kill(tree.items[k].stat.pid, SIGSTOP);
+    uint64_t now_ns = monotonic_now_ns();
+    for (size_t i = 0; i < cluster->node_count; i++)
+        if (node_set_has(nodes, i))
+            cluster->nodes[i].disk.power_lost_ns = now_ns;
+    power_disconnect(cluster, nodes);
     for (size_t k = 0; k < tree.count; k++)
         kill(tree.items[k].stat.pid, SIGKILL);
     proc_tree_free(&tree);
@@ -405,7 +414,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     bool disk_first = disk->fault.kind == DISK_SLOW_FSYNC;
     own.seed += i;
     int code = disk_first ? 0 : nodes_local.complete(cluster, i, EXPERIMENT_KILL, error);
-    outcome->effect_ns = monotonic_now_ns(); /* Writing a large tree back takes a while. */
+    outcome->effect_ns = disk->power_lost_ns;
     follow_data_files(disk);
     if (code < 0 || (code = inject(cluster, i, &own, &response, error)) < 0)
         return code;
@@ -414,6 +423,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t i,
     text_append(&outcome->evidence, "%s ", cluster_node_name(cluster, i));
     note_power_off(cluster, disk, &response.effect, outcome);
     code = disk_first ? nodes_local.complete(cluster, i, EXPERIMENT_KILL, error) : 0;
+    code = code < 0 ? code : power_reset(cluster, i, error);
     code = code < 0 ? code : cluster_check_disks(cluster, error);
     return code < 0 ? code : cluster_mount_disk(cluster, i, error);
 }

@@ -32,7 +32,7 @@ void cluster_note_serving(struct real_cluster *cluster, size_t node, bool serves
 bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_ns,
                                 struct text *doubt);
 
-/* Sends SIGKILL to every process of these nodes at the same moment. */
+/* Stops every process of these nodes at the same moment, disconnects them, and sends SIGKILL. */
 void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes);
 /* Waits for the node's processes, discards what they had not synced, and mounts what is left. */
 int cluster_complete_power_off(struct real_cluster *cluster, size_t node,

@@ -15,6 +15,7 @@
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
@@ -133,7 +134,9 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     struct cluster_node *node = &cluster->nodes[i];
     node->restart_ns = 0;
     cluster_note_serving(cluster, i, false);
-    int code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
+    int code = power_reconnect(cluster, i, error);
+    if (code == 0)
+        code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
                                       &node->process, error);
     if (code == 0)
         code = cluster_launch_sidecars(cluster, i, error);

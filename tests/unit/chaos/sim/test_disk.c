@@ -45,6 +45,32 @@ static void only_a_power_loss_discards_unsynced_data(void **state)
     forget(&played);
 }
 
+/* Counts the operations on n1 that were refused or reset while it was without power. */
+static size_t count_refusals(const char *text)
+{
+    struct played played;
+    size_t count = 0;
+    play(text, 1, &played);
+    assert_int_equal(played.code, 0);
+    for (size_t i = 0; i < played.result.history.count; i++) {
+        const struct history_operation *operation = &played.result.history.operations[i];
+        count += strcmp(operation->node, "n1") == 0 && strstr(operation->reason, "connection ") &&
+                 !strstr(operation->reason, "timed out") &&
+                 operation->settled_ns < played.result.start_ns + 3 * NS_PER_S;
+    }
+    assert_compare(count_answers(&played, "n1", 5, 6), >, 10);
+    forget(&played);
+    return count;
+}
+
+static void a_node_without_power_is_silent_except_in_an_older_replay(void **state)
+{
+    (void)state;
+#define OUTAGE TIMELINE("{at: 1s, power-off: n1, for: 2s}")
+    assert_int_equal(count_refusals(OUTAGE), 0);
+    assert_compare(count_refusals("replay: true\n" OUTAGE), >, 10);
+}
+
 #define TEAR(at) "{at: " at ", power-off: {node: all, torn: true}, for: 300ms},"
 
 static void a_torn_power_loss_falls_between_a_write_and_its_sync(void **state)
@@ -104,6 +130,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_power_loss_discards_unsynced_data),
+        cmocka_unit_test(a_node_without_power_is_silent_except_in_an_older_replay),
         cmocka_unit_test(a_torn_power_loss_falls_between_a_write_and_its_sync),
         cmocka_unit_test(a_node_exits_on_a_disk_error_and_recovers),
         cmocka_unit_test(disk_faults_that_cannot_be_simulated_are_refused),
