@@ -173,7 +173,8 @@ void sock_diag_destroy_connections(void)
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
     if (fd < 0)
         return;
-    list(fd, (struct inet_diag_req_v2){.idiag_states = states}, append_destroy_request, &requests);
+    list(fd, (struct inet_diag_req_v2){.sdiag_protocol = IPPROTO_TCP, .idiag_states = states},
+         append_destroy_request, &requests);
     for (size_t at = 0; at < requests.length; at += size)
         send(fd, requests.data + at, size, MSG_NOSIGNAL);
     text_free(&requests);

@@ -32,11 +32,10 @@ int sock_diag_list(uint32_t states, sock_diag_fn fn, void *context);
 int sock_diag_list_in(int fd, uint32_t states, sock_diag_fn fn, void *context);
 /* Lists that namespace's TCP listeners, or its UDP sockets that are bound but not connected. */
 int sock_diag_list_servers(int fd, uint8_t protocol, sock_diag_fn fn, void *context);
-/* Finds the TCP socket that has these addresses. If there is none, the kernel reports the listener on
 /* Aborts all TCP connections of this network namespace. It needs CAP_NET_ADMIN and a kernel with
  * CONFIG_INET_DIAG_DESTROY, and does nothing otherwise. */
 void sock_diag_destroy_connections(void);
-/* Finds the socket that has these addresses. If there is none, the kernel reports the listener on
+/* Finds the TCP socket with these addresses. If there is none, the kernel reports the listener on
  * the local address instead. Returns false if it reports nothing. */
 bool sock_diag_find(const struct address *local, const struct address *remote,
                     struct sock_diag_socket *found);
