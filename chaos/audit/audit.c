@@ -156,7 +156,10 @@ static void audit_workload(struct audit *audit)
         audit_drain_queue(audit);
     else if (has_data)
         audit_replicas(audit);
-    audit_writes(audit, has_data);
+    if (type->data == WORKLOAD_DATA_LOCKS)
+        audit_lock(audit);
+    else
+        audit_writes(audit, has_data);
 }
 
 /* Audits a run whose only load is a command, so that Sever has no requests to send. It reports an

@@ -67,4 +67,9 @@ void audit_replicas(struct audit *audit);
 void audit_writes(struct audit *audit, bool has_read_data);
 void audit_probe(struct audit *audit, size_t probe);
 
+/* Returns whether the operation began after the faults and just before the end of the load. */
+bool audit_is_recent(const struct audit *audit, const struct history_operation *operation);
+/* Waits until a lock can be acquired, and reports an outage if that takes too long. */
+void audit_lock(struct audit *audit);
+
 #endif

@@ -11,7 +11,7 @@
 #define WARNING_NS (2 * NS_PER_S) /* the time to wait if the result is only a warning */
 enum { DRAWS_MAX = 10000 };
 
-static bool is_recent(const struct audit *audit, const struct history_operation *operation)
+bool audit_is_recent(const struct audit *audit, const struct history_operation *operation)
 {
     return operation->invoke_ns >= audit->faults_end_ns &&
            operation->invoke_ns + RECENT_NS >= audit->findings->began_ns;
@@ -84,7 +84,7 @@ void audit_writes(struct audit *audit, bool has_read_data)
         const struct history_operation *operation = &history->operations[i];
         if (!history_is_acknowledged_write(history, operation))
             continue;
-        if (is_recent(audit, operation))
+        if (audit_is_recent(audit, operation))
             return;
         if (!model || operation_takes(model->function, OPERATION_TAKES_PAIR) ||
             operation_returns(model->function, OPERATION_RETURNS_NUMBER))
@@ -135,7 +135,7 @@ static bool has_recent_answer(const struct audit *audit, const struct history *h
 {
     for (size_t i = 0; i < history->count; i++)
         if (history_is_answered(&history->operations[i]) &&
-            is_recent(audit, &history->operations[i]))
+            audit_is_recent(audit, &history->operations[i]))
             return true;
     return false;
 }
@@ -152,7 +152,7 @@ void audit_probe(struct audit *audit, size_t probe)
             strcmp(history->operations[i].key, audit->experiment->probes[probe].workload.probe) ==
                 0)
             success = &history->operations[i];
-    if (!success || is_recent(audit, success))
+    if (!success || audit_is_recent(audit, success))
         return;
     bool is_optional = may_serve_in_part(audit) &&
                        audit->experiment->probes[probe].workload.skipped_nodes !=

@@ -5,6 +5,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/data/collections.h"
+#include "chaos/check/data/lock.h"
 #include "chaos/check/kv/kv.h"
 #include "chaos/experiment/type.h"
 
@@ -237,6 +238,16 @@ static void check_other(enum history_kind kind, const struct history_part *part,
     text_append(&finding->reason, "%s", finding->summary);
 }
 
+static void check_owned_locks(const struct history *history, const struct check_settings *settings,
+                              struct check_result *finding)
+{
+    check_lock_history(history, settings->within_leases, settings->origin_ns, finding);
+    finding->counted = "operations";
+    finding->count = history->count;
+    finding->model = "lock";
+    text_append(&finding->reason, "%s", finding->summary);
+}
+
 void check_history(enum history_kind kind, struct history_part *part,
                    const struct check_settings *settings, struct check_result *finding)
 {
@@ -247,6 +258,9 @@ void check_history(enum history_kind kind, struct history_part *part,
         check_txns(&part->txns, settings, finding);
     } else if (kind == HISTORY_KIND_BANK) {
         check_accounts(&part->txns, settings, finding);
+    } else if (part->history.count &&
+               operation_takes(part->history.operations->function, OPERATION_TAKES_OWNER)) {
+        check_owned_locks(&part->history, settings, finding);
     } else if (kind == HISTORY_KIND_REGISTERS || kind == HISTORY_KIND_LOCK) {
         check_registers(part, settings, finding);
     } else if (kind == HISTORY_KIND_STRINGS) {

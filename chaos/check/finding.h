@@ -23,6 +23,7 @@ struct check_settings {
     bool has_initial;
     int64_t initial; /* the initial value of each register, counter or account */
     bool negative_balances;
+    bool within_leases; /* A lock is held only until its lease runs out. */
 };
 
 /* Checks a history by the rules of its kind, and overwrites *finding. The part is changed only if

@@ -59,6 +59,8 @@ static const struct option_row rows[] = {
      AT(initial)},
     {"--negative-balances", NULL, "allow the accounts of a bank to go below zero", option_read_flag,
      AT(negative_balances)},
+    {"--within-leases", NULL, "count a lock as held only until its lease runs out",
+     option_read_flag, AT(within_leases)},
     {"--ignore-field", "NAME", "ignore this field of Jepsen's operations; may be repeated",
      read_field, AT(ignored_fields), .count = offsetof(struct check_options, ignored_count)},
     {"--time", "TIME", "the time limit for each file, such as 5m; also --timeout",

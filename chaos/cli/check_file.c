@@ -29,7 +29,10 @@ static const char *find_inapplicable(const struct check_options *options,
     /* For single operations, strict serializability is linearizability. */
     if (options->model == TXN_STRICT_SERIALIZABLE)
         with_models |= HISTORY_KIND_STRINGS | HISTORY_KIND_LOCK;
-    if (options->model_name && !(kind & with_models))
+    bool has_owners = kind == HISTORY_KIND_LOCK && file->calls.count == 0;
+    if (options->within_leases && !has_owners)
+        return "--within-leases";
+    if (options->model_name && (has_owners || !(kind & with_models)))
         return "--model";
     if (options->has_initial &&
         (!(kind & with_initial) || txns->lists || (file->defines_initial && options->initial != 0)))
@@ -45,12 +48,13 @@ static int check_options_apply(const struct check_job *job, const struct history
     if (!option)
         return 0;
     bool model = strcmp(option, "--model") == 0;
-    return error_set_at(error, -EINVAL, job->path, "%s%s%s does not apply to a history of %s%s",
-                        option, model ? " " : "", model ? job->options->model_name : "",
-                        history_kind_name(kind),
-                        txns->lists             ? " on lists"
-                        : file->defines_initial ? " in this format"
-                                                : "");
+    return error_set_at(
+        error, -EINVAL, job->path, "%s%s%s does not apply to a history of %s%s", option,
+        model ? " " : "", model ? job->options->model_name : "", history_kind_name(kind),
+        txns->lists ? " on lists"
+        : file->defines_initial || (kind == HISTORY_KIND_LOCK && job->options->within_leases)
+            ? " in this format"
+            : "");
 }
 
 /* Suggests an initial value if a single operation fails the check because it saw a value that no
@@ -251,6 +255,7 @@ void check_file(const struct check_job *job, struct check_outcome *outcome)
         .has_initial = options->has_initial && !file->defines_initial,
         .initial =
             has_value ? names_number(&file->values, options->initial_value) : options->initial,
+        .within_leases = options->within_leases,
         .negative_balances = options->negative_balances};
     if (code == 0 && file->calls.count == 0) /* Only file->calls points into the text. */
         text_free(&content);

@@ -16,6 +16,7 @@ struct check_options {
     int64_t initial;
     struct edn initial_value; /* a non-integer initial value; if present, it replaces `initial` */
     bool negative_balances;
+    bool within_leases; /* A lock is held only until its lease runs out. */
     const char *ignored_fields[CHECK_IGNORED_MAX];
     size_t ignored_count;
     bool json;

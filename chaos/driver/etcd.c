@@ -272,18 +272,62 @@ static int take_string(const char *prefix, void *context, const char *body, size
     return etcd_codec_take_get(prefix, context, body, length, writes);
 }
 
+static int send_single(struct etcd_client *self, struct history_operation *operation,
+                       uint64_t deadline_ns)
+{
+    struct text body = {0};
+    const char *path = etcd_codec_build(driver_prefix(&self->endpoint), operation, &body);
+    int code = send_operation(self, path, &body, operation, deadline_ns);
+    text_free(&body);
+    return code;
+}
+
+/* etcd's Lock call blocks while the lock is held. The client gives up while it still has time to
+ * revoke its lease, and before that lease needs a renewal. A successful revocation distinguishes a
+ * busy lock from a cluster that does not respond. */
+static int wait_for_lock(struct etcd_client *self, struct history_operation *operation,
+                         uint64_t deadline_ns)
+{
+    uint64_t now_ns = monotonic_now_ns(), renewal_ns = operation->lease_ms * NS_PER_MS / 3;
+    uint64_t wait_ns = deadline_ns > now_ns ? (deadline_ns - now_ns) / 2 : 0;
+    if (renewal_ns && renewal_ns < wait_ns)
+        wait_ns = renewal_ns;
+    int code = send_single(self, operation, now_ns + wait_ns);
+    if (code != -ETIMEDOUT)
+        return code;
+    struct history_operation release = {.function = HISTORY_RELEASE, .value = operation->value};
+    code = send_single(self, &release, deadline_ns);
+    if (operation->outcome == HISTORY_UNKNOWN && history_is_answered(&release)) {
+        operation->outcome = HISTORY_MISMATCH;
+        operation->reason[0] = '\0';
+    }
+    return code;
+}
+
+static int acquire(struct etcd_client *self, struct history_operation *operation,
+                   uint64_t deadline_ns)
+{
+    struct history_operation grant = {.function = HISTORY_WRITE};
+    struct text body = {0};
+    etcd_codec_build_grant(driver_prefix(&self->endpoint), operation, &body);
+    int code = send_operation(self, "/v3/lease/grant", &body, &grant, deadline_ns);
+    text_free(&body);
+    if (grant.outcome == HISTORY_OK)
+        return wait_for_lock(self, operation, deadline_ns);
+    outcome_refuse(operation, grant.reason); /* A lease alone locks nothing. */
+    return code;
+}
+
 static int operate(void *client, struct history_operation *operation, uint64_t deadline_ns)
 {
-    const struct etcd_client *self = client;
+    struct etcd_client *self = client;
+    if (operation->function == HISTORY_ACQUIRE)
+        return acquire(self, operation, deadline_ns);
+    if (operation->function != HISTORY_GET && operation->function != HISTORY_APPEND)
+        return send_single(self, operation, deadline_ns);
     struct text body = {0};
-    int code;
-    if (operation->function == HISTORY_GET || operation->function == HISTORY_APPEND) {
-        etcd_codec_build_get(driver_prefix(&self->endpoint), operation, &body);
-        code = read_and_write(client, operation, &body, take_string, operation, deadline_ns);
-    } else {
-        const char *path = etcd_codec_build(driver_prefix(&self->endpoint), operation, &body);
-        code = send_operation(client, path, &body, operation, deadline_ns);
-    }
+    etcd_codec_build_get(driver_prefix(&self->endpoint), operation, &body);
+    int code = read_and_write(self, operation, &body, take_string, operation, deadline_ns);
     text_free(&body);
     return code;
 }

@@ -11,6 +11,7 @@
 #include "chaos/driver/etcd_codec.h"
 #include "chaos/experiment/limits.h"
 #include "chaos/workload/outcome.h"
+#include "proxy/base/random.h"
 
 static void append_member(struct text *body, const char *name, const char *value)
 {
@@ -65,6 +66,31 @@ static void append_cas(const char *prefix, const struct history_operation *opera
     text_append(body, "}]}");
 }
 
+/* Each owner has a lease of its own. Its ID is derived from the owner, so that the lease can be
+ * revoked even if the response to its grant was lost. The prefix separates runs on one cluster. */
+static long long lease_of(const char *prefix, const struct history_operation *operation)
+{
+    return (long long)(random_key_fold_text(0, prefix) >> 2) + operation->value;
+}
+
+void etcd_codec_build_grant(const char *prefix, const struct history_operation *acquire,
+                            struct text *body)
+{
+    enum { WEEK_S = 7 * 24 * 3600 }; /* etcd has no lock without a lease. */
+    text_append(body, "{\"ID\":\"%lld\",\"TTL\":\"%u\"}", lease_of(prefix, acquire),
+                acquire->lease_ms ? (acquire->lease_ms + 999) / 1000 : WEEK_S);
+}
+
+static void append_lock(const char *prefix, const struct history_operation *acquire,
+                        struct text *body)
+{
+    char name[EXPERIMENT_PREFIX_MAX + HISTORY_KEY_MAX];
+    snprintf(name, sizeof(name), "%s%s", prefix, acquire->key);
+    text_append(body, "{");
+    append_member(body, "name", name);
+    text_append(body, ",\"lease\":\"%lld\"}", lease_of(prefix, acquire));
+}
+
 const char *etcd_codec_build(const char *prefix, const struct history_operation *operation,
                              struct text *body)
 {
@@ -77,6 +103,13 @@ const char *etcd_codec_build(const char *prefix, const struct history_operation 
     case HISTORY_CAS:
         append_cas(prefix, operation, body);
         return "/v3/kv/txn";
+    case HISTORY_ACQUIRE:
+        append_lock(prefix, operation, body);
+        return "/v3/lock/lock";
+    case HISTORY_RENEW:
+    case HISTORY_RELEASE:
+        text_append(body, "{\"ID\":\"%lld\"}", lease_of(prefix, operation));
+        return operation->function == HISTORY_RENEW ? "/v3/lease/keepalive" : "/v3/lease/revoke";
     default:
         append_put(prefix, operation, body);
         return "/v3/kv/put";
@@ -121,7 +154,9 @@ static void interpret_read(struct history_operation *operation, json_t *response
  * "code", "message" and "details". */
 static const char *error_text_of(json_t *response)
 {
-    const char *message = json_string_value(json_object_get(response, "message"));
+    json_t *nested = json_object_get(response, "error"); /* A stream wraps its errors. */
+    const char *message =
+        json_string_value(json_object_get(json_is_object(nested) ? nested : response, "message"));
     return message ? message : json_string_value(json_object_get(response, "error"));
 }
 
@@ -151,6 +186,7 @@ static bool is_refusal(json_t *response)
 static void interpret_error(struct history_operation *operation, long status, json_t *response,
                             const char *body, size_t length)
 {
+    enum { NOT_FOUND = 5 };
     struct text message = {0};
     etcd_codec_append_error(status, body, length, &message);
     outcome_set_reason(operation, text_get(&message), message.length);
@@ -158,6 +194,32 @@ static void interpret_error(struct history_operation *operation, long status, js
     operation->outcome = operation->function == HISTORY_READ || is_refusal(response)
                              ? HISTORY_FAIL
                              : HISTORY_UNKNOWN;
+    if (operation->function == HISTORY_RELEASE &&
+        json_integer_value(json_object_get(response, "code")) == NOT_FOUND)
+        operation->outcome = HISTORY_MISMATCH;
+}
+
+/* Returns HISTORY_GARBAGE unless the member is a positive number in a string. */
+static int64_t read_positive(const json_t *object, const char *name)
+{
+    const json_t *member = json_object_get(object, name);
+    return workload_parse_number(json_string_value(member), json_string_length(member), 1);
+}
+
+/* The token is the revision at which etcd found the caller to be the owner. A keep-alive is a
+ * stream, so its response is wrapped in "result". It has no TTL if the lease has expired. */
+static void interpret_lock(struct history_operation *operation, const json_t *response,
+                           const char *body, size_t length)
+{
+    bool renews = operation->function == HISTORY_RENEW;
+    const json_t *result = renews ? json_object_get(response, "result") : response;
+    operation->token = read_positive(json_object_get(result, "header"), "revision");
+    operation->outcome =
+        renews && read_positive(result, "TTL") == HISTORY_GARBAGE ? HISTORY_MISMATCH : HISTORY_OK;
+    if (operation->token == HISTORY_GARBAGE) {
+        operation->outcome = HISTORY_UNKNOWN;
+        outcome_set_garbage(operation, body, length);
+    }
 }
 
 void etcd_codec_interpret(struct history_operation *operation, long status, const char *body,
@@ -169,6 +231,8 @@ void etcd_codec_interpret(struct history_operation *operation, long status, cons
         interpret_error(operation, status, response, body, length);
     else if (operation->function == HISTORY_READ)
         interpret_read(operation, response);
+    else if (operation->function == HISTORY_ACQUIRE || operation->function == HISTORY_RENEW)
+        interpret_lock(operation, response, body, length);
     else if (operation->function == HISTORY_CAS &&
              !json_is_true(json_object_get(response, "succeeded")))
         operation->outcome = HISTORY_MISMATCH;

@@ -8,6 +8,9 @@
  * all of these functions, `prefix` is put before each key. */
 const char *etcd_codec_build(const char *prefix, const struct history_operation *operation,
                              struct text *body);
+/* Appends the request to /v3/lease/grant that must precede an acquisition. */
+void etcd_codec_build_grant(const char *prefix, const struct history_operation *acquire,
+                            struct text *body);
 /* Sets the operation's outcome from the HTTP status and the body. */
 void etcd_codec_interpret(struct history_operation *operation, long status, const char *body,
                           size_t length);

@@ -61,6 +61,10 @@ json_t *protocol_build_request(const struct history_operation *operation)
         json_object_set_new(request, is_counter(operation) ? "delta" : type->member,
                             json_integer(value));
     }
+    if (operation->lease_ms) {
+        json_object_set_new(request, "lease_ms", json_integer(operation->lease_ms));
+        json_object_set_new(request, "lease_s", json_integer((operation->lease_ms + 999) / 1000));
+    }
     return request;
 }
 
@@ -143,6 +147,20 @@ static void interpret_offset(struct history_operation *operation, const json_t *
         operation->offset = HISTORY_NIL;
 }
 
+/* A lock without tokens may print something like "OK", which is kept as the reason. */
+static void interpret_token(struct history_operation *operation, const json_t *response)
+{
+    const json_t *token = json_object_get(response, "token");
+    if (read_number(token, &operation->token))
+        return;
+    operation->token = HISTORY_NIL;
+    char *text =
+        token && !json_is_null(token) ? json_dumps(token, JSON_ENCODE_ANY | JSON_COMPACT) : NULL;
+    if (text)
+        outcome_set_reason(operation, text, strlen(text));
+    free(text);
+}
+
 static void interpret_echo(struct history_operation *operation, const json_t *response)
 {
     int64_t value;
@@ -175,6 +193,11 @@ static void interpret_error(struct history_operation *operation, const json_t *r
         operation->outcome = HISTORY_MISMATCH; /* Another client has removed it first. */
         return;
     }
+    if (type->argument == OPERATION_TAKES_OWNER &&
+        (code == PRECONDITION_FAILED || code == KEY_DOES_NOT_EXIST)) {
+        operation->outcome = HISTORY_MISMATCH;
+        return;
+    }
     char number[40];
     snprintf(number, sizeof(number), "error %lld", (long long)code);
     text = text && *text ? text : name ? name : number;
@@ -202,6 +225,8 @@ static void interpret_response(struct history_operation *operation, const json_t
         interpret_id(operation, response);
     } else if (operation_returns(operation->function, OPERATION_RETURNS_OFFSET)) {
         interpret_offset(operation, response);
+    } else if (operation_returns(operation->function, OPERATION_RETURNS_TOKEN)) {
+        interpret_token(operation, response);
     } else if (operation_returns(operation->function, OPERATION_RETURNS_ARGUMENT)) {
         interpret_echo(operation, response);
     } else if (operation_takes(operation->function, OPERATION_TAKES_PAIR) &&

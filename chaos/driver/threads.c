@@ -261,7 +261,7 @@ static void serve_slot(struct client_thread *self, uint32_t *process, uint64_t s
         result = operate(self, process, &attempt, workload->parameters.timeout_ns);
         if (result == ATTEMPT_NOT_SENT && !unsent_ns)
             unsent_ns = attempt.begun_ns;
-        if (result == ATTEMPT_DONE || !retry->first_ns ||
+        if (result == ATTEMPT_DONE || !retry->first_ns || self->client.due_ns ||
             !wait_until(workload,
                         workload_retry_due(&self->client, retry, workload->setup.seed, &attempt)))
             break;
@@ -322,12 +322,16 @@ static void send_load(struct client_thread *self)
             record_missed_slot(self, due);
             continue;
         }
-        if (!wait_until(workload, due)) {
+        if (self->client.due_ns >= next)
+            continue; /* The client holds a lock, and has nothing to send yet. */
+        if (!wait_until(workload, self->client.due_ns ?: due)) {
             record_missed_slot(self, due);
             break;
         }
         serve_slot(self, &process, slot);
     }
+    if (workload_end_hold(&self->client))
+        serve_slot(self, &process, self->client.slot + 1);
 }
 
 static void watch_node(struct client_thread *self)

@@ -281,14 +281,16 @@ static bool request_uses(const struct reader *reader, unsigned request_kind, con
 }
 
 /* An operation that ignores one of its variables does something other than what the history
- * records, and a correct system would be blamed. The need for {key} depends on the workload. */
+ * records, and a correct system would be blamed. The need for {key} depends on the workload,
+ * and the length of a lease may be a setting of the server. */
 static int check_variables(const struct reader *reader, const struct document_node *node,
                            unsigned request_kind)
 {
     for (size_t i = 0; i < EXPERIMENT_VARIABLES_MAX && request_type_of(request_kind)->variables[i];
          i++) {
         const char *name = request_type_of(request_kind)->variables[i];
-        if (strcmp(name, "key") != 0 && !request_uses(reader, request_kind, name))
+        bool is_optional = strcmp(name, "key") == 0 || strstr(name, "lease_") == name;
+        if (!is_optional && !request_uses(reader, request_kind, name))
             return reader_refuse(reader, node,
                                  "'%s' does not use {%s}, so its results cannot be checked: add "
                                  "{%s} (${%s} and {{%s}} are not substituted)",
@@ -427,12 +429,35 @@ static int check_mix(const struct reader *reader, const struct document_node *wo
                                "at least one of them");
 }
 
+static int check_lock_client(const struct reader *reader, const struct document_node *workload)
+{
+    struct experiment *experiment = reader->experiment;
+    if (experiment->cluster.client.command.count > 0) {
+        /* The program of a lock has no `read` that could show that a node is ready. */
+        experiment->cluster.client.answers[EXPERIMENT_REQUEST_READ] = false;
+        return 0;
+    }
+    if (experiment->workload.renews && lacks_key(reader, EXPERIMENT_REQUEST_RENEW))
+        return reader_refuse(reader, workload,
+                             "the workload has several keys, but 'renew' does not use {key}: add "
+                             "{key} to it, or write keys: 1");
+    if (!experiment->workload.lease_ms &&
+        (request_uses(reader, EXPERIMENT_REQUEST_ACQUIRE, "lease_s") ||
+         request_uses(reader, EXPERIMENT_REQUEST_ACQUIRE, "lease_ms")))
+        return reader_refuse(
+            reader, workload,
+            "'acquire' uses a lease, but the workload has none: add one, as in lease: 2s");
+    return 0;
+}
+
 int experiment_check_client(const struct reader *reader, const struct document_node *workload)
 {
     const bool *answers = reader->experiment->cluster.client.answers;
     if (!system_type_of(reader->experiment->cluster.system)->answers_by_program)
         return 0;
     int result = check_mix(reader, workload);
+    if (!result && workload_type_of(reader->experiment->workload.kind)->data == WORKLOAD_DATA_LOCKS)
+        return check_lock_client(reader, workload);
     if (result || workload_type_of(reader->experiment->workload.kind)->data != WORKLOAD_DATA_SET)
         return result;
     return answers[EXPERIMENT_REQUEST_FINAL] || answers[EXPERIMENT_REQUEST_READ]

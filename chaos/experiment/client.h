@@ -13,8 +13,9 @@
         REQUEST(TXN, txn), REQUEST(ENQUEUE, enqueue), REQUEST(DEQUEUE, dequeue),                   \
         REQUEST(SEND, send), REQUEST(POLL, poll), REQUEST(GENERATE, generate),                     \
         REQUEST(ECHO, echo), REQUEST(TRANSFER, transfer), REQUEST(APPEND, append),                 \
-        REQUEST(REMOVE, remove), REQUEST(READY, ready), REQUEST(SETUP, setup),                     \
-        REQUEST(ROLE, role), REQUEST(FINAL, final)
+        REQUEST(REMOVE, remove), REQUEST(ACQUIRE, acquire), REQUEST(RELEASE, release),             \
+        REQUEST(READY, ready), REQUEST(SETUP, setup), REQUEST(ROLE, role), REQUEST(FINAL, final),  \
+        REQUEST(RENEW, renew)
 #define EXPERIMENT_REQUEST(NAME, name) EXPERIMENT_REQUEST_##NAME
 enum experiment_request_kind {
     EXPERIMENT_REQUEST_LIST(EXPERIMENT_REQUEST),
@@ -40,6 +41,7 @@ struct request_type {
     bool may_list;      /* It prints a list if the workload reads lists. */
     bool may_miss;      /* The pattern `missing` and HTTP 404 apply. */
     bool compares;      /* The pattern `mismatch`, HTTP 409 and HTTP 412 apply. */
+    bool locks; /* A failed comparison, or HTTP 423, means that the lock has another owner. */
     bool needs_program; /* Only a client program can perform it. */
 };
 const struct request_type *request_type_of(enum experiment_request_kind kind);

@@ -36,7 +36,10 @@ static const struct system_type etcd = {
     .status_proves_service = true,
     .is_replicated = true,
     .leader_line = "role:leader",
-    .workloads = {[EXPERIMENT_REGISTER] = true, [EXPERIMENT_KV] = true, TRANSACTIONS},
+    .workloads = {[EXPERIMENT_REGISTER] = true,
+                  [EXPERIMENT_KV] = true,
+                  [EXPERIMENT_LOCK] = true,
+                  TRANSACTIONS},
     .has_terms = true,
     .reports_ready = true,
 };
@@ -94,6 +97,7 @@ static const struct system_type client = {
                   [EXPERIMENT_LOG] = true,
                   [EXPERIMENT_UNIQUE_IDS] = true,
                   [EXPERIMENT_ECHO] = true,
+                  [EXPERIMENT_LOCK] = true,
                   [EXPERIMENT_KV] = true,
                   TRANSACTIONS},
     .has_terms = true,
@@ -209,6 +213,15 @@ static const struct workload_type workload_long_fork = {
     .mix = {{"txn", 100}},
     .transactions = true,
     .main_expectation = "transactions fit snapshot-isolation",
+};
+
+/* The mix only names the required operations, because a client sends them in turn. */
+static const struct workload_type workload_lock = {
+    .name = "lock",
+    .data = WORKLOAD_DATA_LOCKS,
+    .keys = {"keys", "hold", "lease"},
+    .mix = {{"acquire", 50}, {"release", 50}},
+    .main_expectation = "mutual exclusion within leases",
 };
 
 static const struct workload_type workload_probes = {

@@ -55,6 +55,7 @@ enum workload_data {
     WORKLOAD_DATA_SET,
     WORKLOAD_DATA_QUEUE,
     WORKLOAD_DATA_LOGS,
+    WORKLOAD_DATA_LOCKS,
 };
 
 struct workload_type {

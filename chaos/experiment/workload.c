@@ -172,6 +172,29 @@ static int read_resend(const struct reader *reader, const struct document_node *
     return result;
 }
 
+/* Reads an optional duration, and rounds it up to milliseconds. */
+static int read_milliseconds(const struct reader *reader, const struct document_node *map,
+                             const char *key, uint32_t *value_ms)
+{
+    const struct document_node *node = document_get(map, key);
+    uint64_t value_ns = *value_ms * NS_PER_MS;
+    int result =
+        node ? reader_duration(reader, node, key, NS_PER_MS, 3600 * NS_PER_S, &value_ns) : 0;
+    *value_ms = (uint32_t)((value_ns + NS_PER_MS - 1) / NS_PER_MS);
+    return result;
+}
+
+static int read_lock_times(const struct reader *reader, const struct document_node *map)
+{
+    enum { DEFAULT_HOLD_MS = 100 };
+    struct experiment_workload *workload = &reader->experiment->workload;
+    workload->hold_ms = DEFAULT_HOLD_MS;
+    int result = read_milliseconds(reader, map, "hold", &workload->hold_ms)
+                     ?: read_milliseconds(reader, map, "lease", &workload->lease_ms);
+    workload->renews = workload->lease_ms && client_answers(&reader->experiment->cluster, "renew");
+    return result;
+}
+
 /* Lists the workloads that the system supports, or all of them if `system` is NULL. */
 static size_t list_workloads(const struct system_type *system, const char **names)
 {
@@ -389,9 +412,9 @@ int experiment_read_other_load(const struct reader *reader, const struct documen
 
 int experiment_read_workload(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"kind",    "clients",  "port",  "keys",     "rate",
-                                       "timeout", "mix",      "final", "sentinel", "retry",
-                                       "readers", "failover", "side",  "resend"};
+    static const char *const keys[] = {
+        "kind",     "clients", "port",    "keys",     "rate", "timeout", "mix",  "final",
+        "sentinel", "retry",   "readers", "failover", "side", "resend",  "hold", "lease"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]), REQUIRED = 2 };
     struct experiment_workload *workload = &reader->experiment->workload;
     *workload = (struct experiment_workload){.rate_per_s = 100,
@@ -417,7 +440,7 @@ int experiment_read_workload(const struct reader *reader, const struct document_
     if (!result)
         result = read_readers(reader, node);
     if (!result)
-        result = read_keys(reader, node);
+        result = read_keys(reader, node) ?: read_lock_times(reader, node);
     if (!result)
         result = read_side(reader, node);
     if (!result)

@@ -12,7 +12,8 @@
     WORKLOAD(REGISTER, register), WORKLOAD(SET, set), WORKLOAD(LIST_APPEND, list_append),          \
         WORKLOAD(COUNTER, counter), WORKLOAD(RW_REGISTER, rw_register), WORKLOAD(BANK, bank),      \
         WORKLOAD(QUEUE, queue), WORKLOAD(LOG, log), WORKLOAD(UNIQUE_IDS, unique_ids),              \
-        WORKLOAD(ECHO, echo), WORKLOAD(KV, kv), WORKLOAD(LONG_FORK, long_fork)
+        WORKLOAD(ECHO, echo), WORKLOAD(KV, kv), WORKLOAD(LONG_FORK, long_fork),                    \
+        WORKLOAD(LOCK, lock)
 #define EXPERIMENT_WORKLOAD(NAME, name) EXPERIMENT_##NAME
 enum experiment_workload_kind {
     EXPERIMENT_WORKLOAD_LIST(EXPERIMENT_WORKLOAD),
@@ -58,7 +59,9 @@ struct experiment_workload {
     uint64_t timeout_ns;
     struct experiment_retry retry;
     enum experiment_resend resend;
-    bool adds_one;                        /* The system can only increment a counter by 1. */
+    uint32_t hold_ms, lease_ms; /* These apply to locks. Without a lease, the second is 0. */
+    bool renews;                /* Clients renew the lease while they hold a lock. */
+    bool adds_one;              /* The system can only increment a counter by 1. */
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
     node_set clientless;             /* The assignment of clients to nodes leaves these out. */

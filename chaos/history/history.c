@@ -267,6 +267,7 @@ static void append_argument(const struct history *history,
         break;
     case OPERATION_TAKES_NUMBER:
     case OPERATION_TAKES_OFFSET:
+    case OPERATION_TAKES_OWNER:
         append_number(out, operation->value);
         break;
     case OPERATION_TAKES_PAIR:
@@ -291,6 +292,7 @@ void history_append_value(const struct history *history, const struct history_op
     switch (result) {
     case OPERATION_RETURNS_NOTHING:
     case OPERATION_RETURNS_ARGUMENT:
+    case OPERATION_RETURNS_TOKEN:
         append_argument(history, operation, out);
         break;
     case OPERATION_RETURNS_NUMBER:
@@ -313,6 +315,17 @@ void history_append_value(const struct history *history, const struct history_op
     }
 }
 
+static void append_lock_fields(const struct history_operation *operation, bool invoke,
+                               struct text *out)
+{
+    if (invoke && operation->hold_ms)
+        text_append(out, ",\"hold_ms\":%" PRIu32, operation->hold_ms);
+    if (invoke && operation->lease_ms)
+        text_append(out, ",\"lease_ms\":%" PRIu32, operation->lease_ms);
+    if (!invoke && history_has_token(operation))
+        text_append(out, ",\"token\":%" PRId64, operation->token);
+}
+
 static void append_line(const struct history *history, const struct history_operation *operation,
                         bool invoke, struct text *out)
 {
@@ -330,6 +343,7 @@ static void append_line(const struct history *history, const struct history_oper
         text_append(out, ",\"value\":");
         history_append_value(history, operation, invoke, out);
     }
+    append_lock_fields(operation, invoke, out);
     text_append(out, ",\"node\":");
     append_string(out, operation->node);
     if (invoke && operation->client != operation->process)

@@ -25,6 +25,10 @@
  * textual one is hashed, and kept in "error". An "echo" fails without an "error" if something else
  * came back.
  *
+ * The "acquire", "renew" and "release" of a lock have the owner as their value, and fail without an
+ * "error" if the lock is not that owner's. The invoke line may have "hold_ms" and "lease_ms", and
+ * an ok "acquire" may have a "token".
+ *
  * In a store of strings, "put" and "append" have a string. An ok "get" has one, which is "" for a
  * missing key. history_read_run (file.h) reads such lines, and those of transactions. */
 #ifndef SEVER_CHAOS_HISTORY_H
@@ -50,7 +54,7 @@ unsigned history_key_number(const char *name);
 enum history_outcome {
     HISTORY_OK,
     HISTORY_FAIL,     /* It certainly did not happen. */
-    HISTORY_MISMATCH, /* A cas found another value, or a remove found nothing. */
+    HISTORY_MISMATCH, /* A cas, a remove or a lock operation did not find what it needs. */
     HISTORY_UNKNOWN,  /* It may have happened, or still may. */
 };
 enum { HISTORY_KEY_MAX = 48, HISTORY_NODE_MAX = 64, HISTORY_REASON_MAX = 96 };
@@ -75,7 +79,10 @@ struct history_operation {
         int64_t expected;   /* the value with which a cas compares */
         int64_t offset;     /* where a send stored its message, or HISTORY_NIL */
         int64_t list_index; /* where the history stores the list that was returned */
+        int64_t token;      /* the fencing token of a lock that was acquired, or HISTORY_NIL */
     };
+    uint32_t hold_ms,
+        lease_ms; /* These limit how long a lock is used and valid, unless they are 0. */
     uint64_t invoke_ns;
     uint64_t return_ns;  /* This is HISTORY_NEVER if the outcome is unknown. */
     uint64_t settled_ns; /* when the client stopped waiting (equals return_ns when known) */
@@ -144,6 +151,11 @@ static inline bool history_is_answered(const struct history_operation *operation
 {
     return (operation->outcome == HISTORY_OK || operation->outcome == HISTORY_MISMATCH) &&
            !operation->is_garbage;
+}
+static inline bool history_has_token(const struct history_operation *operation)
+{
+    return operation_returns(operation->function, OPERATION_RETURNS_TOKEN) &&
+           operation->outcome == HISTORY_OK && operation->token != HISTORY_NIL;
 }
 /* Returns whether the operation is a read, or a transaction that consists of reads. */
 bool history_only_reads(const struct history *history, const struct history_operation *operation);

@@ -22,6 +22,9 @@ enum history_function {
     HISTORY_PUT,
     HISTORY_APPEND,
     HISTORY_REMOVE, /* a removal from a set */
+    HISTORY_ACQUIRE,
+    HISTORY_RENEW, /* an extension of the lease of a lock */
+    HISTORY_RELEASE,
     HISTORY_FUNCTIONS
 };
 
@@ -62,6 +65,7 @@ enum operation_argument {
     OPERATION_TAKES_PAIR, /* an expected value and a new one */
     OPERATION_TAKES_STRING,
     OPERATION_TAKES_OFFSET,
+    OPERATION_TAKES_OWNER, /* the number that identifies one attempt to acquire a lock */
     OPERATION_TAKES_STEPS, /* the reads and writes of a transaction */
 };
 
@@ -73,6 +77,7 @@ enum operation_result {
     OPERATION_RETURNS_ELEMENTS, /* all elements of a set */
     OPERATION_RETURNS_MESSAGES, /* pairs of an offset and a message */
     OPERATION_RETURNS_OFFSET,
+    OPERATION_RETURNS_TOKEN, /* an optional fencing token */
     OPERATION_RETURNS_ARGUMENT,
     OPERATION_RETURNS_STEPS,
 };

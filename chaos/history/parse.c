@@ -213,7 +213,7 @@ static int read_function(const struct parser *parser, const json_t *line,
         return 0;
     }
     return refuse(parser, "\"f\" must be read, write, cas, add, remove, enqueue, dequeue, send, "
-                          "poll, generate or echo");
+                          "poll, generate, echo, acquire, renew or release");
 }
 
 /* Identifiers and echoes need no key. */
@@ -228,6 +228,24 @@ static int read_key(const struct parser *parser, const json_t *line,
 static unsigned kind_of(enum history_function function)
 {
     return operation_type_of(function)->kinds & ~operation_type_of(HISTORY_READ)->kinds;
+}
+
+static int read_milliseconds(const struct parser *parser, const json_t *line, const char *name,
+                             uint32_t *value_ms)
+{
+    uint64_t value = 0;
+    int result =
+        json_object_get(line, name) ? read_count(parser, line, name, UINT32_MAX, &value) : 0;
+    *value_ms = (uint32_t)value;
+    return result;
+}
+
+static int read_token(const struct parser *parser, const json_t *line,
+                      struct history_operation *operation)
+{
+    return read_number(json_object_get(line, "token") ?: json_null(), true, &operation->token)
+               ? 0
+               : refuse(parser, "\"token\" must be a whole number or null");
 }
 
 static int on_invoke(struct parser *parser, const json_t *line, uint64_t process, uint64_t time_ns)
@@ -255,6 +273,9 @@ static int on_invoke(struct parser *parser, const json_t *line, uint64_t process
         result = read_count(parser, line, "client", UINT32_MAX, &client);
     if (!result)
         result = read_call_value(parser, json_object_get(line, "value"), &operation);
+    if (!result && operation_takes(operation.function, OPERATION_TAKES_OWNER))
+        result = read_milliseconds(parser, line, "hold_ms", &operation.hold_ms)
+                     ?: read_milliseconds(parser, line, "lease_ms", &operation.lease_ms);
     operation.client = (uint32_t)client;
     if (!result && parser->history->count > 0 &&
         kind_of(parser->history->operations[0].function) != kind_of(operation.function))
@@ -309,6 +330,8 @@ static int on_end(struct parser *parser, const json_t *line, const char *type, u
     if (!result && ok)
         result = json_object_get(line, "difference") ? read_difference(parser, line, operation)
                                                      : read_response(parser, value, operation);
+    if (!result && ok && operation_returns(operation->function, OPERATION_RETURNS_TOKEN))
+        result = read_token(parser, line, operation);
     if (!result && reason && !json_is_string(reason))
         return refuse(parser, "\"error\" must be a string");
     if (result)
@@ -353,9 +376,14 @@ static bool has_unknown_field(const json_t *line)
 {
     static const char *const names[] = {"time_ns", "process", "type",   "f",     "key",
                                         "value",   "node",    "client", "error", "difference"};
+    static const char *const lock_names[] = {"hold_ms", "lease_ms", "token"};
     size_t known = 0;
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         known += json_object_get(line, names[i]) != NULL;
+    const char *function = json_string_value(json_object_get(line, "f")) ?: "";
+    if (strcmp(function, "acquire") == 0 || strcmp(function, "renew") == 0)
+        for (size_t i = 0; i < sizeof(lock_names) / sizeof(lock_names[0]); i++)
+            known += json_object_get(line, lock_names[i]) != NULL;
     return json_object_size(line) > known;
 }
 

@@ -41,7 +41,8 @@ int broken_client_check(const struct history *history, const struct periods *per
         enum history_function function = operation->function;
         if (succeeded[function])
             continue;
-        bool is_doubtful = !is_external || operation_type_of(function)->is_conditional;
+        bool is_doubtful = !is_external || (operation_type_of(function)->is_conditional &&
+                                            !operation_takes(function, OPERATION_TAKES_OWNER));
         chances[function] += had_chance(operation, periods, last_success_ns);
         if (operation->could_not_start ||
             chances[function] >= (is_doubtful ? CHANCES_FOR_DOUBTFUL : 1))

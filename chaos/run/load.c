@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "chaos/check/data/lock.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
@@ -264,6 +265,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
     if (load->clients)
         threads_stop(load->clients, abandon, &load->history);
     load->clients = NULL;
+    lock_excuse_waiting(&load->history);
     for (size_t i = 0; i < experiment->probe_count && load->probes[i]; i++) {
         struct history own = {0};
         threads_stop(load->probes[i], abandon, &own);

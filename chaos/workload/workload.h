@@ -15,6 +15,14 @@
 
 enum workload_only { WORKLOAD_MIX, WORKLOAD_READS, WORKLOAD_WRITES };
 
+/* The lock that a client holds or may hold (lock.c). */
+struct workload_lock {
+    int64_t owner; /* This is 0 if there is no such lock. */
+    unsigned key;
+    uint64_t until_ns; /* when the hold ends */
+    bool renews_next;
+};
+
 /* This is the state from which a client chooses its operations. */
 struct workload_client {
     unsigned index;                      /* the client's number, from 0 */
@@ -29,6 +37,8 @@ struct workload_client {
     bool is_resending;                 /* The next attempt repeats `deferred` (resend.c). */
     struct history_operation deferred; /* This write is unknown, and not in the history yet. */
     unsigned deferred_key;
+    struct workload_lock lock;
+    uint64_t due_ns; /* Unless this is 0, the next operation is due then instead of in its slot. */
 };
 
 void workload_client_init(struct workload_client *client, unsigned index, uint64_t seed,
@@ -49,6 +59,9 @@ void workload_choose_again(struct workload_client *client,
 void workload_learn(struct workload_client *client, const struct experiment_workload *workload,
                     unsigned key_index, const struct history *history,
                     const struct history_operation *operation);
+
+/* Returns whether the client may hold a lock. If so, its next operation is the release. */
+bool workload_end_hold(struct workload_client *client);
 
 /* The length of a slot, in which each client sends one operation. */
 uint64_t workload_slot_ns(const struct experiment_workload *workload);

@@ -322,6 +322,8 @@ static const struct experiment *get_experiment(enum experiment_workload_kind kin
                 type->name, type->main_expectation);
     require_success(experiment_parse(text.data, text.length, "fuzz.yaml", experiment, &fuzz_error));
     experiment->workload.keys = 2;
+    experiment->workload.hold_ms = experiment->workload.lease_ms = 3;
+    experiment->workload.renews = true;
     for (size_t i = 0; i < EXPERIMENT_MIX_MAX; i++)
         experiment->workload.weights[i] = type->mix[i].name != NULL;
     text_free(&text);

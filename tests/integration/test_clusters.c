@@ -34,6 +34,18 @@ static void etcd_transactions_are_serializable(void **state)
     run_example("etcd/transactions.yaml", "transactions", NULL, PASS);
 }
 
+static void an_etcd_lock_has_two_holders_after_its_lease(void **state)
+{
+    (void)state;
+    if (SHORT)
+        skip();
+    become_ordinary();
+    run_example("etcd/lock-expires.yaml", "expires", NULL, FAIL);
+    expect_verdict("expires", "mutual exclusion", "fail");
+    expect_verdict("expires", "mutual exclusion within leases", "pass");
+    expect_verdict("expires", "tokens rise", "pass");
+}
+
 static void the_http_client_works_with_etcd(void **state)
 {
     (void)state;
@@ -72,6 +84,7 @@ int main(void)
         cmocka_unit_test(a_leader_of_etcd_is_isolated),
         cmocka_unit_test(a_link_to_an_etcd_follower_is_cut),
         cmocka_unit_test(etcd_transactions_are_serializable),
+        cmocka_unit_test(an_etcd_lock_has_two_holders_after_its_lease),
         cmocka_unit_test(the_http_client_works_with_etcd),
     };
     return cmocka_run_group_tests_name("clusters", tests, sever_set_up, sever_tear_down);

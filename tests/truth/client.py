@@ -14,8 +14,8 @@ import time
 from record import Record
 from store import ERROR, MISMATCH, OK, REFUSED
 
-ARGUMENTS = 'key', 'from', 'to', 'value', 'element', 'delta', 'amount', 'msg', 'echo'
-RESULTS = {'send': 'offset', 'generate': 'id', 'echo': 'echo', 'txn': 'txn'}
+ARGUMENTS = 'key', 'from', 'to', 'value', 'element', 'delta', 'amount', 'msg', 'echo', 'owner'
+RESULTS = {'send': 'offset', 'generate': 'id', 'echo': 'echo', 'txn': 'txn', 'acquire': 'token'}
 
 
 def get(server, words, timeout):
@@ -41,7 +41,7 @@ def perform(server, request):
         [words] = request['offsets'].items()
     status, body = get(server, [name, *words], 30)
     if status == MISMATCH:
-        return {'swapped': False}
+        return {'swapped': False} if name == 'cas' else {'type': 'error', 'code': 22}
     if status != OK:
         return {'type': 'error', 'code': 11 if status == REFUSED else 13, 'text': body}
     if name == 'role':

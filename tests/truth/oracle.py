@@ -8,7 +8,7 @@ import itertools
 import os
 
 from store import ACCOUNTS, BALANCE, GARBAGE, INVENTED
-from table import DEAD, EXPECTATIONS, LOSING, REACTING, UNREACHABLE, WORKLOADS
+from table import DEAD, EXPECTATIONS, HOLD_S, LOSING, REACTING, UNREACHABLE, WORKLOADS
 
 PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)  # These are Sever's exit statuses.
 NAMES = 'pass', 'fail', 'cannot run', 'unknown'
@@ -94,6 +94,25 @@ def adds_up(run):
 def balances(run):
     return consistent(run, any(sum(read.result) != BALANCE * len(ACCOUNTS) or min(read.result) < 0
                                for read in wrong_reads(run)), tolerates_lag=True)
+
+
+def exclusion(run):
+    """The server does not see when a response arrives. Two holds certainly overlap only if all of
+    their requests span less time than two holds in a row would take."""
+    released = {each.wrote[0][1]: each.at for each in run.work if each.name == 'release'}
+    holds = [(each.at, released[each.wrote[0][1]]) for each in run.writes
+             if each.name == 'acquire' and each.wrote[0][1] in released and each.at < run.end - 0.5]
+    overlaps = any(max(first[1], second[1]) - first[0] < 2 * HOLD_S
+                   for first, second in itertools.combinations(holds, 2))
+    verdicts = consistent(run, overlaps)
+    # The holds are too short to outlast a restart of all nodes.
+    return verdicts | UNTESTED if run.fault.restarts and not overlaps else verdicts
+
+
+def tokens(run):
+    if run.shows('grants-twice'):
+        return HELD
+    return consistent(run, has_duplicates(run.results('acquire')))
 
 
 def in_time(run, violated, held):
@@ -187,6 +206,8 @@ RULES = {
     'offsets': lambda run: consistent(run, has_duplicates(run.results('send')), tolerates_lag=True),
     'unique': lambda run: consistent(run, has_duplicates(run.results('generate'))),
     'echoes': lambda run: consistent(run, False),
+    'exclusion': exclusion,
+    'tokens': tokens,
     'serves-again': serves_again,
     'recovers': recovers,
     'availability': availability,

@@ -16,7 +16,7 @@ import threading
 import time
 
 from record import Record
-from store import ERROR, GARBAGE, INVENTED, OK, REFUSED, Operation, damage
+from store import ERROR, GARBAGE, INVENTED, MISMATCH, OK, REFUSED, Operation, damage
 
 PORT = 8080
 HEARTBEAT_S, SILENCE_S = 0.05, 0.25
@@ -103,6 +103,9 @@ class Server:
         if self.behaviour == 'lags' and self.name != 'n1' and name in ('read', 'final', 'poll'):
             limit = time.monotonic() - LAG_S
             return [each for each in writes if each['at'] < limit or each['name'] == 'setup']
+        if self.shows('grants-twice'):  # Every earlier owner seems to have released the lock.
+            return writes + [each | {'wrote': [['released', each['wrote'][0][1]]]}
+                             for each in writes]
         for defect in self.record.find('defect'):
             if self.behaviour == 'two-masters':
                 return [each for each in writes if each['at'] < defect['at']
@@ -125,6 +128,8 @@ class Server:
         if self.shows('errors-once') and not self.record.find('error'):
             self.record.add('error')
             return ERROR
+        if self.shows('stays-locked'):
+            return MISMATCH
         if self.shows('errors', 'stays-down'):
             return ERROR
         if self.shows('refuses') or not self.loaded or self.has_resigned():

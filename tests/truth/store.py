@@ -82,6 +82,17 @@ class Operation:
     def generate(self):
         return self.send(0, 1) + 1
 
+    def acquire(self, key, owner):
+        """A release may overtake its acquisition, which is then refused."""
+        released = self.values('released')
+        if owner in released or set(self.values(key)) - set(released):
+            self.status = MISMATCH
+            return None
+        return self.send(key, owner) + 1
+
+    def release(self, key, owner):
+        self.write('released', owner)
+
     def echo(self, value):
         return value
 

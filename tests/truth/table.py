@@ -9,13 +9,14 @@ HEALTHY = ('healthy', 'slow', 'slow-restart', 'very-slow-restart', 'loads-on-dem
            'fails-over', 'shuts-down', 'waits')
 REACTING = HEALTHY[-3:]
 LOSING = 'loses-all', 'loses-last', 'loses-all-on-one', 'loses-last-on-one', 'two-masters'
-DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes'
+DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked'
 GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
-BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once'
+BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice'
 # In the remaining behaviours, the server is healthy and the experiment has a mistake.
 UNREACHABLE = 'wrong-port', 'missing-program', 'invalid-url'
 MISTAKES = *UNREACHABLE, 'tests-exit-early', 'tests-go-idle', 'data-outside'
 
+HOLD_S = 0.08
 Workload = namedtuple('Workload', 'requests default options', defaults=[{}])
 WORKLOADS = {
     'register': Workload('read/{key} write/{key}/{value} cas/{key}/{from}/{to}', 'linearizable',
@@ -29,6 +30,8 @@ WORKLOADS = {
     'log': Workload('send/{key}/{value} poll/{key}/{offset}', 'offsets'),
     'unique-ids': Workload('generate', 'unique'),
     'echo': Workload('echo/{value}', 'echoes'),
+    'lock': Workload('acquire/{key}/{owner} release/{key}/{owner}', 'exclusion',
+                     {'clients': 3, 'hold': f'{HOLD_S}s'}),
     'list-append': Workload('txn', 'serializable'),
     'rw-register': Workload('txn', 'serializable'),
     'long-fork': Workload('txn', 'serializable'),
@@ -56,6 +59,8 @@ EXPECTATIONS = {
     'offsets': Expectation('offsets agree', 'data', ['log']),
     'unique': Expectation('ids are unique', 'data', ['unique-ids']),
     'echoes': Expectation('echoes match', 'data', ['echo']),
+    'exclusion': Expectation('mutual exclusion', 'data', ['lock']),
+    'tokens': Expectation('tokens rise', 'data', ['lock']),
     'serves-again': Expectation('serves again', 'service', WITH_HISTORY),
     'recovers': Expectation('recovers within 1s', 'service', WITH_HISTORY),
     'availability': Expectation('availability at least 50%', 'service', WITH_HISTORY),
@@ -150,8 +155,11 @@ NEEDS = [
      {'workload': STATEFUL, 'expectation': about('data', 'partition')}),
     ('behaviour', ['lags', 'loses-all-on-one', 'loses-last-on-one'], {'cluster': THREE_NODES}),
     ('behaviour', ['two-masters'], {'cluster': ['leader']}),
-    ('behaviour', GARBLING, {'workload': other_than('workload', 'unique-ids', 'probes', 'command'),
+    ('behaviour', GARBLING, {'workload': other_than('workload', 'unique-ids', 'lock', 'probes',
+                                                    'command'),
                              'expectation': about('data')}),
+    ('behaviour', ['stays-locked', 'grants-twice'],
+     {'workload': ['lock'], 'expectation': [*about('data'), 'serves-again']}),
     ('behaviour', ['garbage-at-the-end'], {'workload': ['set']}),
     ('behaviour', ['reverses'], {'expectation': ['order', 'lost'], 'workload': ['set']}),
     ('behaviour', ['missing-program'], {'client': ['program', 'shell']}),
@@ -180,6 +188,10 @@ SAMPLE = '''
     loses-all-on-one.set.lost.pause.run.undeclared.http
     loses-all.list-append.transactions.kill.expected-fail.single.program
     loses-all.unique-ids.unique.kill.shrink.single.http
+    grants-twice.lock.exclusion.delay.run.single.http
+    loses-all.lock.tokens.kill.run.single.shell
+    stays-locked.lock.serves-again.pause.run.single.http
+    healthy.lock.exclusion.pause.run.single.program
     garbage-at-the-end.set.lost.pause.run.single.http
     garbage-once.set.seen.delay.run.single.shell
     garbage-once.log.offsets.pause.test.single.http

@@ -68,6 +68,13 @@ coverage_condition coverage_roles_were_observed;
 /* If the run had faults, a `check` step ran during or after one. This is in command.c. */
 coverage_condition coverage_check_followed_fault;
 
+/* ---- conditions_lock.c ---- */
+
+/* A lock got a new owner after the last fault had begun. */
+coverage_condition coverage_lock_changed_owner;
+/* A client tried to acquire a held lock after the last fault began, and after a full restart. */
+coverage_condition coverage_lock_was_contended;
+
 /* ---- conditions_minority.c ----
  * These apply to every node that was on a side without a majority. */
 

@@ -49,6 +49,12 @@ static const struct row unique = {{coverage_fault_was_exercised, coverage_minori
                                   MORE_LOAD};
 static const struct row echoes = {{coverage_fault_was_exercised, coverage_minority_was_written},
                                   MORE_LOAD};
+static const struct row exclusion = {{coverage_fault_was_exercised, coverage_minority_was_written,
+                                      coverage_lock_changed_owner, coverage_lock_was_contended},
+                                     "check the client's 'acquire' and its 'mismatch' pattern"};
+static const struct row tokens = {
+    {coverage_fault_was_exercised, coverage_minority_was_written, coverage_lock_changed_owner},
+    NULL};
 static const struct row minority_stops = {{coverage_minority_was_asked_late},
                                           "shorten the workload's 'timeout', or " LONGER_FAULT};
 static const struct row shuts_down = {{coverage_minority_had_served}, NULL};

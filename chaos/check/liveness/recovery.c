@@ -55,8 +55,10 @@ static bool is_attempt(const struct checker *checker, struct service service,
 {
     if (service.node && strcmp(operation->node, service.node) != 0)
         return false;
-    /* A comparison that found another value is neither an acknowledged write nor a failure. */
-    return !service.writes || history_is_acknowledged_write(checker->history, operation) ||
+    /* A comparison that found another value is neither an acknowledged write nor a failure.
+ * A busy lock is a success, however, because a client may have to wait long for its turn. */
+    return !service.writes || operation_takes(operation->function, OPERATION_TAKES_OWNER) ||
+           history_is_acknowledged_write(checker->history, operation) ||
            (!history_only_reads(checker->history, operation) && !history_is_answered(operation));
 }
 

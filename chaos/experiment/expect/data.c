@@ -227,3 +227,40 @@ const struct expectation_type expectation_type_echoes = {
     .survives_abort = EXPECTATION_YES,
     .needs_window = EXPECTATION_NO,
 };
+
+static int parse_exclusion(struct sentence *sentence, struct experiment_expectation *expectation)
+{
+    if (!sentence_take(sentence, "exclusion"))
+        return sentence_refuse(sentence, "'exclusion'");
+    expectation->within_leases = sentence_take(sentence, "within");
+    return !expectation->within_leases || sentence_take(sentence, "leases")
+               ? 0
+               : sentence_refuse(sentence, "'leases'");
+}
+
+const struct expectation_type expectation_type_exclusion = {
+    .beginnings = {{"mutual", " exclusion"}},
+    .only = "this expectation applies only to the workload lock",
+    .workloads = {[EXPERIMENT_LOCK] = true},
+    .parse = parse_exclusion,
+    .input = INPUT_VALUES,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};
+
+const struct expectation_type expectation_type_tokens = {
+    .beginnings = {{"tokens", " rise"}},
+    .only = "this expectation applies only to the workload lock",
+    .workloads = {[EXPERIMENT_LOCK] = true},
+    .input = INPUT_VALUES,
+    .demand = DEMAND_SAFETY,
+    .fault_free = FAULT_FREE_NOT_NEEDED,
+    .preview = PREVIEW_NONE,
+    .concerns_data = EXPECTATION_YES,
+    .survives_abort = EXPECTATION_YES,
+    .needs_window = EXPECTATION_NO,
+};

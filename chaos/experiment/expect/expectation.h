@@ -22,7 +22,8 @@
         EXPECTATION(COME_BACK, come_back), EXPECTATION(ONE_LEADER, one_leader),                    \
         EXPECTATION(SINGLE_LEADER, single_leader), EXPECTATION(CHECKS, checks),                    \
         EXPECTATION(LOGS, logs), EXPECTATION(INVARIANTS, invariants),                              \
-        EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again)
+        EXPECTATION(COMMAND, command), EXPECTATION(SERVES_AGAIN, serves_again),                    \
+        EXPECTATION(EXCLUSION, exclusion), EXPECTATION(TOKENS, tokens)
 #define EXPERIMENT_EXPECTATION(NAME, name) EXPECT_##NAME
 enum experiment_expectation_kind {
     EXPERIMENT_EXPECTATION_LIST(EXPERIMENT_EXPECTATION),
@@ -54,7 +55,8 @@ struct experiment_expectation {
     enum experiment_side side;
     char node[RULESET_NAME_MAX];
     enum experiment_phase phase;
-    bool at_most; /* If false, the bound is "at least". */
+    bool at_most;       /* If false, the bound is "at least". */
+    bool within_leases; /* A client stops counting as a holder when its lease runs out. */
     uint32_t share_ppb;
     uint64_t count;               /* the bound on terms or lost writes */
     char model[RULESET_NAME_MAX]; /* the consistency model for transactions */

@@ -56,6 +56,17 @@ static void append_elements(struct reads_response set, struct text *out)
     text_append(out, "]");
 }
 
+static void append_owner(const struct history_operation *operation, struct text *out)
+{
+    text_append(out, "owner %" PRId64, operation->value);
+    if (history_has_token(operation))
+        text_append(out, ", token %" PRId64, operation->token);
+    if (operation->outcome == HISTORY_MISMATCH)
+        text_append(out, operation_returns(operation->function, OPERATION_RETURNS_TOKEN)
+                             ? ", busy"
+                             : ", not held");
+}
+
 static void append_call(const struct history *history, const struct html_operation *operation,
                         struct text *out)
 {
@@ -65,6 +76,8 @@ static void append_call(const struct history *history, const struct html_operati
                 source->key);
     if (operation->found == HTML_FOUND_SET)
         append_elements(reads_response_of(history, source), &value);
+    else if (operation_takes(source->function, OPERATION_TAKES_OWNER))
+        append_owner(source, &value);
     else
         history_append_value(history, source, false, &value);
     bool nil = strcmp(text_get(&value), "null") == 0;

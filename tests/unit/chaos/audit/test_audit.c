@@ -21,6 +21,7 @@ enum { NODES = 3, WRITES = 6, N1 = 1, N2 = 2, N3 = 4, ALL = 7, NEVER = 9999 };
 #define SERVES WORKLOAD("register, keys: 1") "expect: [linearizable, serves again]\n"
 #define SET WORKLOAD("set") "expect: [no acknowledged write lost]\n"
 #define LOG WORKLOAD("log, keys: 1") "expect: [offsets agree]\n"
+#define LOCK(options) WORKLOAD("lock" options) "expect: [serves again]\n"
 #define PROBE(nodes) "probes: {up: {shell: check, nodes: [" nodes "]}}\n"
 #define REPLICATED "audit: {replicated: true, within: 20s, catch_up: 5s}\n"
 
@@ -30,7 +31,9 @@ struct scenario {
     int lag;                /* A lagging node lacks this many writes at first, */
     unsigned fetch_every_s; /* and fetches one at this interval, unless it is 0. */
     unsigned silent_s;
-    bool is_read_only, is_interrupted;
+    int holder; /* This owner has the lock until it is released or `held_s` is over. */
+    unsigned held_s;
+    bool is_read_only, is_interrupted, cannot_release;
     /* The expected findings follow. A text that is NULL must be empty. */
     const char *violation, *warning, *outage;
     size_t final_count;
@@ -71,6 +74,11 @@ static struct scenario scenarios[] = {
      .outage = "the probe up"},
     {"dead cluster under a command", "workload: {command: [tests]}\nexpect: [command succeeds]\n",
      .starting = ALL, .outage = "become ready"},
+    {"lock that a client left behind", LOCK(""), .holder = 2, .held_s = NEVER},
+    {"stuck lock", LOCK(""), .holder = NEVER, .held_s = NEVER, .outage = "still held"},
+    {"broken release", LOCK(""), .holder = NEVER, .held_s = NEVER, .cannot_release = true,
+     .outage = "no 'release'"},
+    {"lock with a long lease", LOCK(", lease: 60s"), .holder = NEVER, .held_s = 60},
     {"interruption", SET, .silent = ALL, .silent_s = NEVER, .is_interrupted = true},
 };
 
@@ -78,6 +86,7 @@ struct model {
     const struct scenario *scenario;
     uint64_t elapsed_ns;
     unsigned polls;
+    bool is_released;
 };
 
 static uint64_t now_ns(void *context)
@@ -128,6 +137,16 @@ static int serve(void *context, size_t node, struct workload_request *request, u
         (scenario->is_read_only && !history_reads(operation->function)))
         return 0;
     operation->outcome = HISTORY_OK;
+    if (operation_takes(operation->function, OPERATION_TAKES_OWNER)) {
+        if (operation->function == HISTORY_RELEASE && scenario->cannot_release)
+            operation->outcome = HISTORY_UNKNOWN;
+        model->is_released |=
+            operation->function == HISTORY_RELEASE && operation->value == scenario->holder;
+        if (operation->function == HISTORY_ACQUIRE && !model->is_released &&
+            model->elapsed_ns < scenario->held_s * NS_PER_S)
+            operation->outcome = HISTORY_MISMATCH;
+        return 0;
+    }
     if (operation->function == HISTORY_READ) {
         operation->value = node_set_has(scenario->garbled, node) ? 777 : last ? last : HISTORY_NIL;
         return 0;
@@ -153,9 +172,10 @@ static int serve_probe(void *context, size_t probe, size_t node, struct workload
 static void record_writes(struct history *history, enum experiment_workload_kind kind)
 {
     for (unsigned i = 1; i <= WRITES; i++) {
-        struct history_operation write = {.function = kind == EXPERIMENT_SET   ? HISTORY_ADD
-                                                      : kind == EXPERIMENT_LOG ? HISTORY_SEND
-                                                                               : HISTORY_WRITE,
+        struct history_operation write = {.function = kind == EXPERIMENT_SET    ? HISTORY_ADD
+                                                      : kind == EXPERIMENT_LOG  ? HISTORY_SEND
+                                                      : kind == EXPERIMENT_LOCK ? HISTORY_ACQUIRE
+                                                                                : HISTORY_WRITE,
                                           .value = i,
                                           .invoke_ns = i * NS_PER_MS,
                                           .return_ns = i * NS_PER_MS + 1};
@@ -204,9 +224,12 @@ static void audit_scenario(void **state)
     assert_finding(findings.violation, scenario->violation);
     assert_finding(findings.warning, scenario->warning);
     assert_finding(findings.outage, scenario->outage);
-    assert_int_equal(findings.service == CHECK_SERVICE_LOST, scenario->outage && !scenario->down);
+    assert_int_equal(findings.service == CHECK_SERVICE_LOST,
+                     scenario->outage && !scenario->down && !scenario->cannot_release);
     assert_int_equal(history.final.count, scenario->final_count);
-    assert_compare(model.elapsed_ns, <=, experiment.audit.within_ns + experiment.audit.catch_up_ns);
+    assert_compare(model.elapsed_ns, <=,
+                   experiment.audit.within_ns + experiment.audit.catch_up_ns +
+                       experiment.workload.lease_ms * NS_PER_MS);
     history_free(&history);
     history_free(&probes);
     experiment_free(&experiment);

@@ -17,7 +17,9 @@ static void every_operation_has_a_consistent_descriptor(void **state)
         assert_compare(request_find(type->request), <, EXPERIMENT_REQUESTS);
         const struct request_type *request = request_type_of(request_find(type->request));
         assert_int_equal(request->needs_program, type->argument == OPERATION_TAKES_STEPS);
-        assert_int_equal(request->compares, type->argument == OPERATION_TAKES_PAIR);
+        assert_int_equal(request->locks, type->argument == OPERATION_TAKES_OWNER);
+        assert_int_equal(request->compares,
+                         request->locks || type->argument == OPERATION_TAKES_PAIR);
         assert_int_equal(type->is_conditional,
                          request->compares || (request->may_miss && !request->member));
         if (!request->needs_program)

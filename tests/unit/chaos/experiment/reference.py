@@ -223,7 +223,8 @@ class Reference(unittest.TestCase):
         aliases = {'cas-register', 'broadcast'}
         self.assert_same(choices(workload('?')) | aliases, first_column('Workload kinds'),
                          schema['properties']['kind']['enum'])
-        values = {'keys': '2', 'final': 'n1', 'sentinel': 'client', 'resend': 'never'}
+        values = {'keys': '2', 'final': 'n1', 'sentinel': 'client', 'resend': 'never',
+                  'hold': '1s', 'lease': '1s'}
         for names, mix, keys, systems, expectation in rows('Workload kinds'):
             for kind in code(names):
                 with self.subTest(kind):

@@ -111,7 +111,7 @@ static const struct refusal bad_programs[] = {
     {"  system: client\n", "", "6:5: 'client' requires system: client"},
     {"system: client", "system: etcd", "7:5: 'client' requires system: client"},
     {"answers: [ready, role]", "answers: [ready, rule]",
-     "8:22: unknown answer 'rule': write ready, setup, role or final"},
+     "8:22: unknown answer 'rule': write ready, setup, role, final or renew"},
     {"shared: true", "shared: 1", "9:13: shared must be true or false"},
     {"{address}", "{adress}", "7:28: unknown variable {adress}: did you mean {address}?"},
     {"    shared: true\n", "    read: \"x\"\n",

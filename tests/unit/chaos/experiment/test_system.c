@@ -94,7 +94,7 @@ static const struct refusal bad[] = {
      "works with any other system; 'sever init' writes a first experiment for it"},
     {"system: redis", "system: etcd",
      "18:9: the workload set is not supported for etcd: write register, list-append, rw-register, "
-     "bank, kv or long-fork"},
+     "bank, kv, long-fork or lock"},
     {"kind: set", "kind: register",
      "18:9: the workload register is not supported for redis: write set, list-append, counter, "
      "rw-register, bank, kv or long-fork"},

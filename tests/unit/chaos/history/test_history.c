@@ -101,7 +101,7 @@ static void parse_errors_name_the_line(void **state)
          "h.jsonl:1: process 1 has no operation in flight"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"append\"}",
          "h.jsonl:1: \"f\" must be read, write, cas, add, remove, enqueue, dequeue, send, poll, "
-         "generate or echo"},
+         "generate, echo, acquire, renew or release"},
         {CALL "{\"time_ns\":6,\"process\":2,\"type\":\"invoke\",\"f\":\"dequeue\",\"key\":\"k\"}",
          "h.jsonl:2: the history mixes workloads: 'dequeue' doesn't go with 'write'"},
         {"{\"time_ns\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\"}",

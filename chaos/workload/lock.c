@@ -1,0 +1,65 @@
+/* Each client acquires a lock, holds it while it renews the lease, and releases it.
+ *
+ * Every attempt has a new owner, so that a delayed release cannot end a later hold. An attempt with
+ * an unknown outcome is released too, and a release is repeated until it gets a response.
+ * Otherwise one timeout would block a lock without a lease for the rest of the run. */
+#include <stdio.h>
+
+#include "chaos/workload/choice.h"
+#include "proxy/base/monotonic.h"
+
+enum { RENEWALS_PER_LEASE = 3 };
+
+static void choose(struct workload_client *client, const struct experiment_workload *workload,
+                   struct history_operation *operation, unsigned *key_index)
+{
+    if (client->lock.owner) {
+        *key_index = client->lock.key;
+        operation->function = client->lock.renews_next ? HISTORY_RENEW : HISTORY_RELEASE;
+        operation->value = client->lock.owner;
+    } else {
+        *key_index = (unsigned)random_below(random_next(&client->stream), workload->keys);
+        operation->function = HISTORY_ACQUIRE;
+        operation->value = choice_next_value(client);
+        operation->hold_ms = workload->hold_ms;
+        client->lock.renews_next = workload->renews;
+    }
+    if (operation->function != HISTORY_RELEASE)
+        operation->lease_ms = workload->lease_ms;
+    snprintf(operation->key, sizeof(operation->key), "k%u", *key_index + 1);
+    client->due_ns = 0;
+}
+
+static void learn(struct workload_client *client, unsigned key_index, const struct history *history,
+                  const struct history_operation *operation)
+{
+    struct workload_lock *lock = &client->lock;
+    (void)history;
+    if (operation->function == HISTORY_RELEASE) {
+        if (history_is_answered(operation))
+            lock->owner = 0;
+        return;
+    }
+    if (operation->function == HISTORY_ACQUIRE) {
+        bool is_granted = operation->outcome == HISTORY_OK;
+        if (!is_granted && operation->outcome != HISTORY_UNKNOWN)
+            return;
+        lock->owner = operation->value;
+        lock->key = key_index;
+        lock->until_ns = operation->settled_ns + (is_granted ? operation->hold_ms * NS_PER_MS : 0);
+    } else if (operation->outcome == HISTORY_MISMATCH) {
+        lock->until_ns = operation->settled_ns;
+    }
+    uint64_t renewal_ns =
+        operation->invoke_ns + operation->lease_ms * NS_PER_MS / RENEWALS_PER_LEASE;
+    lock->renews_next &= renewal_ns < lock->until_ns && operation->settled_ns < lock->until_ns;
+    client->due_ns = lock->renews_next ? renewal_ns : lock->until_ns;
+}
+
+bool workload_end_hold(struct workload_client *client)
+{
+    client->lock.renews_next = false;
+    return client->lock.owner != 0;
+}
+
+const struct workload_choice workload_choice_lock = {.choose = choose, .learn = learn};
