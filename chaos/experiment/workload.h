@@ -48,7 +48,6 @@ enum experiment_resend {
 
 struct experiment_workload {
     enum experiment_workload_kind kind;
-    bool is_absent; /* The experiment has no clients, no probes and no command. */
     char port[RULESET_NAME_MAX];
     char sentinel[RULESET_NAME_MAX]; /* the name of the sentinels' port, or "" */
     char final[RULESET_NAME_MAX];    /* the node for the final read, or "" for the leader */
@@ -60,12 +59,13 @@ struct experiment_workload {
     struct experiment_retry retry;
     enum experiment_resend resend;
     uint32_t hold_ms, lease_ms; /* These apply to locks. Without a lease, the second is 0. */
-    bool renews;                /* Clients renew the lease while they hold a lock. */
-    bool adds_one;              /* The system can only increment a counter by 1. */
     unsigned weights[EXPERIMENT_MIX_MAX]; /* in the order of the workload type's mix (type.h) */
     enum experiment_client_side side;
-    node_set clientless;             /* The assignment of clients to nodes leaves these out. */
+    bool is_absent;                  /* The experiment has no clients, no probes and no command. */
+    bool renews;                     /* Clients renew the lease while they hold a lock. */
+    bool adds_one;                   /* The system can only increment a counter by 1. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
+    node_set clientless;             /* The assignment of clients to nodes leaves these out. */
     struct experiment_words command; /* used with EXPERIMENT_COMMAND */
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];
