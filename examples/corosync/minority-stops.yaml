@@ -8,9 +8,11 @@
 # The lesson: a quorum prevents a split brain, but only after the time that a node needs to notice
 # the partition. Raise `token` in corosync.conf to 3000, and the minority misses its deadline.
 #
-# This example needs the Debian packages corosync and python3.
+# This example needs the Debian packages corosync and python3. It also needs root, because corosync
+# accepts the tools of other users only if its configuration names them.
 name: corosync, minority stops
 duration: 18s
+requires: [test "$(id -u)" = 0, command -v python3]
 cluster:
   network: lab
   nodes: 3

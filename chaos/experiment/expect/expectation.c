@@ -22,19 +22,23 @@ static bool suits(const struct sentence *sentence, const struct expectation_type
     return !type->only || type->workloads[sentence->reader->experiment->workload.kind];
 }
 
-/* Reports the error `wrong`, followed by examples of the expectations that apply. */
+/* Reports the error `wrong`, followed by as many suitable expectations as the message holds. */
 static int refuse_form(const struct sentence *sentence, const char *wrong)
 {
     char examples[EXPERIMENT_EXPECTATIONS][EXAMPLE_MAX];
     const char *choice[EXPERIMENT_EXPECTATIONS];
-    size_t count = 0;
+    size_t count = 0, length = strlen(wrong) + sizeof(": write  or ");
     for (enum experiment_expectation_kind i = 0; i < EXPERIMENT_EXPECTATIONS; i++) {
         const struct expectation_type *type = expectation_type_of(i);
-        /* Only simulated runs can check node state. */
-        if (!suits(sentence, type) || type->input == INPUT_NODE_STATE)
+        /* Only simulated runs can check node state, and a `check` step implies its expectation. */
+        if (!suits(sentence, type) || type->input == INPUT_NODE_STATE ||
+            type->input == INPUT_CHECKS)
             continue;
         snprintf(examples[count], EXAMPLE_MAX, "'%s%s'", type->beginnings[0].word,
                  type->beginnings[0].rest);
+        length += strlen(examples[count]) + strlen(", ");
+        if (length > ERROR_MESSAGE_MAX)
+            break;
         choice[count] = examples[count];
         count++;
     }

@@ -308,7 +308,7 @@ static const struct refusal bad[] = {
      "leader within 3s', 'terms rise by at most 2', 'writes wait within 1s', 'transactions fit "
      "serializable', '99% of reads within 50ms', 'reads at most 1s behind', 'minority shuts down "
      "within 2s', 'no node crashes', 'all nodes come back', 'one leader per term', "
-     "'at most one leader', 'checks pass', 'logs never "
+     "'at most one leader', 'logs never "
      "match \"panic\"' or 'serves again'"},
     {"- linearizable", "- reads at most 1s",
      "23:5: 'reads at most 1s' is incomplete: 'behind' must follow"},
