@@ -24,11 +24,11 @@ async function point(page: Page, share: number): Promise<[number, number]> {
   return [x + width * (LEFT + WIDE * share) / 100, y + 50];
 }
 
-/** Asserts that the three charts and the client timeline have these axis labels. */
+/** Asserts that the three charts, the roles and the client timeline have these axis labels. */
 async function expectAxes(page: Page, seconds: number[]): Promise<void> {
   const axis = seconds.map((at) => `${at} s`);
   assert.deepEqual(await page.locator('.dygraph-axis-label-x, .time .axis text').allTextContents(),
-    [axis, axis, axis, axis].flat());
+    [axis, axis, axis, axis, axis].flat());
 }
 
 /** Returns the colour at the top of the last chart, at a fraction of its time axis. */
