@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/with/network.h"
 #include "chaos/with/with.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
@@ -17,6 +18,7 @@ enum { OPTION_TEXT_MAX = 96, SEEDS = 1000000 };
 struct with_options {
     struct with_plan plan;
     bool has_seed;
+    const char *added;
     /* The fault options are parsed once all ports are known. */
     struct option_value faults[WITH_FAULTS_MAX];
     size_t fault_count;
@@ -48,9 +50,14 @@ static int note_fault(const struct option_value *value)
 static const char *const networks[] = {"auto", "lab", "routes", NULL};
 static const struct option_row rows[] = {
     {"--port", "[NAME=]PORT[:HOST:PORT]",
-     "send the connections to this TCP port of localhost through severd, to the same port or to "
-     "HOST:PORT; can be repeated",
+     "send the connections to this local port through severd, to the same port or to HOST:PORT; "
+     "append /udp for UDP; a NAME alone gets its port from --add; can be repeated",
      read_port, AT(plan)},
+    {"--all", NULL, "treat all other outgoing connections as the service '" WITH_OTHER "'",
+     option_read_flag, AT(plan.covers_all)},
+    {"--add", "[NAME=]PORT[:HOST:PORT]",
+     "from inside the command, add a service or set its port, and print the port to connect to",
+     option_read_text, AT(added)},
     {"--network", "KIND", "use a lab, routes, or auto, which is a lab if the machine allows one",
      option_read_choice, AT(plan.network), .fallback = "auto", .choices = networks},
     {"--nemesis", "random", "inject random partitions, delays and packet loss", read_nemesis,
@@ -102,6 +109,8 @@ static int complete_plan(struct with_options *options, const struct option_words
     if (words->operand_count || !words->rest_count)
         return error_set(error, -EINVAL,
                          "write the command after --, as in: sever with --port 6379 -- npm test");
+    if (plan->covers_all && with_plan_add_service(plan, WITH_OTHER, error) < 0)
+        return -EINVAL;
     if (plan->service_count == 0 && (options->fault_count == 0 || plan->is_random))
         return error_set(error, -EINVAL, "name at least one service, as in --port 6379");
     if (!options->has_seed)
@@ -112,6 +121,22 @@ static int complete_plan(struct with_options *options, const struct option_words
     /* A clock needs no network namespace. */
     if (plan->network == WITH_AUTO && plan->service_count == 0 && !plan->has_dns)
         plan->network = WITH_ROUTES;
+    return code;
+}
+
+static int add_service(struct with_options *options, const struct option_words *words,
+                       struct error *error)
+{
+    struct with_plan *plan = &options->plan;
+    uint16_t port = 0;
+    if (words->operand_count || words->rest_count || plan->service_count || options->fault_count ||
+        plan->covers_all || plan->is_random)
+        return error_set(error, -EINVAL, "--add takes no other option and no command");
+    int code = with_plan_add_service(plan, options->added, error);
+    if (code == 0 && !plan->services[0].port)
+        return error_set(error, -EINVAL, "--add needs a port, as in --add db=32768");
+    if (code == 0 && (code = with_network_add(&plan->services[0], &port, error)) == 0)
+        printf("%u\n", port);
     return code;
 }
 
@@ -141,8 +166,11 @@ int with_command(int argc, char **argv)
     add_fault_rows(options);
     int code = command_parse(&line, argc, argv, options, &words, &error);
     if (code == 0)
-        code = complete_plan(options, &words, &error);
-    code = code == 0 ? with_run(&options->plan, words.rest) : command_stop(&line, code, &error);
+        code = (options->added ? add_service : complete_plan)(options, &words, &error);
+    if (code != 0)
+        code = command_stop(&line, code, &error);
+    else if (!options->added)
+        code = with_run(&options->plan, words.rest);
     with_plan_free(&options->plan);
     free(options);
     return code;

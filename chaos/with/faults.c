@@ -71,26 +71,9 @@ static size_t find_option(const struct with_faults *faults, const struct cluster
     return i;
 }
 
-static void move_to_route(struct ruleset_fault *fault)
-{
-    bool leaves_app = strcmp(fault->link.from, WITH_APP) == 0;
-    const char *service = leaves_app ? fault->link.to : fault->link.from;
-    memcpy(fault->route, service, sizeof(fault->route));
-    fault->direction = fault->both_ways ? RULESET_BOTH
-                       : leaves_app     ? RULESET_UPSTREAM
-                                        : RULESET_DOWNSTREAM;
-    fault->link = (struct ruleset_link){0};
-    fault->both_ways = false;
-}
-
-/* A fault that can't act on a lab's packets acts on the route behind the service's node. */
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     const struct with_faults *faults = context;
-    for (size_t i = 0; faults->has_lab && i < change->added_count; i++)
-        for (size_t k = 0; k < change->added[i]->fault_count; k++)
-            if (cluster_fault_useless(EXPERIMENT_LAB, &change->added[i]->faults[k]))
-                move_to_route(&change->added[i]->faults[k]);
     for (size_t i = 0; i < change->added_count; i++)
         change->added[i]->is_strict =
             find_option(faults, change->added[i]) < faults->timeline.step_count;
@@ -101,7 +84,8 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
                    struct error *error)
 {
     struct with_faults *faults = context;
-    bool on_routes = !faults->has_lab || (rule->fault_count && rule->faults[0].route[0]);
+    bool on_routes =
+        !faults->has_lab || (rule->fault_count && ruleset_fault_follows_handover(&rule->faults[0]));
     if (rule->is_strict)
         return with_effects_measure(&faults->effects, find_option(faults, rule), on_routes, rule,
                                     evidence, error);

@@ -1,28 +1,29 @@
-/* Builds the path from the command to its services. In a lab, it is:
+/* Builds the path from the command to its services. Each service is a node and a route of severd.
  *
- *     command ─NAT─▶ node app ══ severd's switch ══▶ node db ─relay─▶ route db ─▶ upstream
- *
- * The switch injects the faults that act on packets. The route injects those that act only on
- * streams, and resolves the upstream's name. Without a lab, the command connects to the route
- * itself, which then carries the link. */
+ * In a lab, the gateway (gateway/gateway.h) leads a connection through the switch, which injects the
+ * faults that act on packets, and then hands it to the route, which injects the others. Without a
+ * lab, the command connects to the route itself. */
 #ifndef SEVER_CHAOS_WITH_NETWORK_H
 #define SEVER_CHAOS_WITH_NETWORK_H
 
 #include <sys/types.h>
 
 #include "chaos/with/daemon.h"
+#include "chaos/with/gateway/gateway.h"
 #include "chaos/with/plan.h"
-#include "chaos/with/relays.h"
 
 struct with_path {
     pid_t node;                        /* the init of the command's node, or 0 without a lab */
     uint16_t ports[WITH_SERVICES_MAX]; /* where the command reaches each service on 127.0.0.1 */
-    struct with_relays relays;
-    struct error why_no_lab; /* It is set if a lab was tried and failed. */
+    struct with_gateway *gateway;      /* This is NULL without a lab. */
+    struct error why_no_lab;           /* It is set if a lab was tried and failed. */
 };
 
-/* This process must have one thread. The caller starts and closes the relays. */
+/* The caller starts and destroys the gateway. */
 int with_network_build(const struct with_plan *plan, struct with_daemon *daemon,
                        struct with_path *path, struct error *error);
+/* Adds a service to the `sever with` that runs this process, or gives one of its services another
+ * port. *port gets the port of 127.0.0.1 at which the command reaches the service. */
+int with_network_add(const struct with_service *service, uint16_t *port, struct error *error);
 
 #endif

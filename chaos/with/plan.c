@@ -56,14 +56,27 @@ static int read_upstream(const char *text, struct with_service *service, struct 
     return 0;
 }
 
+/* Removes the suffix /tcp or /udp, and returns whether it was the latter. */
+static bool take_protocol(char *text)
+{
+    char *slash = strrchr(text, '/');
+    bool is_udp = slash && strcmp(slash, "/udp") == 0;
+    if (is_udp || (slash && strcmp(slash, "/tcp") == 0))
+        *slash = '\0';
+    return is_udp;
+}
+
 static int read_service(char *text, struct with_service *service, struct error *error)
 {
+    *service = (struct with_service){.host = "localhost", .is_udp = take_protocol(text)};
+    if (text[0] >= 'a' && text[0] <= 'z' && !strpbrk(text, "=:"))
+        return read_name(text, service, error);
     char *name = strchr(text, '=') ? strsep(&text, "=") : NULL;
     int64_t port = 0;
     int code = units_parse_integer(strsep(&text, ":"), 1, UINT16_MAX, "port", &port, error);
     service->port = service->upstream_port = (uint16_t)port;
-    snprintf(service->name, sizeof(service->name), "port-%u", service->port);
-    snprintf(service->host, sizeof(service->host), "localhost");
+    snprintf(service->name, sizeof(service->name), "%s-%u", service->is_udp ? "udp" : "port",
+             service->port);
     if (code == 0 && name)
         code = read_name(name, service, error);
     return code == 0 && text ? read_upstream(text, service, error) : code;
@@ -78,7 +91,8 @@ int with_plan_add_service(struct with_plan *plan, const char *text, struct error
     int code = read_service(copy, &service, error);
     free(copy);
     for (size_t i = 0; code == 0 && i < plan->service_count; i++)
-        if (plan->services[i].port == service.port)
+        if (service.port && plan->services[i].port == service.port &&
+            plan->services[i].is_udp == service.is_udp)
             code = error_set(error, -EINVAL, "port %u was given twice", service.port);
     if (code == 0 && find_service(plan, service.name))
         code = error_set(error, -EINVAL, "the name '%s' was given twice", service.name);

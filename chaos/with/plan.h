@@ -13,17 +13,19 @@
 #include "proxy/base/error.h"
 #include "proxy/fault/ruleset.h"
 
-#define WITH_APP "app" /* the node in which the command runs */
-#define WITH_DNS "dns" /* the node that stands for the name servers, if a fault aims at it */
+#define WITH_APP "app"     /* the node in which the command runs */
+#define WITH_DNS "dns"     /* the node that stands for the name servers, if a fault aims at it */
+#define WITH_OTHER "other" /* the service that --all adds for every other destination */
 enum { WITH_SERVICES_MAX = 16, WITH_FAULTS_MAX = 64 };
 
 enum with_network { WITH_AUTO, WITH_LAB, WITH_ROUTES };
 
 struct with_service {
     char name[RULESET_NAME_MAX]; /* the name of its node and route */
-    uint16_t port;               /* the loopback port that the command connects to */
+    uint16_t port;               /* the local port that the command uses, or 0 if it has none yet */
     char host[ADDRESS_NAME_MAX]; /* the upstream, with brackets around an IPv6 address */
     uint16_t upstream_port;
+    bool is_udp;
 };
 
 struct with_fault {
@@ -43,12 +45,12 @@ struct with_plan {
     size_t service_count;
     struct with_fault faults[WITH_FAULTS_MAX];
     size_t fault_count;
-    bool has_dns, has_clock, is_random;
+    bool has_dns, has_clock, is_random, covers_all;
     uint64_t seed;
     enum with_network network;
 };
 
-/* Reads [NAME=]PORT[:HOST:PORT]. Returns 0 or -EINVAL. */
+/* Reads [NAME=]PORT[:HOST:PORT][/udp], or NAME[/udp]. Returns 0 or -EINVAL. */
 int with_plan_add_service(struct with_plan *plan, const char *text, struct error *error);
 /* Reads [TARGET,]VALUE,...[,FOR@AT] after all ports have been added. `verb` is the severctl command
  * of a fault, such as "cut". Returns 0 or -errno, with the option as the error's place. */

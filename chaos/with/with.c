@@ -104,9 +104,10 @@ static int start_command(struct session *session, char *const *words, struct err
  * would test nothing, so it is ended. */
 static int supervise(struct session *session, uint64_t next_ns, struct error *error)
 {
-    int code = with_relays_start(&session->path.relays, error);
+    int code = with_gateway_start(session->path.gateway, error);
     while (code == 0 && !with_command_wait(&session->command, next_ns))
         code = with_faults_advance(session->faults, &next_ns, error);
+    with_gateway_flush(session->path.gateway);
     if (code == 0)
         return with_faults_finish(session->faults, error);
     with_command_signal(&session->command, SIGTERM);
@@ -147,7 +148,7 @@ int with_run(const struct with_plan *plan, char *const *words)
     kernel_close(&session.command.tracer);
     free(session.command.inherited.items);
     with_faults_destroy(session.faults);
-    with_relays_close(&session.path.relays);
+    with_gateway_destroy(session.path.gateway);
     with_daemon_stop(&session.daemon);
     if (idle < 0)
         command_print_error(&error);

@@ -143,7 +143,7 @@ static void accept_waiting(int listener)
             poll(NULL, 0, ACCEPT_RETRY_MS);
         if (fd < 0)
             return;
-        lab_relay_begin(fd, NULL);
+        lab_relay_begin(fd);
     }
 }
 

@@ -21,7 +21,7 @@
 #include "proxy/base/text.h"
 
 #define DRAIN_NS (5 * NS_PER_S)
-enum { BUFFER_BYTES = 32 << 10 };
+enum { BUFFER_BYTES = 128 << 10 };
 
 struct flow {
     int from, to;
@@ -31,9 +31,8 @@ struct flow {
 };
 
 struct relay {
-    struct flow out, in;        /* the flows from and to the node */
-    struct address destination; /* If this is unset, the same port on loopback is used. */
-    bool broken;                /* One end has been reset. */
+    struct flow out, in; /* the flows from and to the node */
+    bool broken;         /* One end has been reset. */
 };
 
 static atomic_uint sending; /* the number of relays whose flow from the node has not ended */
@@ -162,8 +161,8 @@ static void close_relay(struct relay *relay)
 static void *run(void *context)
 {
     struct relay *relay = context;
-    relay->out.to = relay->in.from =
-        relay->destination.length ? dial_address(relay->destination) : dial_for(relay->out.from);
+    if (relay->out.to < 0)
+        relay->out.to = relay->in.from = dial_for(relay->out.from);
     while (relay->out.to >= 0 && !(relay->out.ended && relay->in.ended)) {
         struct pollfd polled[] = {awaited_by(&relay->out), awaited_by(&relay->in)};
         poll(polled, 2, -1);
@@ -179,21 +178,26 @@ void lab_relay_prepare(void)
     prepare_error = unshare(CLONE_FILES) ? -errno : 0;
 }
 
-void lab_relay_begin(int accepted, const struct address *destination)
+void lab_relay_join(int inside, int outside)
 {
     pthread_t thread;
     struct relay *relay = memory_allocate_zeroed(1, sizeof(*relay));
-    relay->out.from = relay->in.to = accepted;
-    relay->out.to = -1;
-    set_options(accepted);
-    if (destination)
-        relay->destination = *destination;
+    relay->out.from = relay->in.to = inside;
+    relay->out.to = relay->in.from = outside;
+    set_options(inside);
+    if (outside >= 0)
+        set_options(outside);
     atomic_fetch_add(&sending, 1);
     atomic_fetch_add(&open_relays, 1);
     if (pthread_create(&thread, NULL, run, relay))
         close_relay(relay);
     else
         pthread_detach(thread);
+}
+
+void lab_relay_begin(int accepted)
+{
+    lab_relay_join(accepted, -1);
 }
 
 void lab_relay_await_closed(uint64_t timeout_ns)

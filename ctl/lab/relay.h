@@ -5,14 +5,13 @@
 
 #include <stdint.h>
 
-#include "proxy/base/address.h"
-
 /* The thread that accepts calls this first. It must not be the process's main thread. */
 void lab_relay_prepare(void);
-/* Takes over the socket, relays it on a thread of its own, and resets it if the destination does
- * not accept. A NULL destination means the same port of the loopback, and the first failure is then
- * reported on standard error. */
-void lab_relay_begin(int accepted, const struct address *destination);
+/* Takes over the socket, and relays it to the same port of the loopback, on a thread of its own. It
+ * resets the socket if no server accepts, and reports the first such failure on standard error. */
+void lab_relay_begin(int accepted);
+/* Takes over a socket of the node and one of this network, and relays between them. */
+void lab_relay_join(int inside, int outside);
 /* Waits for up to 5 s until every connection has finished sending from the node, and reports on
  * standard error how many have not. Those connections are reset when this process exits. */
 void lab_relay_drain(void);

@@ -247,3 +247,19 @@ bool address_is_loopback(const struct address *address)
         return address->storage.ss_family == AF_UNIX || host[0] == 127;
     return address_get_ipv6(address, host) && memcmp(host, v6_loopback, 16) == 0;
 }
+
+bool address_equals(const struct address *a, const struct address *b)
+{
+    return address_port(a) == address_port(b) && address_same_host(a, b);
+}
+
+struct address address_from_bytes(const void *host, size_t size, uint16_t port)
+{
+    struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = htons(port)};
+    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = htons(port)};
+    bool is_ipv4 = size == sizeof(ipv4.sin_addr);
+    struct address address = {.length = is_ipv4 ? sizeof(ipv4) : sizeof(ipv6)};
+    memcpy(is_ipv4 ? (void *)&ipv4.sin_addr : (void *)&ipv6.sin6_addr, host, size);
+    memcpy(&address.storage, is_ipv4 ? (void *)&ipv4 : (void *)&ipv6, address.length);
+    return address;
+}

@@ -41,6 +41,10 @@ void address_set_port(struct address *address, uint16_t port);
 /* Compares two hosts and ignores the ports. ::ffff:a.b.c.d equals a.b.c.d. Returns false for Unix
  * sockets. */
 bool address_same_host(const struct address *a, const struct address *b);
+/* Compares the hosts in the same way, and the ports too. */
+bool address_equals(const struct address *a, const struct address *b);
+/* Makes an address from the 4 or 16 bytes of a host in network byte order. */
+struct address address_from_bytes(const void *host, size_t size, uint16_t port);
 /* These store the host in network byte order. The first returns false unless the address is IPv4 or
  * ::ffff:a.b.c.d. The second maps IPv4 to ::ffff:a.b.c.d, and returns false for a Unix socket or an
  * unset address. */

@@ -18,12 +18,7 @@ enum { DATAGRAM_BYTES = 32768 };
 
 static struct address address_of(uint8_t family, const uint32_t host[4], uint16_t port)
 {
-    struct sockaddr_in ipv4 = {.sin_family = AF_INET, .sin_port = port, .sin_addr = {host[0]}};
-    struct sockaddr_in6 ipv6 = {.sin6_family = AF_INET6, .sin6_port = port};
-    struct address address = {.length = family == AF_INET ? sizeof(ipv4) : sizeof(ipv6)};
-    memcpy(&ipv6.sin6_addr, host, sizeof(ipv6.sin6_addr));
-    memcpy(&address.storage, family == AF_INET ? (void *)&ipv4 : (void *)&ipv6, address.length);
-    return address;
+    return address_from_bytes(host, family == AF_INET ? 4 : 16, ntohs(port));
 }
 
 /* Copies as much of an attribute as fits, because its size depends on the kernel's version. Returns
@@ -77,7 +72,6 @@ static int parse_message(const struct nlmsghdr *message, sock_diag_fn fn, void *
     uint8_t ipv6_only = 0;
     read_attribute(message, INET_DIAG_SKV6ONLY, &ipv6_only, sizeof(ipv6_only));
     found.ipv6_only = ipv6_only;
-    read_attribute(message, INET_DIAG_MARK, &found.mark, sizeof(found.mark));
     return fn(context, &found) ? 1 : -ECANCELED;
 }
 

@@ -18,7 +18,6 @@ struct sock_diag_socket {
     bool has_options;        /* Older kernels do not report `freebind`. */
     bool freebind;
     bool ipv6_only;
-    uint32_t mark; /* The kernel reports SO_MARK only to an administrator of the namespace. */
     const struct inet_diag_msg *message; /* This is valid only during a callback. */
 };
 

@@ -286,6 +286,14 @@ bool socket_is_connected(int fd)
     return getpeername(fd, (struct sockaddr *)&peer.storage, &peer.length) == 0;
 }
 
+bool socket_was_established(int fd)
+{
+    struct tcp_info info = {0};
+    socklen_t length = sizeof(info);
+    getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &length);
+    return info.tcpi_bytes_acked > 0; /* The SYN counts as one byte. */
+}
+
 bool socket_is_tcp(int fd)
 {
     int protocol = 0;

@@ -65,6 +65,8 @@ int socket_accept(int listener, struct address *peer);
 int socket_take_error(int fd);
 /* Returns whether the handshake is complete and the connection still exists. */
 bool socket_is_connected(int fd);
+/* Returns whether the server has accepted the connection, even if it has ended since. */
+bool socket_was_established(int fd);
 bool socket_is_tcp(int fd);
 void socket_set_nodelay(int fd); /* Sets TCP_NODELAY, if the socket is TCP. */
 /* Sets the size of the receive buffer, beyond net.core.rmem_max if permitted. The kernel doubles

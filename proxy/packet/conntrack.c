@@ -119,3 +119,12 @@ int conntrack_find(int fd, const struct conntrack_tuple *tuple, struct conntrack
     entry->opposite = entry->original ? reply : original;
     return 0;
 }
+
+void conntrack_remove(int fd, const struct conntrack_tuple *tuple)
+{
+    struct message message = {0};
+    write_query(&message, tuple);
+    message.header.nlmsg_type = NFNL_SUBSYS_CTNETLINK << 8 | IPCTNL_MSG_CT_DELETE;
+    send(fd, &message, message.header.nlmsg_len, MSG_DONTWAIT);
+    recv(fd, &message, sizeof(message), MSG_DONTWAIT); /* This discards an error message. */
+}

@@ -132,6 +132,19 @@ function print_maelstrom() {
     printf "\n%-60s %9s\n", "sever maelstrom, two nodes, from start to verdict, ms", cell("maelstrom", "start", "ms", "%d", 1)
     printf "%-60s %9s\n", "sever maelstrom, messages/s between them", cell("maelstrom", "messages", "per_s", "%d", 1)
 }
+function print_with(    i, n, target) {
+    print ""
+    n = split("loopback;service;service, 1 ms", target, ";")
+    for (i = 1; i <= n; i++)
+        printf "%-60s %9s\n", "sever with, Gbit/s: " target[i], cell("with", target[i], "gbit_per_s", "%.2f", 1)
+}
+function with_goals() {
+    if (has("with", "start", "us"))
+        goal("sever with, until the command starts, ms", median("with", "start", "us") / 1000, 1, 100, "%.0f")
+    if (has("with", "service", "gbit_per_s") && has("with", "loopback", "gbit_per_s"))
+        goal("sever with, throughput relative to loopback", \
+            median("with", "service", "gbit_per_s") / median("with", "loopback", "gbit_per_s"), 0, 0.5, "%.2f")
+}
 function print_clocks(    i, n, target) {
     printf "\n%-24s %12s %16s %14s %16s %16s\n", "clock an hour ahead", "reading, ns", "system call, ns", "redis, SET/s", \
         "its CPU, ns/SET", "above native, %"
@@ -240,8 +253,10 @@ END {
     if (any_maelstrom) print_maelstrom()
     if (has("clocks", "native", "reading_ns")) print_clocks()
     if (has("disks", "append", "ratio") || has("disks", "append", "failed")) print_disks()
+    if (has("with", "loopback", "gbit_per_s")) print_with()
     if (any_raft) print_raft()
     print_goals()
+    with_goals()
     disk_goal("append"); disk_goal("overwrite")
     clock_goal("replaced"); clock_goal("replaced, drift")
     print_raft_goals()

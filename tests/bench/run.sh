@@ -7,7 +7,7 @@
 #   BENCH_ROUNDS=3 BENCH_SECONDS=2       the number of rounds, and the length of each measurement
 #   BENCH_ONLY=throughput,rtt,...        sections: throughput streams rtt connections datagrams
 #                                        delay split memory checkers simulation maelstrom clocks disks
-#                                        raft labs, or these parts of labs: lab-throughput lab-rtt
+#                                        with raft labs, or these parts of labs: lab-throughput lab-rtt
 #                                        lab-packets lab-delay lab-loss lab-rate lab-64 lab-adopted
 #   BENCH_WORKERS=N                      threads of severd and HAProxy, processes of nginx [the cores]
 #   BENCH_SPREAD=0                       keeps each of severd's TCP routes on one worker
@@ -50,7 +50,7 @@ exec 3>&1
 . "$here/clocks.sh"
 # shellcheck source=tests/bench/raft.sh
 . "$here/raft.sh"
-generator=
+generator='' launcher=()
 clean_up() {
     local peer
     [ -z "$generator" ] || kill "$generator" 2>/dev/null
@@ -69,7 +69,7 @@ measure() { # SECTION TARGET GENERATOR ARGUMENT...
     local section=$1 target=$2 metric value
     shift 2
     printf 'bench: %-11s round %d  %s\n' "$section" "$round" "$target" >&2
-    "$build/bench/$1" -l "$sink" "${@:2}" >"$work/measured" 2>"$work/failure" &
+    "${launcher[@]}" "$build/bench/$1" -l "$sink" "${@:2}" >"$work/measured" 2>"$work/failure" &
     generator=$!
     if wait "$generator"; then
         while read -r metric value; do record "$section" "$target" "$metric" "$value"; done <"$work/measured"
@@ -90,6 +90,21 @@ measure_throughput() {
     local warmup_ms=$((200 + ${delay_ns[$1]:-0} * 2 / 1000000))
     # shellcheck disable=SC2046
     measure throughput "$1" throughput ${reading:+-r} -c "${port[$1]}" -s "${seconds}s" -w "${warmup_ms}ms" $(of_peer "$1")
+}
+# The sink is the command's own server, whose data takes the same path as that of a host's server.
+measure_with() {
+    local launcher=("$build/bin/sever" with --network lab --port "$sink") begun=$EPOCHREALTIME started
+    case $1 in
+    start)
+        started=$("${launcher[@]}" -- date +%s%6N 2>/dev/null) || { record with start failed 1; return; }
+        record with start us $((started - ${begun/[.,]/}))
+        return
+        ;;
+    loopback) launcher=() ;;
+    service) launcher+=(--) ;;
+    *) launcher+=(--delay 1ms --) ;;
+    esac
+    measure with "$1" throughput -r -c "$sink" -s "${seconds}s"
 }
 measure_streams() {
     # shellcheck disable=SC2046
@@ -263,6 +278,7 @@ targets_of() { # SECTION
     simulation) printf '%s\n' split-brain/three.yaml apkv/split.yaml; return ;;
     raft) printf '%s\n' raftkv etcd; return ;;
     disks) echo sever-disk; return ;;
+    with) printf '%s\n' start loopback service 'service, 1 ms'; return ;;
     maelstrom) printf '%s\n' start messages; return ;;
     esac
     for target in "${list[@]}"; do
@@ -302,8 +318,8 @@ only=,${BENCH_ONLY:-},
 only=${only//,labs,/,$(IFS=,; echo "${lab_sections[*]}"),}
 only=${only#,} only=${only%,}
 for section in ${only//,/ }; do
-    [[ " ${sections[*]} checkers simulation maelstrom clocks disks raft ${lab_sections[*]} " == *" $section "* ]] || {
-        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks disks raft labs ${lab_sections[*]}" >&2
+    [[ " ${sections[*]} checkers simulation maelstrom clocks disks with raft ${lab_sections[*]} " == *" $section "* ]] || {
+        echo "bench: BENCH_ONLY: '$section' is none of: ${sections[*]} checkers simulation maelstrom clocks disks with raft labs ${lab_sections[*]}" >&2
         exit 2
     }
 done
@@ -319,7 +335,7 @@ port['bare sleep']=$sink
 for peer in "${!absent[@]}"; do record note "$peer" absent 1; done
 for target in "${!refused[@]}"; do record note "$target" refused 1; done
 for target in "${!asked[@]}"; do record asked "$target" asked "${asked[$target]}"; done
-for section in "${sections[@]}" checkers simulation maelstrom clocks disks raft "${lab_sections[@]}"; do
+for section in "${sections[@]}" checkers simulation maelstrom clocks disks with raft "${lab_sections[@]}"; do
     ! is_wanted "$section" || run_section "$section"
 done
 machine="$(uname -sr), $(nproc) cores, $(cat /proc/sys/net/ipv4/tcp_congestion_control), load before ${load%% *}"

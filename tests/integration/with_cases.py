@@ -47,6 +47,10 @@ class UpperCase(socketserver.BaseRequestHandler):
         self.request[1].sendto(self.request[0].upper(), self.client_address)
 
 
+class Ipv6Server(socketserver.ThreadingTCPServer):
+    address_family = socket.AF_INET6
+
+
 def start_server(server):
     server.daemon_threads = True
     threading.Thread(target=server.serve_forever, daemon=True).start()
@@ -139,6 +143,8 @@ def descendants(pid):
 def test_faults_act_on_packets():
     db, cache, other = serve(), serve(), serve()
     hosts = ['127.0.0.1', 'localhost'] + ['::1'] * has_ipv6()
+    if has_ipv6():
+        start_server(Ipv6Server(('::1', db), Echo))
     ports = f'--network lab --port db={db} --port cache={cache}'
     delayed = start(f'{ports} --delay db,40ms --slice cache->app,1', client(
         f'for host in {hosts}: assert echo({db}, host) >= 0.16\n'
@@ -203,7 +209,7 @@ def test_every_fault_of_severctl_is_an_option():
     for_clusters = {'split', 'isolate', 'regions'}
     # The command is not a node with a data directory.
     for_clusters |= {'power-off', 'disk'}
-    settings = {'port', 'network', 'nemesis', 'seed', 'help'}
+    settings = {'port', 'all', 'add', 'network', 'nemesis', 'seed', 'help'}
     commands = listed(r'^  ([a-z][a-z-]*) ', 'severctl') - no_faults - for_clusters
     options = listed(r'^  --([a-z-]+) ', 'sever', 'with') - settings
     assert commands == options and {'cut', 'clock', 'delay'} < options, commands ^ options

@@ -1,0 +1,77 @@
+/* Opens a port on the host for each server of the command, on the address that the server bound.
+ * The kernel announces no new listeners, so the gateway polls for them, as pasta does. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "chaos/run/command.h"
+#include "chaos/with/gateway/internal.h"
+#include "proxy/base/sock_diag.h"
+
+enum { FIRST_EPHEMERAL_PORT = 32768 };
+
+struct scan {
+    struct with_gateway *gateway;
+    uint8_t protocol;
+};
+
+/* A UDP socket on an ephemeral port is usually a client's, which works without being published. */
+static void open_port(struct gateway_listener *port)
+{
+    char text[ADDRESS_TEXT_MAX];
+    int code = gateway_open_listener(port);
+    bool is_udp = port->protocol == IPPROTO_UDP;
+    if (code == 0 || port->has_warned ||
+        (is_udp && address_port(&port->address) >= FIRST_EPHEMERAL_PORT))
+        return;
+    port->has_warned = true;
+    command_print_line(stderr,
+                       "sever: warning: the command listens on %s%s, but Sever can't open that "
+                       "port on the host: %s. Only the command itself can reach this server.",
+                       address_format(&port->address, text), is_udp ? "/udp" : "",
+                       code == -EACCES ? "only root may do so" : strerror(-code));
+}
+
+static bool note_server(void *context, const struct sock_diag_socket *found)
+{
+    const struct scan *scan = context;
+    struct with_gateway *gateway = scan->gateway;
+    struct gateway_listener *port = LIST_FIRST(&gateway->published);
+    if (!gateway_is_local(gateway, &found->local))
+        return true;
+    while (port && !(port->protocol == scan->protocol && port->ipv6_only == found->ipv6_only &&
+                     address_equals(&port->address, &found->local)))
+        port = LIST_NEXT(port, link);
+    if (!port) {
+        port = memory_allocate(sizeof(*port));
+        *port = (struct gateway_listener){.gateway = gateway,
+                                          .protocol = scan->protocol,
+                                          .address = found->local,
+                                          .ipv6_only = found->ipv6_only};
+        LIST_INSERT_HEAD(&gateway->published, port, link);
+    }
+    port->is_current = true;
+    return true;
+}
+
+/* Old ports close first, because a new server may have taken one of them with another address. */
+void gateway_publish(struct with_gateway *gateway)
+{
+    gateway->is_published = true;
+    sock_diag_list_servers(gateway->sockets, IPPROTO_TCP, note_server,
+                           &(struct scan){gateway, IPPROTO_TCP});
+    sock_diag_list_servers(gateway->sockets, IPPROTO_UDP, note_server,
+                           &(struct scan){gateway, IPPROTO_UDP});
+    for (struct gateway_listener *port = LIST_FIRST(&gateway->published), *next; port;
+         port = next) {
+        next = LIST_NEXT(port, link);
+        if (!port->is_current)
+            gateway_close_listener(port);
+    }
+    for (struct gateway_listener *port = LIST_FIRST(&gateway->published); port;
+         port = LIST_NEXT(port, link)) {
+        port->is_current = false;
+        if (!port->watch.loop)
+            open_port(port);
+    }
+}
