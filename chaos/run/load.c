@@ -46,18 +46,32 @@ static void sample_traffic(struct load *load)
     load->sampled_ns = monotonic_now_ns();
 }
 
-/* Reads the command's traffic whenever the faults change, and when the command has ended. */
+/* A power loss silences its nodes long before the step returns, and a command may send only one
+ * packet before it hangs. The traffic since the sample just before the step counts for it. */
+static void include_power_loss(struct load *load, const struct nemesis_record *record)
+{
+    if (record->step->disk.kind != DISK_POWER_OFF || !load->sampled_ns ||
+        record->done_ns <= load->sampled_ns)
+        return;
+    load->sampled_ns = record->done_ns;
+    load->faulty = true;
+}
+
+/* Reads the command's traffic whenever the faults change, and when the command has ended. If a
+ * power loss may follow, it does so on every tick. */
 static void watch_traffic(struct load *load)
 {
     const struct periods *periods = nemesis_periods(load->nemesis);
     size_t count, changes = periods->count;
     const struct nemesis_record *records = nemesis_records(load->nemesis, &count);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         changes += records[i].done_ns != 0;
+        include_power_loss(load, &records[i]);
+    }
     load->met_step = count > 0 && records[0].began_ns;
     if (!load->met_step && !load->was_refused)
         load->was_refused = cluster_load_never_connected(load->cluster);
-    if (changes != load->changes || load->command_ended)
+    if (changes != load->changes || load->command_ended || load->experiment->cluster.has_disks)
         sample_traffic(load);
     load->changes = changes;
     load->faulty = periods->items[periods->count - 1].faulty;
