@@ -200,6 +200,10 @@ struct check_timeline {
     size_t stall_count;
     const struct check_fault *faults; /* There are none if the faults are random. */
     size_t fault_count;
+    const struct check_period
+        *startup; /* the periods before the workload, if faults could come then */
+    size_t startup_count;
+    bool disturbed_startup; /* A fault had an effect in that time. */
 };
 
 /* ---- sets, queues ------------------------------------------------------------------------------

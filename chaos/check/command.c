@@ -31,6 +31,8 @@ bool coverage_command_met_faults(struct coverage *coverage)
                                 "the command %s, before the step on line %u was due; move the step "
                                 "to an earlier time",
                                 command->ending, command->unplayed_line);
+    if (command->traffic_count && coverage_has_only_startup_faults(coverage))
+        return true;
     if (command->faults == 0)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS,
                                 "the command %s, but no fault had an effect while it ran; add a "

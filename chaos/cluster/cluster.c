@@ -139,6 +139,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->abort_fd = setup->abort_fd;
     cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
     cluster->progress = setup->progress;
+    cluster->play_startup = setup->play_startup;
     cluster->context = setup->context;
     cluster->type = cluster_type_of(setup->experiment->cluster.network);
     cluster->backend = backend_of(setup->experiment->cluster.network);

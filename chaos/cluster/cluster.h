@@ -28,6 +28,9 @@ typedef void (*cluster_progress_fn)(void *context, const char *what, double seco
 typedef int (*cluster_adoption_fn)(void *context, const struct experiment_adoption *adoption,
                                    struct error *error);
 
+/* Injects the faults of the startup for this long, and fails if the cluster can't become ready. */
+typedef int (*cluster_startup_fn)(void *context, uint64_t for_ns, struct error *error);
+
 struct cluster_setup {
     const struct experiment *experiment; /* It must outlive the cluster. */
     const char *directory; /* the absolute path of the run's directory, which must exist */
@@ -44,7 +47,10 @@ struct cluster_setup {
     unsigned control_port;           /* an additional port on 127.0.0.1 for severd's API, or 0 */
     cluster_progress_fn progress;    /* This may be NULL. */
     cluster_adoption_fn on_adoption; /* This is required if the nodes are adopted. */
-    void *context;                   /* the argument of both callbacks */
+    /* If set, this is called before each node is first launched. From then on, it replaces the
+     * pauses and the checks for exits in cluster_start_nodes and cluster_wait_ready. */
+    cluster_startup_fn play_startup;
+    void *context;                   /* the argument of the callbacks */
     const char *namespace, *ruleset; /* On Kubernetes, these name the run's Ruleset resource. */
 };
 

@@ -10,6 +10,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/log_reader.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
@@ -67,13 +68,16 @@ static bool leads(void *context, size_t node, uint64_t *term)
 }
 
 /* The nemesis can wait only briefly. The observer has a longer timeout, so it also sees the
- * response of a slow node. */
+ * response of a slow node. A trigger must not be delayed at all, so then only the observer asks. */
 static bool responds(void *context, size_t node)
 {
-    const struct cluster_node *subject = &cluster_of(context)->nodes[node];
+    struct cluster_node *subject = &cluster_of(context)->nodes[node];
+    bool may_wait =
+        !cluster_of(context)->experiment->has_triggers && !cluster_of(context)->plays_startup;
     bool serves = atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
-                  cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS);
-    if (serves)
+                  (may_wait && cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS));
+    atomic_store(&subject->needs_ping, !serves && !may_wait);
+    if (serves && !cluster_of(context)->plays_startup)
         cluster_note_serving(cluster_of(context), node, true);
     return serves;
 }
@@ -115,6 +119,11 @@ static void note_logs(struct cluster_control *control)
         ARRAY_APPEND(log->marks, log->count,
                      (struct nemesis_log_mark){monotonic_now_ns(), (uint64_t)size});
     }
+}
+
+static void read_log(void *context, size_t node, struct text *lines)
+{
+    log_reader_read(((struct cluster_control *)context)->readers[node], lines);
 }
 
 static int check(void *context, struct error *error)
@@ -259,6 +268,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .plan_restart = plan_restart,
         .check = check,
         .starved = starved,
+        .read_log = read_log,
         .change_network = change_network,
         .measure = measure,
         .set_clock = set_clock,
@@ -276,14 +286,24 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .poll_request = poll_request,
     };
     control->cluster = cluster;
-    for (size_t i = 0; i < cluster->node_count; i++)
-        cluster_note_serving(cluster, i, true);
+    if (!cluster->plays_startup)
+        cluster_note_workload(cluster);
+    for (size_t i = 0; cluster->experiment->has_triggers && i < cluster->node_count; i++)
+        control->readers[i] = log_reader_create(cluster, i);
     note_logs(control);
     return (struct cluster){&operations, control, .signals_are_slow = cluster->type->adopts_nodes};
 }
 
+void cluster_control_end_startup(struct cluster_control *control)
+{
+    control->cluster->plays_startup = false;
+    cluster_note_workload(control->cluster);
+}
+
 void cluster_control_free(struct cluster_control *control)
 {
-    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++) {
         free(control->logs[i].marks);
+        log_reader_destroy(control->readers[i]);
+    }
 }

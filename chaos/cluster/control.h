@@ -11,13 +11,16 @@
 struct cluster_control {
     struct real_cluster *cluster;
     struct nemesis_log logs[EXPERIMENT_NODES_MAX]; /* They outlive the cluster, for the report. */
-    size_t partition_count, fault_count;           /* the numbers of active rules */
+    struct log_reader *readers[EXPERIMENT_NODES_MAX]; /* They exist only for triggers. */
+    size_t partition_count, fault_count;              /* the numbers of active rules */
     bool was_faulty; /* A rule was active at some time since cluster_check_interception. */
     uint64_t next_interception_ns, next_bypass_ns;
     struct starvation_times scheduled[EXPERIMENT_NODES_MAX];
 };
 
 struct cluster cluster_control_open(struct cluster_control *control, struct real_cluster *cluster);
+/* Call this when the workload begins, if the interface was opened while the cluster started. */
+void cluster_control_end_startup(struct cluster_control *control);
 void cluster_control_free(struct cluster_control *control);
 
 #endif

@@ -102,6 +102,7 @@ struct cluster_node {
     _Atomic uint64_t since_ns;      /* when its state last changed */
     _Atomic uint64_t unanswered_ns; /* since when the observer has awaited its status, or 0 */
     _Atomic uint64_t answered_ns;   /* when the observer sent the last query that it answered */
+    atomic_bool needs_ping;         /* The observer has to find out whether it serves again. */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
     uint64_t earliest_ns;                 /* See struct cluster_outcome. */
@@ -123,6 +124,8 @@ struct real_cluster {
     void *state; /* Only the backend knows its type. */
     int lock_fd; /* The reapers keep this descriptor open, unless it is -1. */
     char token[WIRE_TOKEN_MAX];
+    cluster_startup_fn play_startup; /* This may be NULL. */
+    bool plays_startup; /* That function has been called, and the workload has not begun. */
     cluster_progress_fn progress; /* This may be NULL. */
     void *context;                /* the argument of the setup's callbacks */
     size_t client_node_count;     /* severd knows these clients as "client-1" and so on. */

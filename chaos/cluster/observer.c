@@ -38,7 +38,7 @@ struct watched {
 };
 
 struct observer {
-    const struct real_cluster *cluster;
+    struct real_cluster *cluster;
     const struct driver *driver;
     observer_fn fn;
     void *context;
@@ -158,6 +158,16 @@ static void poll_status(struct watched *self, void *client)
     text_free(&info);
 }
 
+static void ping_on_request(const struct watched *self)
+{
+    struct real_cluster *cluster = self->observer->cluster;
+    struct cluster_node *node = &cluster->nodes[self->node];
+    uint64_t sent_ns = monotonic_now_ns();
+    if (atomic_exchange(&node->needs_ping, false) &&
+        cluster_node_serves(cluster, self->node, SILENCE_NS))
+        atomic_store(&node->answered_ns, sent_ns);
+}
+
 /* Returns false if the observer must stop. */
 static bool wait_until(const struct observer *observer, uint64_t due_ns)
 {
@@ -186,6 +196,7 @@ static bool watch_here(struct watched *self)
     void *client = observer->driver->open(&place);
     while (goes_on && place.target == cluster_private_address(observer->cluster, self->node)) {
         uint64_t round_ns = monotonic_now_ns();
+        ping_on_request(self);
         poll_status(self, client);
         goes_on = wait_until(observer, round_ns + ROUND_NS);
     }
@@ -217,8 +228,8 @@ static int start_threads(struct observer *self)
     return code;
 }
 
-int observer_start(const struct real_cluster *cluster, enum experiment_system system,
-                   observer_fn fn, void *context, struct observer **out, struct error *error)
+int observer_start(struct real_cluster *cluster, enum experiment_system system, observer_fn fn,
+                   void *context, struct observer **out, struct error *error)
 {
     struct observer *self = memory_allocate_zeroed(1, sizeof(*self));
     *self = (struct observer){

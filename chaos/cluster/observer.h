@@ -28,8 +28,8 @@ void observer_parse(const char *info, size_t length, struct observer_state *stat
 struct check_role_span;
 struct observer;
 /* The cluster must outlive the observer. */
-int observer_start(const struct real_cluster *cluster, enum experiment_system system,
-                   observer_fn fn, void *context, struct observer **observer, struct error *error);
+int observer_start(struct real_cluster *cluster, enum experiment_system system, observer_fn fn,
+                   void *context, struct observer **observer, struct error *error);
 /* Returns a copy of the spans in which the nodes have kept their roles. The caller frees it. */
 struct check_role_span *observer_copy_spans(struct observer *observer, size_t *count);
 void observer_stop(struct observer *observer);

@@ -23,14 +23,23 @@
 #define QUERY_TIMEOUT_NS (500 * NS_PER_MS)
 enum { INIT_PAUSE_MS = 10, ONCE_PAUSE_MS = 200, READY_PAUSE_MS = 20 };
 
+/* Returns -ECANCELED if the run is interrupted. */
+static int pause_for(const struct real_cluster *cluster, int pause_ms, struct error *error)
+{
+    struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
+    if (cluster->plays_startup)
+        return cluster->play_startup(cluster->context, (uint64_t)pause_ms * NS_PER_MS, error);
+    return poll(&wait, 1, pause_ms) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
 static int await_end(struct real_cluster *cluster, struct process *process,
                      struct cluster_wait *progress, uint64_t deadline_ns, struct error *error)
 {
     while (process_poll(process)) {
         cluster_report_wait(cluster, progress);
-        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
-        if (poll(&wait, 1, INIT_PAUSE_MS) == 1)
-            return error_set(error, -ECANCELED, "interrupted");
+        int code = pause_for(cluster, INIT_PAUSE_MS, error);
+        if (code < 0)
+            return code;
         if (monotonic_now_ns() >= deadline_ns)
             return error_set(error, -ETIMEDOUT, "it did not finish in time");
     }
@@ -83,17 +92,17 @@ static int run_once(struct real_cluster *cluster, char *const *arguments, const 
             return code;
         code = await_end(cluster, &process, &progress, deadline_ns, error);
         process_kill(&process);
-        if (code == -ECANCELED || (code == 0 && process.status == 0))
+        if ((code < 0 && code != -ETIMEDOUT) || (code == 0 && process.status == 0))
             return code;
         if (code == 0)
             process_describe_status(process.status, status, sizeof(status));
         int alive = cluster_check_alive(cluster, error);
         if (alive < 0)
             return alive;
-        struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
         if (code == 0 && monotonic_now_ns() < deadline_ns) {
-            if (poll(&wait, 1, ONCE_PAUSE_MS) == 1)
-                return error_set(error, -ECANCELED, "interrupted");
+            code = pause_for(cluster, ONCE_PAUSE_MS, error);
+            if (code < 0)
+                return code;
             continue;
         }
         struct text tail = {0};
@@ -190,6 +199,8 @@ static bool has_leader(struct real_cluster *cluster)
 int cluster_check_alive(struct real_cluster *cluster, struct error *error)
 {
     char what[CLUSTER_EXIT_TEXT_MAX];
+    if (cluster->plays_startup)
+        return pause_for(cluster, 0, error);
     int node = cluster_poll_exit(cluster, what, sizeof(what));
     if (node < 0)
         return cluster_check_severd(cluster, error);
@@ -213,13 +224,6 @@ void cluster_warn_of_early_restarts(const struct real_cluster *cluster, struct t
             text_append(warnings, "%s exited and was restarted %zu time%s during the startup\n",
                         cluster_node_name(cluster, i), count, count == 1 ? "" : "s");
     }
-}
-
-/* Returns 0, or -ECANCELED if the run is interrupted. */
-static int pause_between(const struct real_cluster *cluster, struct error *error)
-{
-    struct pollfd wait = {.fd = cluster->abort_fd, .events = POLLIN};
-    return poll(&wait, 1, READY_PAUSE_MS) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
 }
 
 /* Reports what node `i` is still waiting for, if that is known, and its log tail. */
@@ -302,7 +306,7 @@ static int await_start(struct real_cluster *cluster, size_t node, uint64_t deadl
         if (monotonic_now_ns() >= deadline_ns)
             return starts_by_port(cluster) ? report_closed_ports(cluster, node, error)
                                            : report_not_ready(cluster, node, error);
-        code = pause_between(cluster, error);
+        code = pause_for(cluster, READY_PAUSE_MS, error);
         if (code < 0)
             return code;
     }
@@ -313,6 +317,8 @@ static int begin(struct real_cluster *cluster, size_t i, uint64_t deadline_ns, s
     int code = run_init(cluster, i, deadline_ns, error);
     code = code < 0 ? code : power_save(cluster, i, error);
     code = code < 0 ? code : cluster_mount_disk(cluster, i, error);
+    cluster->plays_startup = cluster->play_startup != NULL;
+    code = code < 0 ? code : pause_for(cluster, 0, error);
     return code < 0 ? code : cluster_start_node(cluster, i, error);
 }
 
@@ -382,7 +388,7 @@ int cluster_wait_ready(struct real_cluster *cluster, bool needs_leader, uint64_t
         if (!by_port && monotonic_now_ns() >= deadline_ns)
             return ready < cluster->node_count ? report_not_ready(cluster, ready, error)
                                                : report_no_leader(cluster, error);
-        code = pause_between(cluster, error);
+        code = pause_for(cluster, READY_PAUSE_MS, error);
         if (code < 0)
             return code;
     }

@@ -89,12 +89,28 @@ static int check_required(const struct reader *reader, const struct document_nod
     return 0;
 }
 
+static int read_startup(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment *experiment = reader->experiment;
+    if (reader_adopts(reader))
+        return reader_refuse(reader, node, "adopted nodes have already started: remove 'startup'");
+    int result = reader_duration(reader, node, "startup", NS_PER_MS, 24 * 3600 * NS_PER_S,
+                                 &experiment->startup_ns);
+    if (!result && experiment->duration_ns && experiment->duration_ns <= experiment->startup_ns)
+        return reader_refuse(reader, node,
+                             "the startup is a part of the duration, and leaves no time for the "
+                             "workload: make the duration longer");
+    return result;
+}
+
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
     const struct document_node *cluster = document_get(root, "cluster"), *node;
     struct document defaults = {0};
     int result = experiment_read_cluster(reader, cluster);
+    if (!result && (node = document_get(root, "startup")))
+        result = read_startup(reader, node);
     if (!result && (node = document_get(root, "nemesis")))
         result = experiment_read_nemesis(reader, node);
     node = document_get(root, "workload");
@@ -157,9 +173,10 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {
-        "name",   "duration", "cluster", "workload", "expect",   "seed",     "timeline", "nemesis",
-        "replay", "paths",    "vars",    "matrix",   "expected", "requires", "probes",   "audit"};
+    static const char *const keys[] = {"name",  "duration", "cluster",  "workload", "expect",
+                                       "seed",  "timeline", "nemesis",  "replay",   "paths",
+                                       "vars",  "matrix",   "expected", "requires", "probes",
+                                       "audit", "startup"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;

@@ -25,6 +25,7 @@ struct experiment {
     char *name;
     uint64_t seed;
     uint64_t duration_ns;
+    uint64_t startup_ns; /* This much of the timeline is played while the cluster first starts. */
     struct experiment_cluster cluster;
     struct experiment_workload workload;
     struct experiment_probe *probes;
@@ -46,6 +47,7 @@ struct experiment {
     /* The faults are random, or replay random ones. A single fault may then have no effect, a crash
      * is a failure, and liveness is checked only while it is required. */
     bool random_faults;
+    bool has_triggers; /* A step or the random nemesis waits for log lines. */
 };
 
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);

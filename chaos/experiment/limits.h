@@ -17,6 +17,8 @@ enum {
     EXPERIMENT_VARS_MAX = 32, /* the variables of `vars` and `matrix` together */
     EXPERIMENT_COMBINATIONS_MAX = 256,
     EXPERIMENT_PROBES_MAX = 8,
+    EXPERIMENT_TRIGGERS_MAX = 8,      /* the log triggers of the random nemesis */
+    EXPERIMENT_LOG_PATTERN_MAX = 256, /* the bytes of a trigger's pattern, with its NUL */
 };
 
 #endif

@@ -178,6 +178,21 @@ static int read_spared(const struct reader *reader, const struct document_node *
     return 0;
 }
 
+static int read_trigger(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
+    if (nemesis->trigger_count == EXPERIMENT_TRIGGERS_MAX)
+        return reader_refuse(reader, node, "there are more than %d triggers: join some with '|'",
+                             EXPERIMENT_TRIGGERS_MAX);
+    if (nemesis->kinds_are_listed &&
+        !(nemesis->kinds & ~nemesis_kinds_needing(NEMESIS_NEEDS_REQUESTS)))
+        return reader_refuse(reader, node,
+                             "a trigger needs a fault for the node that wrote the line: add a kind "
+                             "such as kill to 'faults'");
+    return experiment_read_trigger_pattern(reader, node,
+                                           nemesis->triggers[nemesis->trigger_count++]);
+}
+
 /* Reads a value that is either one word or a list of words. */
 static int read_each(const struct reader *reader, const struct document_node *node,
                      const char *what,
@@ -193,10 +208,10 @@ static int read_each(const struct reader *reader, const struct document_node *no
 
 static int read_options(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"faults", "interval", "quiet", "spare"};
+    static const char *const keys[] = {"faults", "interval", "quiet", "spare", "triggers"};
     struct experiment_nemesis *nemesis = &reader->experiment->nemesis;
     const struct document_node *node;
-    int result = reader_check_map(reader, map, "the nemesis", keys, 4, 0);
+    int result = reader_check_map(reader, map, "the nemesis", keys, 5, 0);
     if (!result && (node = document_get(map, "faults"))) {
         nemesis->kinds_are_listed = true;
         result = read_each(reader, node, "faults", read_kind);
@@ -208,6 +223,8 @@ static int read_options(const struct reader *reader, const struct document_node 
         result = reader_duration(reader, node, "quiet", 0, 3600 * NS_PER_S, &nemesis->quiet_ns);
     if (!result && (node = document_get(map, "spare")))
         result = read_each(reader, node, "spare", read_spared);
+    if (!result && (node = document_get(map, "triggers")))
+        result = read_each(reader, node, "triggers", read_trigger);
     return result;
 }
 
@@ -234,8 +251,10 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
     if (!nemesis->kinds_are_listed && cluster_type_of(experiment->cluster.network)->restarts_slowly)
         nemesis->kinds &= ~(1U << NEMESIS_KILL);
     if (!experiment->duration_ns)
-        experiment->duration_ns = DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
-    uint64_t least_ns = LEAST_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
+        experiment->duration_ns =
+            experiment->startup_ns + DEFAULT_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
+    uint64_t least_ns =
+        experiment->startup_ns + LEAST_INTERVALS * nemesis->interval_ns + nemesis->quiet_ns;
     char least[UNITS_TEXT_MAX], quiet[UNITS_TEXT_MAX];
     if (experiment->duration_ns < least_ns)
         return reader_refuse(reader, node,

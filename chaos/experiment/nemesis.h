@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "chaos/experiment/limits.h"
 #include "chaos/experiment/node_set.h"
 #include "proxy/base/error.h"
 
@@ -34,6 +35,13 @@ enum nemesis_kind {
     NEMESIS_KINDS
 };
 
+/* These kinds can be injected while the cluster first starts. */
+enum {
+    NEMESIS_STARTUP_KINDS = 1 << NEMESIS_PARTITION | 1 << NEMESIS_KILL | 1 << NEMESIS_PAUSE |
+                            1 << NEMESIS_DELAY | 1 << NEMESIS_LOSS | 1 << NEMESIS_POWER_OFF |
+                            1 << NEMESIS_SLOW_DISK
+};
+
 /* What a cluster must let Sever control for a kind of fault. */
 enum nemesis_need {
     NEMESIS_NEEDS_LINKS = 1,
@@ -51,6 +59,9 @@ struct experiment_nemesis {
     uint64_t quiet_ns;     /* the time without faults at the end of the run */
     bool spares_majority;
     node_set spared; /* These nodes get no faults. */
+    /* A node that logs a line with one of these patterns may get a fault at once. */
+    char triggers[EXPERIMENT_TRIGGERS_MAX][EXPERIMENT_LOG_PATTERN_MAX];
+    size_t trigger_count;
     unsigned line, column;
 };
 

@@ -104,6 +104,12 @@ int experiment_read_probes(const struct reader *reader, const struct document_no
 int experiment_read_retry(const struct reader *reader, const struct document_node *node,
                           struct experiment_retry *retry);
 int experiment_read_timeline(const struct reader *reader, const struct document_node *node);
+/* Checks a regular expression for the lines of a log. */
+int experiment_check_log_pattern(const struct reader *reader, const struct document_node *node,
+                                 const char *pattern);
+/* Reads the regular expression of a trigger. */
+int experiment_read_trigger_pattern(const struct reader *reader, const struct document_node *node,
+                                    char pattern[EXPERIMENT_LOG_PATTERN_MAX]);
 int experiment_read_expectations(const struct reader *reader, const struct document_node *node);
 /* Checks a template against the variables of a node's command. `peers` allows {peers}. */
 int experiment_check_template(const struct reader *reader, const struct document_node *node,

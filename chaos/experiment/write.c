@@ -71,6 +71,8 @@ static void append_head(struct text *out, const struct experiment *experiment)
     text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
                 units_format_duration(experiment->duration_ns, duration),
                 experiment->random_faults ? "replay: true\n" : "");
+    if (experiment->startup_ns)
+        text_append(out, "startup: %s\n", units_format_duration(experiment->startup_ns, duration));
     if (!experiment->file_directory)
         return;
     text_append(out, "paths: {files: ");

@@ -111,6 +111,10 @@ struct cluster_operations {
      * The nemesis asks every second. */
     uint64_t (*starved)(void *context, size_t node);
 
+    /* Appends the complete lines that the node's processes have logged since the last call, or
+     * since the timeline began. The nemesis asks every millisecond if there are triggers. */
+    void (*read_log)(void *context, size_t node, struct text *lines);
+
     /* Applies the change completely or not at all. */
     int (*change_network)(void *context, const struct cluster_change *change, struct error *error);
     /* Describes what an active rule has done to traffic. Returns 1 if it has had an effect, 0 if it

@@ -129,6 +129,8 @@ static bool depends_on(const struct nemesis *nemesis, const struct experiment_st
 {
     enum experiment_action action = earlier->step->action;
     bool recalls = step_recalls_nodes(earlier->step);
+    if (step_has_trigger(earlier->step) && step_uses(end, EXPERIMENT_NODE_WRITER))
+        return true;
     for (unsigned kind = EXPERIMENT_NODE_LEADER; kind < EXPERIMENT_NODE_ALL; kind++) {
         if (!recalls && step_uses(end, (enum experiment_selector_kind)kind) &&
             (kind == EXPERIMENT_NODE_REST ||
@@ -170,6 +172,8 @@ static bool overtakes(struct search *search, size_t *index)
     if (record->is_automatic)
         return is_overdue(search, record->fault, step->at_ns) &&
                nemesis_update_end(nemesis, record);
+    if (step_has_trigger(step))
+        return false;
     if (!step_ends_by_name(step->action))
         return ends_overdue_nodes(search, *index);
     if (!find_overdue_fault(search, *index, &fault, &shared))

@@ -64,6 +64,7 @@ struct nemesis {
     uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
     struct select_memory memory; /* what the experiment's own steps selected */
     struct generator *generator; /* the random nemesis, or NULL */
+    struct triggers *triggers;   /* NULL unless the experiment has any */
     struct nemesis_membership *membership; /* NULL unless the experiment describes it */
     size_t command_count;                  /* the number of commands that are still running */
 
@@ -77,7 +78,8 @@ struct nemesis {
     size_t exit_count;
     struct periods periods;
     uint64_t next_proof_ns, next_nodes_ns;
-    bool finished; /* The periods are complete. */
+    bool is_starting; /* The cluster has not been ready yet (startup.h). */
+    bool finished;    /* The periods are complete. */
 };
 
 static inline uint64_t nemesis_now(const struct nemesis *nemesis)
@@ -90,6 +92,10 @@ static inline uint64_t nemesis_now(const struct nemesis *nemesis)
 /* Puts a record in its place among the unplayed ones, and returns its index. An automatic end comes
  * before the other steps of its instant. This invalidates all pointers to records. */
 size_t nemesis_enqueue(struct nemesis *nemesis, struct nemesis_record record);
+/* Returns whether the timeline has reached this time, and no earlier step can still postpone it. */
+bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns);
+/* Waits until the given time, or until a log line or the cluster ends the wait. */
+int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error);
 /* Enqueues an automatic end for the fault of a record, and returns its index. */
 size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns);
 /* Limits an automatic end to what is left of its fault. Returns false if nothing is left. */
@@ -106,6 +112,9 @@ int nemesis_find_leader(const struct nemesis *nemesis);
  * on none, or if its nodes can't be selected. */
 node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
                          int leader);
+/* Returns false if the step sends a signal that the node can't get in its present state. */
+bool nemesis_accepts(const struct nemesis *nemesis, const struct experiment_step *step,
+                     size_t node);
 /* Plays the step of a record. A change of the network is only staged, and signals are only sent. */
 int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error *error);
 /* Returns 0 once the signals of a record have taken effect, and -EAGAIN until then. */
@@ -137,6 +146,14 @@ bool nemesis_disk_has_failed(const struct nemesis *nemesis, size_t node);
 void nemesis_begin_membership(struct nemesis *nemesis);
 /* Polls the membership and retries open requests when due. If `last` is set, it closes them all. */
 int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *error);
+
+/* ---- startup.c ------------------------------------------------------------------------------- */
+
+/* Returns whether the step has to wait until the cluster is ready. */
+bool nemesis_awaits_readiness(const struct nemesis *nemesis, const struct nemesis_record *record);
+/* Returns whether the step needs the processes of a node that has never been started. */
+bool nemesis_awaits_launch(const struct nemesis *nemesis, const struct experiment_step *step,
+                           node_set nodes);
 
 /* ---- network.c ------------------------------------------------------------------------------- */
 
@@ -172,6 +189,8 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error);
 /* Records a stall if it is much later than expected. Call it only after something that does not
  * depend on the nodes, so that a slow cluster can't pass for an overloaded machine. */
 void nemesis_note_stall(struct nemesis *nemesis, uint64_t expected_ns);
+/* Records that a restarted node responds again. */
+void nemesis_note_response(struct nemesis *nemesis, size_t node);
 void nemesis_note_exits(struct nemesis *nemesis);
 bool nemesis_responds(const struct nemesis *nemesis, size_t node);
 /* Begins a new period with nemesis->state. */

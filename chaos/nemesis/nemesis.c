@@ -17,6 +17,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
 #include "chaos/nemesis/spans.h"
+#include "chaos/nemesis/triggers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -39,6 +40,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     nemesis->cluster = setup->cluster.operations;
     nemesis->context = setup->cluster.context;
     nemesis->origin_ns = setup->start_ns;
+    nemesis->is_starting = experiment->startup_ns > 0;
     for (size_t i = 0; i < experiment->step_count; i++)
         if (!experiment->steps[i].is_final)
             nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
@@ -47,6 +49,7 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
     declare_votes(&experiment->cluster, nemesis->state.membership);
     nemesis_begin_membership(nemesis);
     nemesis_state_changed(nemesis, setup->start_ns);
+    nemesis->triggers = triggers_create(nemesis);
     nemesis->generator = generator_create(nemesis);
     return nemesis;
 }
@@ -73,6 +76,7 @@ void nemesis_destroy(struct nemesis *nemesis)
     for (size_t i = 0; i < nemesis->rule_count; i++)
         cluster_rule_free(&nemesis->rules[i].rule);
     free(nemesis->generator);
+    triggers_destroy(nemesis->triggers);
     free(nemesis->membership);
     free(nemesis->records);
     free(nemesis->rules);
@@ -346,11 +350,9 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
 }
 
 /* A restart is proved when the last of its nodes responds. */
-static void note_restarted(struct nemesis *nemesis, size_t node)
+void nemesis_note_response(struct nemesis *nemesis, size_t node)
 {
     size_t record = nemesis->nodes[node].process_record;
-    if (!node_set_has(nemesis->state.restarting, node) || !nemesis_responds(nemesis, node))
-        return;
     nemesis->state.restarting &= ~node_set_of(node);
     nemesis->state.alive |= node_set_of(node);
     nemesis_state_changed(nemesis, nemesis_now(nemesis));
@@ -403,7 +405,8 @@ int nemesis_observe(struct nemesis *nemesis, struct error *error)
     nemesis_note_exits(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++) {
         nemesis_follow_policy(nemesis, i);
-        note_restarted(nemesis, i);
+        if (node_set_has(nemesis->state.restarting, i) && nemesis_responds(nemesis, i))
+            nemesis_note_response(nemesis, i);
     }
     nemesis_poll_commands(nemesis, false);
     if (now_ns >= nemesis->next_nodes_ns) {
@@ -432,6 +435,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
     nemesis_note_exits(nemesis);
     nemesis_poll_commands(nemesis, true);
     nemesis_poll_damage(nemesis, true);
+    triggers_finish(nemesis);
     int code = nemesis_follow_membership(nemesis, true, error);
     if (code == 0)
         code = nemesis_stage_end(nemesis, true, "", error);

@@ -8,6 +8,10 @@
 struct observations {
     int64_t started_wall_ns;
     uint64_t start_ns, end_ns; /* These times of the workload are 0 if it never started. */
+    /* With the key `startup`, start_ns is when the first node started. The startup then had this
+     * length, and the timeline halted at its end for readiness_ns more. */
+    uint64_t startup_ns, readiness_ns;
+    bool startup_failed; /* The cluster never became ready, although it does without faults. */
     const struct nemesis_record *records;
     size_t record_count;
     const struct nemesis_exit *exits;

@@ -1,6 +1,8 @@
 /* Rules about the records of a run that need no other state. */
 #include "chaos/nemesis/record.h"
 
+#include <string.h>
+
 #include "chaos/experiment/type.h"
 
 const char *nemesis_proof_name(enum nemesis_proof proof)
@@ -12,6 +14,8 @@ const char *nemesis_proof_name(enum nemesis_proof proof)
 const char *nemesis_proof_word(const struct nemesis_record *record)
 {
     enum experiment_action action = record->step->action;
+    if (record->is_skipped)
+        return "NOT TRIGGERED";
     if (record->proof != NEMESIS_UNPROVED && record->proof != NEMESIS_VIOLATED)
         return step_type_of(action)->family == STEP_COMMAND ? "succeeded" : "took effect";
     return step_type_of(action)->on_failure == STEP_BLOCKS_PASS ? "FAILED" : "NO EFFECT";
@@ -31,7 +35,7 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
     for (size_t i = 0; i < count; i++) {
         const struct experiment_step *step = records[i].owned_step;
         enum nemesis_kind kind = step ? nemesis_kind_of(step) : NEMESIS_KINDS;
-        if (kind == NEMESIS_KINDS || records[i].is_automatic)
+        if (kind == NEMESIS_KINDS || records[i].is_automatic || records[i].is_in_startup)
             continue;
         tally.injected[kind]++;
         if (records[i].proof == NEMESIS_PROVED &&
@@ -39,6 +43,25 @@ struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *option
             tally.missing &= ~(1U << kind);
     }
     return tally;
+}
+
+bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record *records,
+                                size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (records[i].owned_step && records[i].proof == NEMESIS_PROVED &&
+            strcmp(records[i].step->when.pattern, pattern) == 0)
+            return true;
+    return false;
+}
+
+bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count)
+{
+    for (size_t i = 0; i < count; i++)
+        if (records[i].is_in_startup && records[i].proof == NEMESIS_PROVED &&
+            step_type_of(records[i].step->action)->family != STEP_COMMAND)
+            return true;
+    return false;
 }
 
 bool nemesis_excuses_status(const struct experiment_cluster *cluster, int exit_status)

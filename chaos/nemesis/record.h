@@ -21,6 +21,14 @@ enum nemesis_proof {
 };
 const char *nemesis_proof_name(enum nemesis_proof proof);
 
+/* A log line that matched a trigger. */
+struct nemesis_match {
+    uint64_t seen_ns;   /* when the line was read, or 0 if there is none */
+    uint64_t absent_ns; /* when the log was last read without it */
+    uint64_t armed_ns;  /* From this time on, it was the first line that matched. */
+    size_t writer;
+};
+
 /* One step as it was played. Times are monotonic, and 0 means that the moment was not reached. */
 struct nemesis_record {
     const struct experiment_step *step;
@@ -38,6 +46,9 @@ struct nemesis_record {
     uint64_t postponed_ns;      /* by how much it has postponed the rest of the timeline */
     uint64_t origin_ns;         /* time 0 of the timeline after the postponement */
     char *description;          /* "split n1,n4 / n2,n3,n5 (brain)"; owned */
+    struct nemesis_match match; /* the line that fired the step's trigger */
+    bool is_in_startup;         /* The step was played before the cluster was first ready. */
+    bool is_skipped;            /* The line that the step depends on never came. */
     enum nemesis_proof proof;
     uint64_t proved_ns;
     char *evidence; /* owned; NULL while there is none */
@@ -54,6 +65,13 @@ struct nemesis_tally {
 };
 struct nemesis_tally nemesis_count_kinds(const struct experiment_nemesis *options,
                                          const struct nemesis_record *records, size_t count);
+
+/* Returns whether this trigger of the random nemesis has led to a fault that had an effect. */
+bool nemesis_trigger_had_effect(const char *pattern, const struct nemesis_record *records,
+                                size_t count);
+
+/* Returns whether a fault had an effect before the cluster was first ready. */
+bool nemesis_disturbed_startup(const struct nemesis_record *records, size_t count);
 
 /* An unrequested exit of a node or of one of its processes. */
 struct nemesis_exit {

@@ -78,6 +78,8 @@ static bool merge(struct replay *replay, size_t index)
         fault->for_ns = step->at_ns > fault->at_ns ? step->at_ns - fault->at_ns : NS_PER_MS;
         return true;
     }
+    if (step_has_trigger(step) || record->is_skipped)
+        return false;
     if (step_ends_by_name(step->action))
         return merge_network_end(replay, index);
     return step_ends_fault(step) && is_signal(step->action) && merge_node_end(replay, index);
@@ -90,8 +92,36 @@ static uint64_t time_of(const struct nemesis_record *record, uint64_t start_ns, 
     uint64_t due_ns = record->origin_ns + record->step->at_ns - start_ns;
     if (is_simulated)
         return at_ns;
-    at_ns = record->done_ns && record->origin_ns && due_ns < at_ns ? due_ns : at_ns;
+    if (record->done_ns && record->origin_ns && due_ns < at_ns && !step_has_trigger(record->step))
+        at_ns = due_ns;
     return at_ns - at_ns % NS_PER_MS;
+}
+
+/* A triggered step gets the time at which it was played, and accepts its line from as early on as
+ * it did in the run. In a simulation, exactly the same line has to fire it. */
+static void keep_trigger(const struct nemesis_record *record, const struct experiment *experiment,
+                         bool is_simulated, struct experiment_trigger *when)
+{
+    const struct nemesis_match *match = &record->match;
+    uint64_t waited_ns = record->played_ns - match->armed_ns;
+    when->early_ns = waited_ns - waited_ns % NS_PER_MS;
+    if (record->is_skipped) {
+        when->within_ns = 0;
+    } else if (is_simulated) {
+        when->early_ns = when->after_ns = record->played_ns - match->seen_ns;
+        memcpy(when->node, experiment->cluster.nodes[match->writer], sizeof(when->node));
+    }
+}
+
+/* Returns whether a step was played together with the triggered step before it. */
+static bool follows_trigger(const struct nemesis_record *records, size_t index)
+{
+    const struct experiment_step *step = records[index].step;
+    for (size_t i = index;
+         !step_has_trigger(step) && i-- > 0 && records[i].step->at_ns == step->at_ns;)
+        if (records[i].match.seen_ns)
+            return true;
+    return false;
 }
 
 void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
@@ -105,14 +135,19 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
     struct replay replay = {records, steps, is_merged + record_count};
     uint64_t last_ns = 0, shift_ns = 0;
     size_t played = 0;
-    for (; played < record_count && records[played].named && !records[played].step->is_final;
+    for (; played < record_count && records[played].played_ns && !records[played].step->is_final;
          played++) {
         const struct nemesis_record *record = &records[played];
         uint64_t at_ns = time_of(record, start_ns, is_simulated);
+        if (!is_simulated && follows_trigger(records, played))
+            at_ns = last_ns;
         /* A check of the leader must go to whichever node leads in the replay. */
-        steps[played] = step_is_check(record->step->action) ? *record->step : *record->named;
+        steps[played] = record->is_skipped || step_is_check(record->step->action) ? *record->step
+                                                                                  : *record->named;
+        if (step_has_trigger(record->step))
+            keep_trigger(record, experiment, is_simulated, &steps[played].when);
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
-        steps[played].for_ns = 0;
+        steps[played].for_ns = record->is_skipped ? record->step->for_ns : 0;
         is_merged[played] = merge(&replay, played);
         shift_ns += record->postponed_ns;
     }

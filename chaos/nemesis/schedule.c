@@ -16,6 +16,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/random/generator.h"
+#include "chaos/nemesis/triggers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
@@ -160,8 +161,10 @@ static int begin(struct nemesis *nemesis, size_t index, int leader, struct error
     if (code < 0)
         return fail(nemesis, index, code, error);
     const struct experiment_step *step = nemesis->records[index].step;
+    uint64_t now_ns = nemesis_timeline_ns(nemesis); /* A trigger can fire before `at`. */
     if (step->for_ns)
-        nemesis_plan_end(nemesis, index, step->at_ns + step->for_ns);
+        nemesis_plan_end(nemesis, index,
+                         (now_ns < step->at_ns ? now_ns : step->at_ns) + step->for_ns);
     return 0;
 }
 
@@ -185,8 +188,7 @@ static bool awaits_traffic(const struct nemesis *nemesis, const struct experimen
     return healed && pending;
 }
 
-/* An incomplete step may still postpone every later instant. */
-static bool is_due(const struct nemesis *nemesis, uint64_t at_ns)
+bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns)
 {
     for (size_t i = nemesis->completed; i < nemesis->played; i++) {
         if (!nemesis->records[i].done_ns && nemesis->records[i].step->at_ns < at_ns)
@@ -210,12 +212,52 @@ static bool awaits_restart(const struct nemesis *nemesis, const struct experimen
     return false;
 }
 
+/* The steps that share their `at` with a triggered step follow it, even if it has come early. */
+static bool follows_trigger(const struct nemesis *nemesis, uint64_t at_ns)
+{
+    for (size_t i = nemesis->played; i-- > 0 && nemesis->records[i].step->at_ns == at_ns;)
+        if (nemesis->records[i].match.seen_ns)
+            return true;
+    return false;
+}
+
+/* The timeline can't know which node a trigger will stop, so other steps wait for its return. */
+static bool awaits_writer(const struct nemesis *nemesis, const struct experiment_step *step,
+                          size_t node)
+{
+    const struct nemesis_record *fault = &nemesis->records[nemesis->nodes[node].process_record];
+    return fault->match.seen_ns && fault->step->for_ns && step_stops_nodes(fault->step->action) &&
+           node_set_has(fault->nodes, node) && nemesis->state.exit[node] == CHECK_EXIT_NONE &&
+           !nemesis_accepts(nemesis, step, node);
+}
+
+/* Returns whether the time or the log line of the first step of the queue has come. */
+static enum trigger_state check_first(struct nemesis *nemesis, uint64_t *next_ns)
+{
+    if (nemesis->played == nemesis->record_count ||
+        nemesis_awaits_readiness(nemesis, &nemesis->records[nemesis->played]))
+        return TRIGGER_WAITING;
+    const struct experiment_step *step = nemesis->records[nemesis->played].step;
+    if (step_has_trigger(step))
+        return triggers_check(nemesis, next_ns);
+    if (!nemesis_is_due(nemesis, step->at_ns) && !follows_trigger(nemesis, step->at_ns))
+        return TRIGGER_WAITING;
+    return step_uses(step, EXPERIMENT_NODE_WRITER) && !nemesis->memory.meant[EXPERIMENT_NODE_WRITER]
+               ? TRIGGER_MISSED
+               : TRIGGER_FIRED;
+}
+
 /* Begins the first step of the queue. Returns -EAGAIN if there is none or it has to wait. */
-static int begin_first(struct nemesis *nemesis, struct error *error)
+static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     size_t index = nemesis->played;
-    if (index == nemesis->record_count || !is_due(nemesis, nemesis->records[index].step->at_ns))
+    enum trigger_state state = check_first(nemesis, next_ns);
+    if (state == TRIGGER_WAITING)
         return -EAGAIN;
+    if (state == TRIGGER_MISSED) {
+        triggers_skip_step(nemesis);
+        return 0;
+    }
     struct nemesis_record *record = &nemesis->records[index];
     if (record->is_automatic && !nemesis_update_end(nemesis, record)) {
         discard(nemesis, index);
@@ -241,11 +283,13 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
         return fail(nemesis, index, -ENOENT, error);
     }
     node_set nodes = nemesis_preview(nemesis, record, leader);
+    if (nemesis_awaits_launch(nemesis, record->step, nodes))
+        return -EAGAIN;
     bool awaits_removal = record->step->wipes && !nemesis->setup.experiment->random_faults &&
                           now_ns < record->began_ns + within_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
         if (node_set_has(nodes, i) &&
-            (nemesis->nodes[i].unconfirmed ||
+            (nemesis->nodes[i].unconfirmed || awaits_writer(nemesis, record->step, i) ||
              (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))
             return -EAGAIN;
     }
@@ -256,7 +300,7 @@ static int begin_first(struct nemesis *nemesis, struct error *error)
 static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     int code;
-    while ((code = begin_first(nemesis, error)) == 0)
+    while ((code = begin_first(nemesis, next_ns, error)) == 0)
         continue;
     for (size_t index; code == -EAGAIN && nemesis_find_overdue_end(nemesis, &index, next_ns);) {
         code = begin(nemesis, index, SELECT_NO_LEADER, error);
@@ -265,10 +309,28 @@ static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error 
     return code == -EAGAIN ? commit(nemesis, error) : code;
 }
 
+/* Observing the cluster takes time, so a step whose line has just come is played before that. */
+static int play_triggered(struct nemesis *nemesis, struct error *error)
+{
+    uint64_t unused_ns = 0;
+    if (!nemesis->triggers || (nemesis->setup.stop && *nemesis->setup.stop))
+        return 0;
+    triggers_poll(nemesis);
+    if (nemesis->generator)
+        reaction_play(nemesis->generator);
+    if (nemesis->played == nemesis->record_count ||
+        !nemesis->records[nemesis->played].match.seen_ns)
+        return 0;
+    int code = begin_steps(nemesis, &unused_ns, error);
+    return code < 0 ? code : complete_steps(nemesis, error);
+}
+
 int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     assert(!nemesis->finished);
-    int code = nemesis_observe(nemesis, error);
+    int code = play_triggered(nemesis, error);
+    if (code == 0)
+        code = nemesis_observe(nemesis, error);
     size_t played;
     *next_ns = nemesis_now(nemesis) + NEMESIS_TICK_NS;
     if (code == 0 && nemesis->membership && nemesis->membership->next_look_ns < *next_ns)
@@ -318,6 +380,23 @@ static int wind_down(struct nemesis *nemesis, struct error *error)
     return code;
 }
 
+int nemesis_await_turn(struct nemesis *nemesis, uint64_t next_ns, struct error *error)
+{
+    for (;;) {
+        uint64_t now_ns = nemesis_now(nemesis), until_ns = next_ns > now_ns ? next_ns : now_ns;
+        if (triggers_poll(nemesis))
+            return 0;
+        if (nemesis->triggers && until_ns > now_ns + TRIGGERS_POLL_NS)
+            until_ns = now_ns + TRIGGERS_POLL_NS;
+        int code = nemesis->cluster->wait(nemesis->context, until_ns, error);
+        if (code < 0)
+            return code;
+        nemesis_note_stall(nemesis, until_ns);
+        if (until_ns >= next_ns || nemesis_now(nemesis) < until_ns)
+            return 0;
+    }
+}
+
 int nemesis_play(struct nemesis *nemesis, struct error *error)
 {
     for (;;) {
@@ -327,12 +406,9 @@ int nemesis_play(struct nemesis *nemesis, struct error *error)
             return code;
         if (nemesis->setup.stop && *nemesis->setup.stop)
             return wind_down(nemesis, error);
-        uint64_t now_ns = nemesis_now(nemesis);
-        next_ns = next_ns > now_ns ? next_ns : now_ns;
-        code = nemesis->cluster->wait(nemesis->context, next_ns, error);
+        code = nemesis_await_turn(nemesis, next_ns, error);
         if (code < 0)
             return code;
-        nemesis_note_stall(nemesis, next_ns);
     }
 }
 
@@ -344,7 +420,7 @@ static int play_final_check(struct nemesis *nemesis, const struct experiment_ste
     move_forward(nemesis, nemesis_enqueue(nemesis, (struct nemesis_record){.step = step}), index);
     int code = 0;
     while (code == 0 && (nemesis->played == index || nemesis_is_checking(nemesis))) {
-        code = nemesis->played == index ? begin_first(nemesis, error) : 0;
+        code = nemesis->played == index ? begin_first(nemesis, &(uint64_t){0}, error) : 0;
         if (code == 0 || code == -EAGAIN)
             code = complete_steps(nemesis, error);
         if (code == 0)

@@ -175,6 +175,9 @@ static int pick(struct resolver *resolver, const struct experiment_selector *sel
     case EXPERIMENT_NODE_LEADER:
         *nodes = leader_of(resolver->view);
         return 0;
+    case EXPERIMENT_NODE_WRITER:
+        *nodes = resolver->before->meant[kind];
+        return *nodes ? 0 : refuse_empty(resolver, selector);
     case EXPERIMENT_NODE_FOLLOWER:
         return pick_follower(resolver, group, nodes);
     case EXPERIMENT_NODE_MORE:

@@ -52,6 +52,8 @@ static bool ends(const struct experiment_step *end, const struct experiment_step
  * of its own, as a restart of only some of the killed nodes does. */
 static bool join_end(const struct experiment *experiment, const struct experiment_step *end)
 {
+    if (step_has_trigger(end))
+        return false;
     bool joined = step_ends_by_name(end->action);
     for (size_t i = 0; i < experiment->step_count; i++) {
         struct experiment_step *fault = &experiment->steps[i];
@@ -94,8 +96,9 @@ static struct experiment_group *describe_by_role(const struct experiment_step *s
                 leader_group = g;
         }
     if (step_ends_fault(step) || step_is_check(step->action) ||
-        step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS || step->shape ||
-        named > node_count || leaders > 1 || (!leaders && named != 1) || node_count == 1)
+        step_type_of(step->action)->candidates == STEP_AMONG_NON_MEMBERS || step->when.node[0] ||
+        step->shape || named > node_count || leaders > 1 || (!leaders && named != 1) ||
+        node_count == 1)
         return NULL;
     struct experiment_group *groups = memory_allocate_zeroed(step->group_count, sizeof(*groups));
     for (size_t g = 0; g < step->group_count; g++) {
@@ -190,9 +193,11 @@ static struct experiment keep_single(const struct shrinker *shrinker,
     struct experiment after = shrinker->best;
     struct experiment_step *step = memory_copy(&after.steps[change->from], 1, sizeof(*step));
     use_roles(shrinker, step);
-    step->at_ns = step->at_ns < SINGLE_START_NS ? step->at_ns : SINGLE_START_NS;
-    if (step->at_ns + step->for_ns + change->size < after.duration_ns)
-        after.duration_ns = step->at_ns + step->for_ns + change->size;
+    uint64_t latest_ns = after.startup_ns + SINGLE_START_NS;
+    step->at_ns = step->at_ns < latest_ns ? step->at_ns : latest_ns;
+    uint64_t end_ns = step->at_ns + step->for_ns;
+    end_ns = (end_ns > after.startup_ns ? end_ns : after.startup_ns) + change->size;
+    after.duration_ns = end_ns < after.duration_ns ? end_ns : after.duration_ns;
     after.steps = step;
     after.step_count = 1;
     return after;
@@ -223,6 +228,7 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
         (unsigned)node_set_count(workload_nodes(workload, after.cluster.node_count)) +
         workload->readers;
     after.duration_ns = move_time(change, after.duration_ns);
+    after.startup_ns = move_time(change, after.startup_ns);
     if (change->kind == SHRINKER_RATE && workload->rate_per_s / change->size >= RATE_MIN_PER_S)
         workload->rate_per_s /= (unsigned)change->size;
     if (change->kind == SHRINKER_CLIENTS && workload->rate_per_s && workload->clients > clients_min)
@@ -241,6 +247,9 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
         step->for_ns = moved_length_ns(change, before);
         if (selected && (change->kind == SHRINKER_ALL_ROLES || change->kind == SHRINKER_ROLES))
             use_roles(shrinker, step);
+        if (change->kind == SHRINKER_CUT_TIME && before->when.early_ns <= before->at_ns)
+            step->when.early_ns =
+                step->at_ns - move_time(change, before->at_ns - before->when.early_ns);
         if (change->kind == SHRINKER_SEEDS)
             step->disk.seed = 0;
         after.step_count +=
@@ -306,6 +315,15 @@ static bool crowds_pinned_step(const struct shrinker *shrinker,
     return false;
 }
 
+/* The word `writer` has no meaning before the first trigger. */
+static bool lacks_trigger(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count && !step_has_trigger(&experiment->steps[i]); i++)
+        if (step_uses(&experiment->steps[i], EXPERIMENT_NODE_WRITER))
+            return true;
+    return false;
+}
+
 /* Lists a change, unless the sweep has passed it, or it makes no difference. */
 static void offer(struct shrinker *shrinker, const struct shrinker_change *passed, unsigned kind,
                   uint64_t size, uint64_t from)
@@ -317,8 +335,8 @@ static void offer(struct shrinker *shrinker, const struct shrinker_change *passe
         return;
     struct experiment after = shrinker_apply(shrinker, &change);
     change.changes_faults |= after.step_count < shrinker->best.step_count;
-    if (!is_same(&after, &shrinker->best) && after.duration_ns >= TIME_UNIT_NS &&
-        count_pinned(&after) == count_pinned(&shrinker->best))
+    if (!is_same(&after, &shrinker->best) && after.duration_ns >= after.startup_ns + TIME_UNIT_NS &&
+        !lacks_trigger(&after) && count_pinned(&after) == count_pinned(&shrinker->best))
         ARRAY_APPEND(shrinker->changes, shrinker->count, change);
     free(after.steps);
 }

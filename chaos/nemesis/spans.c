@@ -6,7 +6,8 @@
 bool spans_is_fault(const struct nemesis_record *record)
 {
     const struct experiment_step *step = record->step;
-    return !record->is_automatic && step_type_of(step->action)->family != STEP_COMMAND &&
+    return !record->is_automatic && !record->is_skipped && !record->is_in_startup &&
+           step_type_of(step->action)->family != STEP_COMMAND &&
            (!step_ends_fault(step) || step_starts_nodes(step->action));
 }
 

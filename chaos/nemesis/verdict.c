@@ -96,6 +96,9 @@ struct verdict_input verdict_input_create(const struct experiment_cluster *clust
         .start_ns = observed->start_ns,
         .faults = periods ? periods->faults : NULL,
         .fault_count = periods ? periods->fault_count : 0,
+        .disturbed_startup = nemesis_disturbed_startup(observed->records, observed->record_count),
+        .startup = periods ? periods->startup : NULL,
+        .startup_count = periods ? periods->startup_count : 0,
         .stalls = periods ? periods->stalls : NULL,
         .stall_count = periods ? periods->stall_count : 0,
     };

@@ -76,7 +76,7 @@ bool report_step_obstructs(const struct report *report, const struct nemesis_rec
     enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
     if (record->proof != NEMESIS_UNPROVED)
         return false;
-    if (!report->experiment->random_faults || on_failure == STEP_BLOCKS_PASS)
+    if (!report->experiment->random_faults || on_failure == STEP_BLOCKS_PASS || record->is_skipped)
         return true;
     if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
         return false;

@@ -218,11 +218,14 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
 {
     if (options->timeout_ns)
         return options->timeout_ns;
-    uint64_t checks_ns = 0;
-    for (size_t i = 0; i < experiment->step_count; i++)
-        if (step_is_check(experiment->steps[i].action))
-            checks_ns += experiment->steps[i].retry_ns + experiment->steps[i].within_ns;
-    return 60 * NS_PER_S + checks_ns + 10 * experiment->duration_ns +
+    uint64_t waits_ns = experiment->startup_ns ? 2 * experiment->cluster.ready_within_ns : 0;
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        const struct experiment_step *step = &experiment->steps[i];
+        waits_ns += step->when.within_ns + step->when.after_ns;
+        if (step_is_check(step->action))
+            waits_ns += step->retry_ns + step->within_ns;
+    }
+    return 60 * NS_PER_S + waits_ns + 10 * experiment->duration_ns +
            (options->simulated ? 0
                                : 4 * experiment->cluster.ready_within_ns +
                                      experiment->audit.within_ns + experiment->audit.catch_up_ns);

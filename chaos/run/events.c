@@ -24,7 +24,9 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
     const struct experiment *experiment = printer->experiment;
     char duration[UNITS_TEXT_MAX];
     printer->counts_ns = start_ns;
-    event_log_set_origin(printer->event_log, start_ns);
+    uint64_t length_ns = experiment->duration_ns - experiment->startup_ns;
+    if (!experiment->startup_ns)
+        event_log_set_origin(printer->event_log, start_ns);
     for (size_t i = 0; i < experiment->probe_count; i++)
         event_log_print(
             printer->event_log, start_ns, EVENT_LOG_PLAIN, "probe %s, every %s",
@@ -34,14 +36,13 @@ void events_print_load(struct event_printer *printer, uint64_t start_ns)
         event_log_print(printer->event_log, start_ns, EVENT_LOG_PLAIN,
                         "running %s for at most %s; its output goes to command.log",
                         experiment->workload.command.items[0],
-                        units_format_duration(experiment->duration_ns, duration));
+                        units_format_duration(length_ns, duration));
     if (!workload_has_clients(&experiment->workload))
         return;
     event_log_print(printer->event_log, start_ns, EVENT_LOG_PLAIN,
                     "%u client%s, %u operations per second in total, for %s",
                     experiment->workload.clients, experiment->workload.clients == 1 ? "" : "s",
-                    experiment->workload.rate_per_s,
-                    units_format_duration(experiment->duration_ns, duration));
+                    experiment->workload.rate_per_s, units_format_duration(length_ns, duration));
     event_log_print(
         printer->event_log, start_ns, EVENT_LOG_PLAIN,
         "counts are operations since the last count (refused: not applied; unknown: possibly "

@@ -195,7 +195,7 @@ int load_start(struct load *load, const struct driver_setup *setup, uint64_t *st
     if (code == 0 && workload_has_clients(setup->workload))
         code = threads_start(setup, &load->clients, &now_ns, error);
     if (code == 0)
-        *start_ns = now_ns;
+        *start_ns = load->start_ns = now_ns;
     else
         load_stop(load, true, &(struct report){0});
     return code;
@@ -235,7 +235,7 @@ static void collect_probe(struct load *load, size_t index, const struct history 
         struct history_operation operation = own->operations[i];
         succeeded |= operation.outcome == HISTORY_OK;
         failed = failed ? failed : &own->operations[i];
-        if (operation.invoke_ns < report->observed.start_ns)
+        if (operation.invoke_ns < load->start_ns)
             continue;
         operation.client += (uint32_t)(index * load->experiment->cluster.node_count);
         operation.process = (uint32_t)(operation.process * load->experiment->probe_count + index);
@@ -284,7 +284,7 @@ void load_stop(struct load *load, bool abandon, struct report *report)
         struct history own = {0};
         threads_stop(load->probes[i], abandon, &own);
         load->probes[i] = NULL;
-        struct report bare = {.observed.start_ns = report->observed.start_ns};
+        struct report bare = {0};
         collect_probe(load, i, &own, abandon ? &bare : report);
         history_free(&own);
     }

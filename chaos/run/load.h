@@ -14,6 +14,7 @@ struct load {
     const struct experiment *experiment;
     struct real_cluster *cluster;
     struct threads *clients, *probes[EXPERIMENT_PROBES_MAX]; /* NULL unless they run */
+    uint64_t start_ns; /* when the clients and the probes began */
     struct history history, probe_history;
     struct check_command command;
     bool command_ended;           /* The command has exited by itself, which stops the nemesis. */

@@ -6,6 +6,7 @@
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
 #include "chaos/run/directory.h"
+#include "proxy/base/monotonic.h"
 
 int replay_file_write(const struct run_context *context, struct error *error)
 {
@@ -25,6 +26,11 @@ int replay_file_write(const struct run_context *context, struct error *error)
         directory_of_file(context->options.file, &files, NULL);
         replay.file_directory = files ? files : programs;
         replay.program_directory = programs;
+    }
+    if (replay.startup_ns) {
+        replay.startup_ns =
+            (report->observed.startup_ns + report->observed.readiness_ns) / NS_PER_MS * NS_PER_MS;
+        replay.duration_ns += report->observed.readiness_ns / NS_PER_MS * NS_PER_MS;
     }
     replay_timeline(report->observed.records, report->observed.record_count,
                     report->observed.start_ns, report->options.simulated, &replay);

@@ -23,6 +23,7 @@
 #include "chaos/driver/direct.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/nemesis/startup.h"
 #include "chaos/run/command.h"
 #include "chaos/run/context.h"
 #include "chaos/run/directory.h"
@@ -30,6 +31,7 @@
 #include "chaos/run/hold.h"
 #include "chaos/run/kubernetes.h"
 #include "chaos/run/load.h"
+#include "chaos/run/rehearsal.h"
 #include "chaos/run/signals.h"
 #include "chaos/workload/read_back.h"
 #include "proxy/base/array.h"
@@ -108,6 +110,8 @@ static void on_tick(void *argument, uint64_t now_ns, const uint8_t *side)
 {
     struct run *run = argument;
     struct workload_counts now[EXPERIMENT_NODES_MAX];
+    if (!run->load.experiment)
+        return; /* The cluster is still starting. */
     load_tick(&run->load, now);
     events_print_sides(&run->printer, now_ns, side, now);
 }
@@ -261,6 +265,81 @@ static int choose_kinds(struct run *run, struct error *error)
     return code;
 }
 
+static void begin_timeline(struct run *run, uint64_t start_ns)
+{
+    const struct experiment *experiment = &run->context.experiment;
+    run->context.report.observed.start_ns = start_ns;
+    event_log_set_origin(&run->context.event_log, start_ns);
+    struct nemesis_setup setup = {
+        .experiment = experiment,
+        .cluster = cluster_control_open(&run->control, run->cluster),
+        .seed = experiment->seed,
+        .start_ns = start_ns,
+        .events = {.context = run,
+                   .on_step = on_step,
+                   .on_proof = on_proof,
+                   .on_exit = on_exit_by_itself,
+                   .on_stall = on_stall,
+                   .on_tick = on_tick},
+        .stop = &run->load.command_ended,
+    };
+    run->nemesis = nemesis_create(&setup);
+}
+
+static int start_observing(struct run *run, struct error *error)
+{
+    return observer_start(run->cluster, run->context.experiment.cluster.system, on_role, run,
+                          &run->observer, error);
+}
+
+static int start_cluster(struct run *run, uint64_t deadline_ns, struct error *error)
+{
+    int code = cluster_start_nodes(run->cluster, deadline_ns, error);
+    if (code == 0)
+        code = start_observing(run, error);
+    fill_workload_setup(run);
+    return code < 0 ? code : prepare_load(run, deadline_ns, error);
+}
+
+static int play_startup(void *argument, uint64_t for_ns, struct error *error)
+{
+    struct run *run = argument;
+    if (!run->nemesis)
+        begin_timeline(run, monotonic_now_ns());
+    return startup_play(run->nemesis, for_ns, error);
+}
+
+/* The faults decide how long the start may take, so startup_play enforces the deadline. */
+static int start_under_faults(struct run *run, struct error *error)
+{
+    struct observations *observed = &run->context.report.observed;
+    int code = start_observing(run, error);
+    if (code == 0)
+        code = cluster_start_nodes(run->cluster, UINT64_MAX, error);
+    while (code == 0 && !startup_is_played(run->nemesis))
+        code = startup_play(run->nemesis, NEMESIS_TICK_NS, error);
+    fill_workload_setup(run);
+    if (code == 0)
+        code = prepare_load(run, UINT64_MAX, error);
+    if (!run->nemesis)
+        return code;
+    observed->startup_ns = startup_length_ns(run->nemesis);
+    if (code == 0)
+        return 0;
+    if (code == -ETIME && run->waiting[0])
+        error_append_details(error, ": %s", run->waiting);
+    observed->end_ns = monotonic_now_ns();
+    observed->history = &run->load.history;
+    observed->probes = run->context.experiment.probe_count ? &run->load.probe_history : NULL;
+    observed->logs = run->control.logs;
+    observed->records = nemesis_records(run->nemesis, &observed->record_count);
+    observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
+    observed->startup_failed = (code == -ECHILD || code == -ETIME || code == -ETIMEDOUT) &&
+                               cluster_check_severd(run->cluster, NULL) == 0 &&
+                               startup_owes_readiness(run->nemesis);
+    return code;
+}
+
 static int bring_up(struct run *run, struct error *error)
 {
     const struct experiment *experiment = &run->context.experiment;
@@ -277,6 +356,7 @@ static int bring_up(struct run *run, struct error *error)
         .abort_fd = run->abort_fd,
         .progress = print_progress,
         .on_adoption = on_adoption,
+        .play_startup = experiment->startup_ns ? play_startup : NULL,
         .namespace = pod ? pod->namespace : NULL,
         .ruleset = pod ? pod->ruleset : NULL,
         .context = run,
@@ -301,13 +381,8 @@ static int bring_up(struct run *run, struct error *error)
 
     code = run_context_check(&run->context, run->cluster, error);
     if (code == 0)
-        code = cluster_start_nodes(run->cluster, deadline_ns, error);
-    if (code == 0)
-        code = observer_start(run->cluster, experiment->cluster.system, on_role, run,
-                              &run->observer, error);
-    fill_workload_setup(run);
-    if (code == 0)
-        code = prepare_load(run, deadline_ns, error);
+        code = experiment->startup_ns ? start_under_faults(run, error)
+                                      : start_cluster(run, deadline_ns, error);
     if (code == 0)
         code = choose_kinds(run, error);
     cluster_warn_of_shared_files(run->cluster, &run->context.report.verdicts.warnings);
@@ -375,24 +450,19 @@ static int play(struct run *run, struct error *error)
     const struct experiment *experiment = &run->context.experiment;
     struct report *report = &run->context.report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
-    int code = load_start(&run->load, &run->driver_setup, &report->observed.start_ns, error);
+    uint64_t start_ns = 0;
+    int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
     if (code < 0)
         return code;
-    events_print_load(&run->printer, report->observed.start_ns);
-    struct nemesis_setup setup = {
-        .experiment = experiment,
-        .cluster = cluster_control_open(&run->control, run->cluster),
-        .seed = experiment->seed,
-        .start_ns = report->observed.start_ns,
-        .events = {.context = run,
-                   .on_step = on_step,
-                   .on_proof = on_proof,
-                   .on_exit = on_exit_by_itself,
-                   .on_stall = on_stall,
-                   .on_tick = on_tick},
-        .stop = &run->load.command_ended,
-    };
-    run->nemesis = nemesis_create(&setup);
+    if (run->nemesis) {
+        report->observed.readiness_ns =
+            start_ns - report->observed.start_ns - report->observed.startup_ns;
+        cluster_control_end_startup(&run->control);
+        startup_end(run->nemesis, start_ns);
+    } else {
+        begin_timeline(run, start_ns);
+    }
+    events_print_load(&run->printer, start_ns);
     code = load_play(&run->load, run->nemesis, error);
     load_stop(&run->load, code < 0, report);
     report->observed.end_ns = monotonic_now_ns();
@@ -462,13 +532,24 @@ static enum report_outcome close_and_hold(struct run *run)
     return outcome;
 }
 
+static int rehearse(void *argument, struct error *error)
+{
+    int code = bring_up(argument, error);
+    bring_down(argument);
+    return code;
+}
+
 static enum report_outcome perform(struct run *run)
 {
     struct error error = {0};
     if (cluster_type_of(run->context.experiment.cluster.network)->runs_in_pod &&
         !run->context.options.pod)
         return kubernetes_run(&run->context, run->file_directory);
-    int code = bring_up(run, &error);
+    int code = run->context.experiment.startup_ns
+                   ? rehearsal_run(&run->context, rehearse, run, &error)
+                   : 0;
+    if (code == 0)
+        code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
     if (code < 0)

@@ -129,6 +129,46 @@ static void append_check_outputs(const struct report *report, struct text *out)
             node_logs_append_command_tail(report, report->observed.records[i].output, out);
 }
 
+/* Other faults might have made a node log the line, so a search can excuse this seed. */
+static void require_triggers(struct report *report)
+{
+    const struct experiment_nemesis *nemesis = &report->experiment->nemesis;
+    for (size_t k = 0; k < nemesis->trigger_count; k++) {
+        if (nemesis_trigger_had_effect(nemesis->triggers[k], report->observed.records,
+                                       report->observed.record_count))
+            continue;
+        for (size_t i = 0; i < report->verdicts.result_count; i++)
+            if (report->verdicts.results[i].verdict == CHECK_PASS)
+                check_result_set(&report->verdicts.results[i], CAUSE_DRAWN_FAULTS,
+                                 "not tested: the trigger \"%s\" never led to a fault; compare it "
+                                 "with the nodes' logs, or search more seeds",
+                                 nemesis->triggers[k]);
+    }
+}
+
+/* A cluster that never became ready has not recovered from the faults of its startup. */
+static void check_startup(struct report *report)
+{
+    const struct experiment *experiment = report->experiment;
+    bool is_untested =
+        experiment->startup_ns && experiment->nemesis.is_random &&
+        !nemesis_disturbed_startup(report->observed.records, report->observed.record_count);
+    for (size_t i = 0; i < report->verdicts.result_count; i++) {
+        struct check_result *result = &report->verdicts.results[i];
+        enum expectation_demand demand =
+            expectation_type_of(experiment->expectations[i].kind)->demand;
+        if (report->observed.startup_failed &&
+            (demand == DEMAND_EVENTUAL_SERVICE || demand == DEMAND_RECOVERY))
+            check_result_set(result, CAUSE_VIOLATION,
+                             "the cluster starts without faults, but never became ready after "
+                             "those of its startup");
+        else if (is_untested && result->verdict == CHECK_PASS)
+            check_result_set(result, CAUSE_DRAWN_FAULTS,
+                             "not tested: no fault had an effect during the startup; make "
+                             "'startup' longer, or list other 'faults'");
+    }
+}
+
 static void evaluate(struct report *report, size_t index, struct check_timeline timeline,
                      const struct check_settings *settings)
 {
@@ -202,6 +242,8 @@ static void check_expectations(void *argument, const struct check_settings *sett
     for (size_t i = 0; i < experiment->expectation_count; i++)
         evaluate(report, i, input.timeline, settings);
     doubt_passes(report);
+    require_triggers(report);
+    check_startup(report);
     warn_of_data(report);
     warn_of_restarts(report);
     verdict_input_free(&input);

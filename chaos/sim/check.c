@@ -102,6 +102,10 @@ int sim_check(const struct sim_setup *setup, struct error *error)
         return error_set_at(
             error, -EOPNOTSUPP, experiment->probe_count ? "probes" : "workload.command",
             "sever sim starts no programs and sends no HTTP requests: use sever run");
+    if (experiment->startup_ns)
+        return error_set_at(error, -EOPNOTSUPP, "startup",
+                            "this key is for sever run: for sever sim, write 'simulate_startup: "
+                            "true' in the cluster instead");
     int code = check_cluster(&experiment->cluster, error);
     for (size_t i = 0; i < experiment->step_count && code == 0; i++)
         code = check_step(systems[experiment->cluster.system], &experiment->steps[i], error);

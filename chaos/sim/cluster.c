@@ -92,6 +92,13 @@ static bool responds(void *context, size_t node)
     return world->nodes[node].turns > 0;
 }
 
+static void read_log(void *context, size_t node, struct text *lines)
+{
+    struct text *unread = &((struct sim_world *)context)->nodes[node].unread_log;
+    text_append_bytes(lines, text_get(unread), unread->length);
+    text_clear(unread);
+}
+
 static bool poll_exit(void *context, struct cluster_exit *exit)
 {
     struct sim_world *world = context;
@@ -238,6 +245,7 @@ const struct cluster_operations sim_cluster_operations = {
     .leads = leads,
     .responds = responds,
     .poll_exit = poll_exit,
+    .read_log = read_log,
     .plan_restart = plan_restart,
     .change_network = change_network,
     .measure = measure,

@@ -267,6 +267,10 @@ static void outlet_log(void *context, const char *line)
     const struct sim_setup *setup = node->world->setup;
     if (setup->log && has_power(node))
         setup->log(setup->context, node->index, sim_now(node->world), line);
+    if (node->world->experiment->has_triggers && node->world->result->start_ns && has_power(node)) {
+        text_append(&node->unread_log, "%s\n", line);
+        node->world->has_news = true;
+    }
 }
 
 static bool outlet_reaches(void *context, size_t to)
@@ -491,6 +495,7 @@ void sim_nodes_free(struct sim_world *world)
             world->system->disk_free(node->disk);
         if (node->mail_end)
             drop_mail(node);
+        text_free(&node->unread_log);
         placeholders_free_words(node->arguments);
     }
     free(world->nodes);

@@ -45,7 +45,8 @@ struct sim_node {
     size_t role_span;          /* the index of its latest span, if it has a reported role */
     const char *reported_role; /* the role last observed since its start, or NULL */
     uint64_t reported_term;
-    bool exited; /* It exited by itself, and the nemesis has not noticed yet. */
+    struct text unread_log; /* the lines that the triggers have not seen yet */
+    bool exited;            /* It exited by itself, and the nemesis has not noticed yet. */
     int exit_status;
     uint64_t exited_ns;
     char failure[SIM_ASSERTION_MAX]; /* Why its process has crashed, or "". */

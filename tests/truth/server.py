@@ -193,6 +193,8 @@ class Server:
                     return
                 name, *arguments = [int(word) if word.isdigit() else word
                                     for word in words[1].split('/')[1:]]
+                if not request['direct']:
+                    os.write(1, b'a client has sent a request\n')
                 status, result = self.respond(name, arguments, request)
                 body = json.dumps(result).strip('"') if result is not None else ''
                 connection.sendall(f'HTTP/1.0 {status} Status\r\nContent-Length: {len(body)}\r\n'

@@ -93,6 +93,7 @@ FAULTS = {
     'clock': Fault([(0.6, 0.3, {'clock': {'node': 'all', 'offset': '+1h'}})]),
     'disk-full': Fault([(0.6, 0.3, {'disk': {'node': 'all', 'fault': 'full'}})]),
     'kill': Fault([(0.6, 0.2, {'kill': 'all'})], True),
+    'triggered-kill': Fault([(0.6, 0.2, {'when': '^a client has', 'kill': 'all'})], True),
     'stop-one': Fault([(0.6, 0.2, {'stop': 'n1'})], True),
     'delay-then-kill': Fault([(0, 0.8, DELAY), (1.2, 0.2, {'kill': 'all'})], True),
     'power-off': Fault([(0.6, 0.2, {'power-off': 'all'})], True),
@@ -142,6 +143,7 @@ NEEDS = [
                                          'behaviour': ['healthy', 'two-masters', *REACTING]}),
     ('expectation', ['invariants'], {'behaviour': ['healthy'], 'fault': ['none']}),
     ('fault', ['long-partition'], {'expectation': about('partition')}),
+    ('fault', ['triggered-kill'], {'behaviour': HEALTHY + BROKEN}),
     ('fault', ['partition'], {'cluster': THREE_NODES}),
     ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
     ('workload', ['probes'], {'client': ['http', 'shell']}),
@@ -209,6 +211,7 @@ SAMPLE = '''
     loads-on-demand.set.lost.power-off-twice.run.single.http
     very-slow-restart.queue.serves-again.kill.run.single.http
     healthy.bank.defaults.random-kill.search.single.http
+    loses-all.set.lost.triggered-kill.run.single.http
     healthy.echo.echoes.none.expected-fail.single.http
     healthy.command.command.pause.test.single.program
     fails-over.register.new-leader.long-partition.run.leader.http

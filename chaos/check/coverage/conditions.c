@@ -150,11 +150,19 @@ static bool each_fault_was_met(struct coverage *coverage, bool is_share)
     return true;
 }
 
+bool coverage_has_only_startup_faults(struct coverage *coverage)
+{
+    return !coverage->checker.faults && coverage->checker.timeline->disturbed_startup &&
+           coverage_met(coverage, "the faults came while the cluster started");
+}
+
 bool coverage_fault_was_exercised(struct coverage *coverage)
 {
     const struct checker *checker = &coverage->checker;
     if (checker->timeline->command)
         return coverage_command_met_faults(coverage);
+    if (coverage_has_only_startup_faults(coverage))
+        return true;
     if (!checker->faults)
         return coverage_met(coverage, "the run had no fault");
     if (coverage->workload->is_absent)
@@ -278,6 +286,8 @@ bool coverage_service_had_begun(struct coverage *coverage)
 
 bool coverage_service_met_faults(struct coverage *coverage)
 {
+    if (coverage_has_only_startup_faults(coverage))
+        return true;
     const struct checker *checker = &coverage->checker;
     if (!checker->faults)
         return coverage_missing(coverage, CAUSE_DRAWN_FAULTS, "the run had no fault");

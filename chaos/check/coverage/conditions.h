@@ -92,4 +92,7 @@ coverage_condition coverage_minority_is_in_the_share;
 /* The node had answered before the partition. */
 coverage_condition coverage_minority_had_served;
 
+/* This holds if faults disturbed the startup, and none came during the workload. */
+coverage_condition coverage_has_only_startup_faults;
+
 #endif

@@ -102,8 +102,12 @@ static uint64_t length_ns(const struct overlap *overlap)
 static struct sweep sweep_phase(const struct checker *checker)
 {
     struct sweep sweep = {.timeline = checker->timeline};
-    for (size_t i = 0; i < sweep.timeline->count; i++) {
-        const struct check_period *period = &sweep.timeline->periods[i];
+    /* The startup belongs to no phase, but only to the whole run. */
+    size_t early =
+        checker->expectation->phase == EXPERIMENT_PHASE_ALL ? sweep.timeline->startup_count : 0;
+    for (size_t i = 0; i < early + sweep.timeline->count; i++) {
+        const struct check_period *period =
+            i < early ? &sweep.timeline->startup[i] : &sweep.timeline->periods[i - early];
         for (uint64_t at_ns = period->begin_ns; at_ns < period->end_ns;) {
             struct overlap interval = next_interval(&sweep, period, at_ns);
             at_ns = interval.end_ns;
@@ -113,7 +117,8 @@ static struct sweep sweep_phase(const struct checker *checker)
             sweep.led_ns += interval.leaders ? length_ns(&interval) : 0;
             if (node_set_count(interval.leaders) > 1)
                 add_interval(&sweep.proven, interval);
-            if (node_set_count(interval.leaders | interval.silent) > 1)
+            /* A node that is starting for the first time need not report a role yet. */
+            if (i >= early && node_set_count(interval.leaders | interval.silent) > 1)
                 add_interval(&sweep.possible, interval);
         }
     }
@@ -226,5 +231,7 @@ bool coverage_roles_were_observed(struct coverage *coverage)
     return coverage_met(
         coverage, "%zu nodes reported their roles, and there was a leader for %.1f of %.1f s%s",
         node_set_count(sweep.reported), checker_seconds(sweep.led_ns),
-        checker_seconds(sweep.phase_ns), coverage->checker.faults ? "" : "; the run had no fault");
+        checker_seconds(sweep.phase_ns),
+        coverage->checker.faults || sweep.timeline->disturbed_startup ? ""
+                                                                      : "; the run had no fault");
 }

@@ -251,7 +251,8 @@ int cluster_set_disk(struct real_cluster *cluster, size_t i, const struct disk_f
 {
     struct cluster_disk *disk = &cluster->nodes[i].disk;
     struct disk_response response = {0};
-    int code = inject(cluster, i, fault, &response, error);
+    /* A disk that is not mounted yet gets its lasting fault when it is. */
+    int code = disk->path.length ? inject(cluster, i, fault, &response, error) : 0;
     if (code < 0)
         return code;
     if (disk_fault_lasts(fault->kind)) {
@@ -311,6 +312,15 @@ void cluster_note_serving(struct real_cluster *cluster, size_t i, bool serves)
     disk->is_off = false;
     disk->serving_ns = serves ? wall_now_ns() : disk->serving_ns;
     disk->recent_marks = serves ? 0 : disk->recent_marks;
+}
+
+void cluster_note_workload(struct real_cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        struct cluster_disk *disk = &cluster->nodes[i].disk;
+        disk->has_lost_power = false;
+        cluster_note_serving(cluster, i, true);
+    }
 }
 
 /* Finding the processes takes much longer than killing them, so all are found first. The reapers

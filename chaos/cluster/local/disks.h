@@ -39,4 +39,7 @@ int cluster_complete_power_off(struct real_cluster *cluster, size_t node,
                                const struct disk_fault *fault, struct cluster_outcome *outcome,
                                struct error *error);
 
+/* Notes that all nodes serve the workload now. Earlier power losses met none of its data. */
+void cluster_note_workload(struct real_cluster *cluster);
+
 #endif

@@ -20,6 +20,9 @@ int log_file_open(const char *path);
  * by a line that says how much is missing. Bytes that don't fit on the disk are lost. This function
  * does not allocate, so it is safe after fork. */
 void log_file_append(int fd, const void *bytes, size_t length);
+/* Appends what was written after the first *position bytes, unless it has been dropped, and
+ * advances the position. */
+void log_file_read_new(int fd, uint64_t *position, struct text *out);
 /* If the open log has lost its middle, appends a sentence about that to `warning` and returns true.
  * `name` is what the sentence calls the log. */
 bool log_file_describe_loss(int fd, const char *name, struct text *warning);

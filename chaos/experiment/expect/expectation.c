@@ -277,14 +277,8 @@ static int read_pattern(const struct sentence *sentence, struct experiment_expec
                              sentence->node->text);
     expectation->pattern = memory_copy_text(quoted + 1);
     expectation->pattern[length - 2] = '\0';
-    /* regcomp would take Perl's \d for a plain d, and the expectation would pass unnoticed. */
-    for (const char *at = expectation->pattern; (at = strchr(at, '\\')) && at[1]; at += 2)
-        if (isalpha((unsigned char)at[1]) && !strchr("bBsSwW", at[1]))
-            return reader_refuse(sentence->reader, sentence->node,
-                                 "an extended regular expression has no '\\%c': write a class such "
-                                 "as [0-9] or [[:space:]]",
-                                 at[1]);
-    int result = experiment_check_regex(sentence->reader, sentence->node, expectation->pattern);
+    int result =
+        experiment_check_log_pattern(sentence->reader, sentence->node, expectation->pattern);
     if (!result && cluster_type_of(sentence->reader->experiment->cluster.network)->adopts_nodes)
         return reader_refuse(sentence->reader, sentence->node,
                              "Sever does not have the logs of adopted nodes: remove this "

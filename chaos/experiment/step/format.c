@@ -115,6 +115,7 @@ void step_format(const struct experiment_step *step, struct text *out)
     else
         step_format_number(out, RULESET_PARAMETER_NS, step->at_ns);
     text_append(out, ", ");
+    trigger_format(step, out);
     step_format_action(step, out);
     if (step->for_ns) {
         text_append(out, ", for: ");

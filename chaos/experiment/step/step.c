@@ -7,18 +7,20 @@
 #include "proxy/fault/ruleset_parameters.h"
 
 static const char *const selector_words[EXPERIMENT_NODE_KINDS] = {
-    [EXPERIMENT_NODE_LEADER] = "leader",
-    [EXPERIMENT_NODE_FOLLOWER] = "follower",
-    [EXPERIMENT_NODE_MINORITY] = "minority",
-    [EXPERIMENT_NODE_MAJORITY] = "majority",
-    [EXPERIMENT_NODE_FOLLOWERS] = "followers",
-    [EXPERIMENT_NODE_REST] = "rest",
-    [EXPERIMENT_NODE_ALL] = "all",
+    [EXPERIMENT_NODE_LEADER] = "leader",     [EXPERIMENT_NODE_WRITER] = "writer",
+    [EXPERIMENT_NODE_FOLLOWER] = "follower", [EXPERIMENT_NODE_MINORITY] = "minority",
+    [EXPERIMENT_NODE_MAJORITY] = "majority", [EXPERIMENT_NODE_FOLLOWERS] = "followers",
+    [EXPERIMENT_NODE_REST] = "rest",         [EXPERIMENT_NODE_ALL] = "all",
 };
 
 const char *step_action_name(enum experiment_action action)
 {
     return step_type_of(action)->key;
+}
+
+bool step_has_trigger(const struct experiment_step *step)
+{
+    return step->when.pattern[0] != '\0';
 }
 
 bool step_is_partition(enum experiment_action action)
@@ -229,6 +231,12 @@ static bool same_disk(const struct disk_fault *a, const struct disk_fault *b)
            a->bytes == b->bytes && a->seed == b->seed && a->torn == b->torn;
 }
 
+static bool same_trigger(const struct experiment_trigger *a, const struct experiment_trigger *b)
+{
+    return strcmp(a->pattern, b->pattern) == 0 && strcmp(a->node, b->node) == 0 &&
+           a->early_ns == b->early_ns && a->within_ns == b->within_ns && a->after_ns == b->after_ns;
+}
+
 bool step_equal(const struct experiment_step *a, const struct experiment_step *b)
 {
     bool same = a->at_ns == b->at_ns && a->for_ns == b->for_ns && a->action == b->action &&
@@ -237,7 +245,8 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
                 a->command.count == b->command.count && a->within_ns == b->within_ns &&
                 a->retry_ns == b->retry_ns && a->is_final == b->is_final &&
                 same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&
-                a->except.count == b->except.count && same_disk(&a->disk, &b->disk);
+                a->except.count == b->except.count && same_disk(&a->disk, &b->disk) &&
+                same_trigger(&a->when, &b->when);
     for (size_t i = 0; same && i < a->group_count; i++)
         same = same_group(&a->groups[i], &b->groups[i]);
     for (size_t i = 0; same && i < a->command.count; i++)

@@ -3,6 +3,7 @@
 #define SEVER_CHAOS_EXPERIMENT_STEP_STEP_H
 
 #include "chaos/disk/fault.h"
+#include "chaos/experiment/limits.h"
 #include "chaos/experiment/step/type.h"
 #include "chaos/experiment/template.h"
 #include "proxy/base/text.h"
@@ -13,6 +14,7 @@
 enum experiment_selector_kind {
     EXPERIMENT_NODE_NAMED,
     EXPERIMENT_NODE_LEADER,
+    EXPERIMENT_NODE_WRITER, /* the node whose log line fired the latest trigger */
     EXPERIMENT_NODE_FOLLOWER,
     EXPERIMENT_NODE_MORE, /* +count */
     EXPERIMENT_NODE_MINORITY,
@@ -49,9 +51,18 @@ struct experiment_programs {
     size_t count;
 };
 
+/* The log line that a step waits for, which is its key `when`. */
+struct experiment_trigger {
+    char pattern[EXPERIMENT_LOG_PATTERN_MAX]; /* It is empty if the step has no trigger. */
+    char node[RULESET_NAME_MAX];              /* If this is set, only that node's lines count. */
+    uint64_t early_ns, within_ns;             /* Lines count this long before and after `at`. */
+    uint64_t after_ns;                        /* the delay between the line and the step */
+};
+
 struct experiment_step {
     uint64_t at_ns;  /* from the start of the workload */
     uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
+    struct experiment_trigger when;
     enum experiment_action action;
     /* The partition's or fault's name, which is never empty. For heal and clear, it names what to
      * end, and "" means all. */
@@ -80,6 +91,8 @@ void experiment_free_step(struct experiment_step *step); /* frees what the step 
 
 /* Returns the action's key in the timeline. All link faults have the key "fault". */
 const char *step_action_name(enum experiment_action action);
+/* Returns true if the step waits for a log line. */
+bool step_has_trigger(const struct experiment_step *step);
 /* Returns true for split, isolate and cut. */
 bool step_is_partition(enum experiment_action action);
 /* Returns true if the step tests the system instead of acting on it. */

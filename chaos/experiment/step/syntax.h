@@ -18,6 +18,11 @@ int selector_read_map(const struct reader *reader, const struct document_node *v
 int timeline_read_within(const struct reader *reader, const struct document_node *value,
                          uint64_t default_ns, struct experiment_step *step);
 
+/* Reads `when` from the map of a step whose action has been read, and checks `writer`. */
+step_read_fn trigger_read;
+/* Appends "when: ..., " if the step has a trigger. */
+step_format_fn trigger_format;
+
 /* Appends the step's groups or shape as one string. */
 step_format_fn step_format_groups;
 /* Appends the name of what the step ends, or "all". */

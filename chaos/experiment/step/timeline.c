@@ -1,6 +1,6 @@
 /* Reads the timeline.
  *
- * Each step is a map with `at` and one action. Partitions and link faults may also have a `name`,
+ * Each step has `at` or `when`, and one action. Partitions and link faults may also have a `name`,
  * which is "ACTION-N" by default, where N counts the steps from 1. The action's descriptor reads
  * its value. Two lists hold the names of the partitions and faults that are active, so that ending
  * an inactive name, or using an active one again, is refused at the right line. A last pass refuses
@@ -123,12 +123,14 @@ static int find_action(const struct timeline *timeline, const struct document_no
     const struct reader *reader = timeline->reader;
     const struct action *actions = timeline->actions;
     size_t count = timeline->action_count;
-    const char *keys[ACTIONS_MAX + 3] = {"at"};
+    const char *keys[ACTIONS_MAX + 4] = {"at"};
     for (size_t i = 0; i < count; i++)
         keys[i + 1] = actions[i].word;
     keys[count + 1] = "name";
     keys[count + 2] = "for";
-    int result = reader_check_map(reader, node, "a step", keys, count + 3, 1);
+    keys[count + 3] = "when";
+    int result =
+        reader_check_map(reader, node, "a step", keys, count + 4, !document_get(node, "when"));
     if (result)
         return result;
     *action = NULL;
@@ -232,16 +234,17 @@ static int read_length(const struct reader *reader, const struct document_node *
     return result;
 }
 
-/* Reads `at`, which is a duration or the word "end". */
-static int read_time(const struct reader *reader, const struct document_node *at,
+/* Reads `at`, which is a duration or the word "end". A step with a trigger may lack it. */
+static int read_time(const struct reader *reader, const struct document_node *node,
                      struct experiment_step *step)
 {
-    step->is_final = at->text && strcmp(at->text, "end") == 0;
+    const struct document_node *at = document_get(node, "at");
+    step->is_final = at && at->text && strcmp(at->text, "end") == 0;
     if (!step->is_final && step > reader->experiment->steps && step[-1].is_final)
-        return reader_refuse(reader, at,
+        return reader_refuse(reader, at ? at : node,
                              "this step follows one with 'at: end': put the steps in time order");
     if (!step->is_final)
-        return reader_duration(reader, at, "at", 0, UINT64_MAX, &step->at_ns);
+        return at ? reader_duration(reader, at, "at", 0, UINT64_MAX, &step->at_ns) : 0;
     step->at_ns = reader->experiment->duration_ns;
     return step_is_check(step->action)
                ? 0
@@ -264,7 +267,8 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     step->line = node->line;
     step->column = node->column;
     at = document_get(node, "at");
-    result = read_time(reader, at, step);
+    step->at_ns = previous_ns;
+    result = read_time(reader, node, step);
     if (result)
         return result;
     char before[UNITS_TEXT_MAX];
@@ -278,11 +282,14 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     bool ends = step_type_of(step->action)->role == STEP_ENDS_FAULT;
     if (step->at_ns == experiment->duration_ns && !ends && !step->is_final)
         return reader_refuse(
-            reader, at, "'%s' can have no effect at the very end of the run: the duration is %s",
-            action->word, units_format_duration(experiment->duration_ns, before));
+            reader, at ? at : node,
+            "'%s' can have no effect at the very end of the run: the duration is %s", action->word,
+            units_format_duration(experiment->duration_ns, before));
     expire_names(&timeline->partitions, step->at_ns);
     expire_names(&timeline->faults, step->at_ns);
     result = action->read ? action->read(reader, value, step) : read_end(timeline, value, step);
+    if (!result)
+        result = trigger_read(reader, node, step);
     if (!result && document_get(node, "for"))
         result = read_length(reader, document_get(node, "for"), action->word, step);
     if (!result)

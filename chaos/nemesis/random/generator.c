@@ -76,6 +76,7 @@ node_set generator_victims(struct generator *generator, size_t first, size_t cou
     const struct experiment_nemesis *options = generator->options;
     node_set victims = 0, faulty = generator_find_faulty(generator);
     candidates &= ~(options->spared | (count < generator->node_count ? generator->outsiders : 0));
+    candidates &= generator->target ? generator->target : generator->all;
     for (size_t node = first; candidates && node_set_count(victims) < count;
          node = generator_below(generator, generator->node_count)) {
         size_t harmed = node_set_count(faulty | victims | node_set_of(node));
@@ -292,17 +293,38 @@ static void inject_on_timer(struct generator *generator)
     generator->needs_proof = false;
 }
 
+/* A server does its most delicate work first, so the faults are densest at the beginning. They are
+ * of the kinds after which every node must be able to start. Returns the time of the next one. */
+static uint64_t disturb_startup(struct generator *generator)
+{
+    uint64_t startup_ns = generator->nemesis->setup.experiment->startup_ns;
+    if (generator->now_ns >= startup_ns / 2)
+        return UINT64_MAX;
+    if (generator->healthy && generator->now_ns >= generator->next_startup_fault_ns) {
+        size_t node = node_set_first(generator_draw_one(generator, generator->healthy));
+        pattern_inject_simple(generator, generator->options->kinds & NEMESIS_STARTUP_KINDS, node);
+        generator->next_startup_fault_ns =
+            generator->now_ns + generator_duration(generator, startup_ns / 20, startup_ns / 2);
+    }
+    return generator->healthy ? generator->next_startup_fault_ns : UINT64_MAX;
+}
+
 /* ---- reactions ------------------------------------------------------------------------------- */
+
+bool generator_may_react(const struct generator *generator)
+{
+    uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
+    return generator->nemesis->step_count <= EXPERIMENT_STEPS_MAX / 4 + budget &&
+           !generator_find_missing_kinds(generator) &&
+           generator->now_ns >= generator->fault_free.until_ns;
+}
 
 /* Plans the reaction to an event at a node. It comes at once or after a short time. */
 static void react(struct generator *generator, enum pattern_trigger trigger, size_t node)
 {
     struct generator_node *subject = &generator->nodes[node];
     uint64_t interval_ns = generator->options->interval_ns;
-    uint64_t budget = EXPERIMENT_STEPS_MAX / 2 * generator->now_ns / generator->end_ns;
-    if (generator->nemesis->step_count > EXPERIMENT_STEPS_MAX / 4 + budget ||
-        generator_find_missing_kinds(generator) ||
-        generator->now_ns < generator->fault_free.until_ns)
+    if (!generator_may_react(generator))
         return;
     if (trigger == PATTERN_ELECTED && generator->now_ns < generator->on_election_until_ns) {
         subject->plan = generator->on_election;
@@ -430,15 +452,20 @@ struct generator *generator_create(struct nemesis *nemesis)
     if (experiment->cluster.simulates_startup && !starts_early)
         generator->next_fault_ns += (opens_sessions ? 4 : 2) * interval_ns;
     fault_free_plan(generator, starts_early);
+    generator->next_fault_ns += experiment->startup_ns;
+    if (experiment->startup_ns)
+        generator->next_startup_fault_ns =
+            generator_duration(generator, 0, experiment->startup_ns / 4);
     return generator;
 }
 
 /* Returns false while an earlier step is incomplete, or has been played at this very instant. */
-static bool begin_turn(struct generator *generator)
+bool generator_begin_turn(struct generator *generator)
 {
     const struct nemesis *nemesis = generator->nemesis;
     generator->now_ns = nemesis_timeline_ns(nemesis);
-    generator->limit_ns = generator->end_ns;
+    generator->limit_ns = nemesis->is_starting ? nemesis->setup.experiment->startup_ns - NS_PER_MS
+                                               : generator->end_ns;
     generator->healthy = generator->voters = generator->outsiders = 0;
     for (size_t i = 0; i < generator->node_count; i++) {
         if (node_set_has(nemesis->state.alive, i) &&
@@ -454,6 +481,8 @@ static bool begin_turn(struct generator *generator)
         /* A generated step may be queued behind an end that waits. Its nodes still look healthy. */
         if (record->began_ns || (record->owned_step && !record->is_automatic))
             return false;
+        if (step_has_trigger(record->step) && record->step->at_ns <= generator->now_ns)
+            return false;
         if (!record->owned_step && record->step->at_ns < generator->limit_ns)
             generator->limit_ns = record->step->at_ns;
     }
@@ -465,21 +494,22 @@ static bool begin_turn(struct generator *generator)
 void generator_turn(struct generator *generator, uint64_t *next_ns)
 {
     const struct nemesis *nemesis = generator->nemesis;
-    if (!begin_turn(generator) || generator->now_ns >= nemesis->setup.experiment->duration_ns)
+    if (!generator_begin_turn(generator) ||
+        generator->now_ns >= nemesis->setup.experiment->duration_ns)
         return;
-    if (generator->now_ns < generator->end_ns && poll_roles(generator))
-        begin_turn(generator); /* Time has passed. */
-    bool is_active = generator->now_ns < generator->end_ns;
+    if (generator->now_ns < generator->end_ns && !nemesis->is_starting && poll_roles(generator))
+        generator_begin_turn(generator); /* Time has passed. */
+    bool is_active = generator->now_ns < generator->end_ns && !nemesis->is_starting;
     note_exits(generator);
     for (size_t i = 0; i < generator->pattern_count; i++) {
         if (patterns[i].trigger != PATTERN_START || !generator->weights[i] ||
-            find_urgent_requests(generator))
+            nemesis->is_starting || find_urgent_requests(generator))
             continue;
         patterns[i].inject(generator, 0);
         generator->weights[i] = 0;
     }
-    generator->has_started = true;
-    uint64_t due_ns = UINT64_MAX;
+    generator->has_started = !nemesis->is_starting;
+    uint64_t due_ns = nemesis->is_starting ? disturb_startup(generator) : UINT64_MAX;
     for (size_t i = 0; i < generator->node_count; i++) {
         uint64_t node_ns = follow_plans(generator, i);
         due_ns = node_ns < due_ns ? node_ns : due_ns;

@@ -44,8 +44,10 @@ struct generator {
     node_set all, healthy;      /* A healthy node runs, responds, and has no signal coming. */
     node_set voters, outsiders; /* nodes that are known to be members, and known not to be */
     bool needs_proof;           /* The next fault should be certain to have an effect. */
+    node_set target;            /* If this is set, it is the only possible victim. */
     bool has_started;           /* This is false in the first turn. */
 
+    uint64_t next_startup_fault_ns;
     uint64_t next_fault_ns, next_poll_ns;
     size_t exit_count;                   /* the number of exits handled so far */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
@@ -59,6 +61,11 @@ struct generator {
         uint64_t at_ns, length_ns; /* The length is 0 unless the interval is still to come. */
         uint64_t until_ns;         /* There are no reactions before this time. */
     } fault_free;
+    struct generator_trigger {
+        struct nemesis_match pending; /* the line that is to get a reaction */
+        uint64_t last_line_ns;        /* This is the cluster's time, as in a match. */
+        uint64_t next_ns;             /* Lines before this time get no reaction. */
+    } triggers[EXPERIMENT_TRIGGERS_MAX];
     struct generator_node {
         uint64_t faulty_until_ns;
         bool leads;
@@ -74,6 +81,16 @@ struct generator {
 struct generator *generator_create(struct nemesis *nemesis);
 /* Adds the steps that begin now, and lowers *next_ns to the time of the next one. */
 void generator_turn(struct generator *generator, uint64_t *next_ns);
+
+/* Updates the description of the present turn. Returns false if no step can be added now. */
+bool generator_begin_turn(struct generator *generator);
+
+/* Returns false if steps are scarce, a kind is missing, or the cluster is to be left alone. */
+bool generator_may_react(const struct generator *generator);
+/* Decides whether a line that matches a trigger gets a reaction (reaction.c). */
+bool reaction_note_line(struct generator *generator, size_t trigger, struct nemesis_match match);
+/* Adds the fault for such a line, if there is one. */
+void reaction_play(struct generator *generator);
 
 /* Decides whether this seed has a fault-free interval (fault_free.c). */
 void fault_free_plan(struct generator *generator, bool after_startup);
@@ -108,6 +125,9 @@ const struct experiment_step *generator_add(struct generator *generator,
 void generator_disturb(struct generator *generator, size_t node);
 /* Ends the fault of a step before its time. */
 void generator_end(struct generator *generator, const struct experiment_step *step);
+
+/* Injects a fault of one of these kinds, none of which may be a request, on or around the node. */
+void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t node);
 
 /* The first of these is in pattern.c, and the others are in pattern_membership.c. */
 typedef void pattern_fn(struct generator *generator, size_t node);

@@ -369,6 +369,27 @@ static void damage_file(struct generator *generator, size_t node)
         generator_add(generator, damage, victim, victim, 0);
 }
 
+void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t node)
+{
+    static pattern_fn *const simple[NEMESIS_KINDS][2] = {
+        [NEMESIS_PARTITION] = {cut_off},
+        [NEMESIS_KILL] = {crash, crash_briefly},
+        [NEMESIS_PAUSE] = {pause_some},
+        [NEMESIS_DELAY] = {pattern_delay_links},
+        [NEMESIS_LOSS] = {lose_packets},
+        [NEMESIS_CLOCK] = {shift_clock},
+        [NEMESIS_POWER_OFF] = {lose_power, lose_power_briefly},
+        [NEMESIS_SLOW_DISK] = {slow_disk},
+        [NEMESIS_DISK_FULL] = {fill_disk},
+        [NEMESIS_DISK_ERROR] = {fail_disk},
+        [NEMESIS_CORRUPTION] = {damage_file},
+    };
+    if (!kinds)
+        return;
+    pattern_fn *const *choices = simple[node_set_first(generator_draw_one(generator, kinds))];
+    choices[choices[1] && generator_chance(generator, 50)](generator, node);
+}
+
 /* The rows of the disk faults and of the requests come last, in the order of their kinds. */
 const struct pattern patterns[] = {
     {NEMESIS_DELAY, PATTERN_START, 60, slow_network},

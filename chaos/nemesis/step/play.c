@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/triggers.h"
 
 #define ADDRESS(NAME, name) &step_player_##name
 
@@ -71,6 +72,9 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
     }
     if (nemesis->membership)
         play->view.outsiders = ~nemesis->membership->committed.voters;
+    if (step_has_trigger(record->step))
+        memory->meant[EXPERIMENT_NODE_WRITER] =
+            record->match.seen_ns ? node_set_of(record->match.writer) : 0;
     return select_step(record->step, &play->view, memory, &stream, &play->selection, error);
 }
 
@@ -83,6 +87,13 @@ node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_rec
         select_now(nemesis, record, leader, &memory, &play, NULL) < 0)
         return 0;
     return play.selection.groups[0];
+}
+
+bool nemesis_accepts(const struct nemesis *nemesis, const struct experiment_step *step, size_t node)
+{
+    const struct step_type *type = step_type_of(step->action);
+    return type->family != STEP_PROCESS ||
+           type->signal.accepts & 1U << nemesis->cluster->state(nemesis->context, node);
 }
 
 /* The named copy of a step keeps the seed that the run has chosen for it, so that a replay tears or
@@ -114,11 +125,15 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     if (!play.record->owned_step)
         nemesis->memory = memory;
     play.record->played_ns = nemesis_now(nemesis);
+    play.record->is_in_startup = nemesis->is_starting;
     name_step(&play);
+    triggers_keep_writer(nemesis, play.record, &play.selection,
+                         memory.meant[EXPERIMENT_NODE_WRITER]);
     if (play.step->group_count == 1 && !play.step->shape)
         play.record->nodes = play.selection.groups[0];
     describe(&play);
     code = dispatch(&play, error);
+    triggers_describe(nemesis, play.record, &play.description);
     play.record->description = play.description.data;
     return code;
 }

@@ -37,6 +37,19 @@ static const struct experiment_step *signalled_step(const struct nemesis_record 
     return record->step->disk.kind ? record->named : record->step;
 }
 
+/* Triggers and startup faults are meant to hit nodes that are starting, so the restart counts. */
+static void interrupt_restart(const struct play *play, size_t restart)
+{
+    struct nemesis *nemesis = play->nemesis;
+    if (!nemesis->is_starting && !step_has_trigger(play->step) &&
+        !step_uses(play->step, EXPERIMENT_NODE_WRITER))
+        nemesis_set_proof(nemesis, restart, NEMESIS_UNPROVED,
+                          "the node was stopped again before it responded");
+    else if (nemesis->records[restart].proof == NEMESIS_PENDING)
+        nemesis_set_proof(nemesis, restart, NEMESIS_PROVED,
+                          "the node was starting when the next fault came");
+}
+
 int nemesis_send_signal(struct play *play, struct error *error)
 {
     static const char *const states[] = {"down", "running", "paused"};
@@ -51,8 +64,7 @@ int nemesis_send_signal(struct play *play, struct error *error)
             return error_set(error, -EINVAL, "%s is %s, so it can't be %s", play->view.nodes[i],
                              states[state], step_type_of(action)->signal.participle);
         if (node_set_has(nemesis->state.restarting, i))
-            nemesis_set_proof(nemesis, node->process_record, NEMESIS_UNPROVED,
-                              "the node was stopped again before it responded");
+            interrupt_restart(play, node->process_record);
         nemesis->state.restarting &= ~node_set_of(i);
         node->process_record = play->index;
         node->unconfirmed = true;
@@ -160,6 +172,8 @@ static bool is_supported(const struct nemesis *nemesis)
 static bool find_fault(const struct nemesis *nemesis, size_t node, size_t *record)
 {
     *record = nemesis->nodes[node].process_record;
+    if (!nemesis->nodes[node].signalled_ns)
+        return false; /* It may be down because it has not been launched yet. */
     return nemesis->cluster->state(nemesis->context, node) != CLUSTER_RUNNING &&
            nemesis->state.exit[node] == CHECK_EXIT_NONE;
 }

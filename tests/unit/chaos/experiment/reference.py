@@ -179,6 +179,7 @@ class Reference(unittest.TestCase):
             ('probes: {a: {?: 1}}', 'Probes', DEFINITIONS['probe']),
             ('nemesis: {?: 1}', 'Random nemesis', DEFINITIONS['nemesis']),
             (step('?: 1'), 'Timeline', DEFINITIONS['step']),
+            (step('kill: n1, when: {?: 1}'), 'Waiting for a log line', steps['when']),
             (step('delay: {?: 1}'), 'delay', steps['delay']),
             (step('loss: {?: 1}'), 'loss', steps['loss']),
             (step('rate: {?: 1}'), 'rate', steps['rate']),

@@ -86,6 +86,62 @@ static void a_replay_names_nodes_and_gives_faults_their_lengths(void **state)
     forget(&played);
 }
 
+static void a_step_hits_the_writer_at_the_instant_of_its_line(void **state)
+{
+    (void)state;
+    static const char text[] = "name: t\n" CLUSTER("5") LIGHT
+        "expect: [linearizable]\ntimeline:\n"
+        "  - {at: 1s, pause: leader, for: 3s}\n"
+        "  - {when: 'is leader in term [0-9]+$', kill: writer}\n"
+        "  - {at: 1.05s, restart: writer}\n"
+        "  - {when: {logs: is leader, after: 7ms}, split: writer / rest, for: 1s}\n";
+    for (uint64_t seed = 1; seed <= 4; seed++) {
+        struct played played;
+        play(text, seed, &played);
+        const struct nemesis_record *records = played.result.records;
+        assert_compare(records[1].match.seen_ns, >, records[0].done_ns);
+        assert_int_equal(records[1].done_ns, records[1].match.seen_ns);
+        assert_int_equal(records[1].nodes, node_set_of(records[1].match.writer));
+        assert_int_equal(records[2].nodes, records[1].nodes);
+        assert_int_equal(records[2].done_ns, records[1].done_ns + 50 * NS_PER_MS);
+        assert_int_equal(records[3].done_ns, records[3].match.seen_ns + 7 * NS_PER_MS);
+        char *file = assert_replays(text, &played, seed);
+        assert_non_null(strstr(file, "}, kill: \"writer\", for: 50ms}"));
+        assert_non_null(strstr(file, "after: 7ms}, split: \"writer / rest\", for: 1s"));
+        free(file);
+        forget(&played);
+    }
+}
+
+static void random_triggers_hit_their_writers_and_replay(void **state)
+{
+    (void)state;
+    static const char *const files[] = {
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s, triggers: [is leader, requests votes]}\n",
+        CLUSTER("5") STARTING LIGHT "nemesis: {quiet: 1s, triggers: ., spare: n1}\n",
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s, faults: [power-off], triggers: .}\n",
+        CLUSTER("3") LIGHT "nemesis: {quiet: 1s, faults: [delay, clock], triggers: .}\n",
+    };
+    size_t triggered = 0;
+    for (uint64_t seed = 1; seed <= 24; seed++) {
+        struct played played;
+        play(files[seed % 4], seed, &played);
+        char *file = assert_replays(files[seed % 4], &played, seed);
+        for (size_t i = 0; i < played.result.record_count; i++) {
+            const struct nemesis_record *record = &played.result.records[i];
+            if (!step_has_trigger(record->step))
+                continue;
+            triggered++;
+            assert_int_equal(record->nodes & ~node_set_of(record->match.writer), 0);
+            assert_false(node_set_has(played.experiment.nemesis.spared, record->match.writer));
+            assert_non_null(strstr(file, "when: {logs: "));
+        }
+        free(file);
+        forget(&played);
+    }
+    assert_compare(triggered, >=, 24);
+}
+
 static void every_listed_kind_has_an_effect_before_the_quiet_time(void **state)
 {
     (void)state;
@@ -358,6 +414,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replay_has_the_same_history),
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
+        cmocka_unit_test(a_step_hits_the_writer_at_the_instant_of_its_line),
+        cmocka_unit_test(random_triggers_hit_their_writers_and_replay),
         cmocka_unit_test(every_listed_kind_has_an_effect_before_the_quiet_time),
         cmocka_unit_test(changes_of_the_membership_replay_and_leave_a_cluster_that_serves),
         cmocka_unit_test(listed_requests_have_an_effect_before_the_other_faults_begin),
