@@ -43,8 +43,8 @@ struct generator {
     uint64_t now_ns, limit_ns;  /* A new fault has to end before the limit. */
     node_set all, healthy;      /* A healthy node runs, responds, and has no signal coming. */
     node_set voters, outsiders; /* nodes that are known to be members, and known not to be */
-    bool needs_proof;           /* The next fault should be certain to have an effect. */
     node_set target;            /* If this is set, it is the only possible victim. */
+    bool needs_proof;           /* The next fault should be certain to have an effect. */
     bool has_started;           /* This is false in the first turn. */
 
     uint64_t next_startup_fault_ns;
