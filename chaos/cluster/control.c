@@ -132,6 +132,8 @@ static int check(void *context, struct error *error)
     uint64_t now_ns = monotonic_now_ns();
     note_logs(control);
     int code = cluster_check_severd(control->cluster, error);
+    if (code == 0)
+        code = cluster_advance_membership(control->cluster, error);
     if (code == 0 && now_ns >= control->next_interception_ns) {
         control->next_interception_ns = now_ns + INTERCEPTION_INTERVAL_NS;
         code = cluster_check_interception(control->cluster, control->was_faulty, error);

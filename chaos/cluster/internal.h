@@ -7,6 +7,7 @@
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/crash.h"
+#include "chaos/cluster/local/standby.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/cluster/severd.h"
 #include "chaos/driver/external/programs.h"
@@ -104,6 +105,8 @@ struct cluster_node {
     _Atomic uint64_t answered_ns;   /* when the observer sent the last query that it answered */
     atomic_bool needs_ping;         /* The observer has to find out whether it serves again. */
     struct cluster_membership membership; /* as it last reported it; see membership.c */
+    _Atomic uint64_t leader_claim;        /* its term plus 1 if it last claimed to lead, or 0 */
+    struct standby standby;
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
     uint64_t earliest_ns;                 /* See struct cluster_outcome. */
 };
@@ -140,6 +143,7 @@ struct real_cluster {
     struct crash_watch crashes;
     struct cluster_command *commands; /* the commands of `run` steps, latest first */
     struct resp_client *requests[CLUSTER_REQUESTS_MAX]; /* the connections of steps such as `add` */
+    struct members *members;          /* NULL unless the membership has commands */
     struct template_place *places;    /* the addresses of each node, for placeholders */
     struct address *public_addresses; /* one for each node */
     /* the client programs of `system: client`, then of each probe */
@@ -234,6 +238,10 @@ int cluster_launch_prepare_program(struct real_cluster *cluster, size_t i,
 int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
                            char *const *arguments, const char *log_path, bool shares_node,
                            struct process *process, struct error *error);
+/* Returns the setup that cluster_launch_in_node uses. It points into `own` (PATH_MAX bytes). */
+struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
+                                           struct cluster_node *node, char *const *arguments,
+                                           const char *log_path, char *own);
 int cluster_launch_sidecars(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_kill_sidecars(struct cluster_node *node);
 /* Returns the first sidecar process that has exited, or NULL. */

@@ -1,5 +1,6 @@
 /* Reads the membership of real nodes, and sends them administrative requests. Like the observer's
- * queries, the requests bypass severd, so they also reach a node that is cut off. */
+ * queries, the requests bypass severd, so they also reach a node that is cut off. If the membership
+ * has commands, local/members.c does the work instead. */
 #include "chaos/cluster/membership.h"
 
 #include <errno.h>
@@ -9,6 +10,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/members.h"
 #include "chaos/driver/resp_client.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/file_tree.h"
@@ -20,14 +22,32 @@ static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* It guards each node'
 void cluster_note_membership(const struct real_cluster *cluster, size_t node,
                              const struct text *info)
 {
+    uint64_t term;
+    bool leads = cluster_info_leads(&cluster->experiment->cluster, info, &term);
+    atomic_store(&cluster->nodes[node].leader_claim, leads ? term + 1 : 0);
     pthread_mutex_lock(&lock);
     cluster_info_membership(&cluster->experiment->cluster, info, &cluster->nodes[node].membership);
     pthread_mutex_unlock(&lock);
 }
 
+int cluster_advance_membership(struct real_cluster *cluster, struct error *error)
+{
+    int code = cluster->members ? members_advance(cluster, error) : 0;
+    return code < 0 ? code : standby_advance(cluster, error);
+}
+
 bool cluster_get_membership(const struct real_cluster *cluster, size_t node,
                             struct cluster_membership *membership)
 {
+    if (cluster->members) {
+        const struct members_view *view = members_get_view(cluster);
+        *membership =
+            (struct cluster_membership){.voters = view->listed,
+                                        .commit_index = view->version,
+                                        .uncertain = view->uncertain,
+                                        .joining = standby_find_joining(cluster, view->listed)};
+        return true;
+    }
     pthread_mutex_lock(&lock);
     *membership = cluster->nodes[node].membership;
     pthread_mutex_unlock(&lock);
@@ -37,6 +57,8 @@ bool cluster_get_membership(const struct real_cluster *cluster, size_t node,
 int cluster_send_request(struct real_cluster *cluster, size_t slot, enum experiment_action action,
                          size_t node, size_t subject, struct error *error)
 {
+    if (cluster->members)
+        return members_send_request(cluster, slot, action, node, subject, error);
     struct driver_endpoint place = {.target = cluster_private_address(cluster, node),
                                     .abort_fd = cluster->abort_fd};
     struct text request = {0};
@@ -59,6 +81,8 @@ int cluster_send_request(struct real_cluster *cluster, size_t slot, enum experim
 /* The reply stays in the socket until it is complete. */
 int cluster_poll_request(struct real_cluster *cluster, size_t slot, struct text *text)
 {
+    if (cluster->members)
+        return members_poll_request(cluster, slot, text);
     char bytes[4096];
     struct resp_reply reply;
     ssize_t length =
@@ -77,6 +101,7 @@ int cluster_poll_request(struct real_cluster *cluster, size_t slot, struct text 
 
 void cluster_free_requests(struct real_cluster *cluster)
 {
+    members_free(cluster);
     for (size_t slot = 0; slot < CLUSTER_REQUESTS_MAX; slot++)
         if (cluster->requests[slot])
             resp_client_close(cluster->requests[slot]);

@@ -147,6 +147,8 @@ static bool lacks_system(const struct real_cluster *cluster)
 /* The nodes may run different programs, so each needs only one of the cluster's ports. */
 bool cluster_node_serves(struct real_cluster *cluster, size_t node, uint64_t timeout_ns)
 {
+    if (cluster->nodes[node].standby.waits)
+        return true;
     if (!cluster_is_queried(cluster, node))
         return !cluster->nodes[node].must_listen || cluster_listens(cluster, node, timeout_ns);
     return lacks_system(cluster) ? cluster_any_port_is_open(cluster, node, timeout_ns)
@@ -173,6 +175,11 @@ static bool has_unqueried_started(struct real_cluster *cluster, size_t index)
 
 static bool is_ready(struct real_cluster *cluster, size_t node)
 {
+    /* A spare may be unable to respond to its clients before it is added. */
+    if (cluster->members &&
+        node >= cluster->node_count - cluster->experiment->cluster.membership.spares)
+        return cluster->nodes[node].standby.waits ||
+               cluster_any_port_is_open(cluster, node, QUERY_TIMEOUT_NS);
     if (!cluster_is_queried(cluster, node))
         return has_unqueried_started(cluster, node);
     return reports_ready(cluster) ? status_has_line(cluster, node, "ready:1")
@@ -274,6 +281,8 @@ static bool starts_by_port(const struct real_cluster *cluster)
 
 static bool has_started(struct real_cluster *cluster, size_t node)
 {
+    if (cluster->nodes[node].standby.waits)
+        return true;
     if (!cluster_is_queried(cluster, node))
         return has_unqueried_started(cluster, node);
     return starts_by_port(cluster) ? cluster_ports_are_open(cluster, node, QUERY_TIMEOUT_NS)

@@ -34,8 +34,12 @@ struct experiment_launch {
 struct experiment_membership {
     bool is_described; /* If this is false, all other fields are zero. */
     bool can_wipe;
+    bool starts_when_added; /* A server runs only once it has been added. */
+    int64_t removed_exit;   /* Such a server may exit with this status after its removal. */
     size_t spares; /* The last nodes are not members at first. Their commands have `join`. */
-    /* The request of each action, in the Redis protocol. It has no words if the file lacks it. */
+    struct experiment_words members; /* This optional command lists the members. */
+    /* The request of each action is a command if `members` is given, and is otherwise sent in the
+ * Redis protocol. It has no words if the file lacks it. */
     struct experiment_words requests[EXPERIMENT_ACTIONS];
 };
 

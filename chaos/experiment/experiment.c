@@ -321,6 +321,7 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&cluster->private_directories);
     for (size_t i = 0; i < EXPERIMENT_ACTIONS; i++)
         experiment_free_words(&cluster->membership.requests[i]);
+    experiment_free_words(&cluster->membership.members);
     experiment_free_words(&cluster->once);
     experiment_free_words(&cluster->targets);
     experiment_free_words(&cluster->kubernetes.files);

@@ -18,7 +18,7 @@ static const struct {
     {FIELD_COMMAND, {"cluster", "also", "*"}},
     {FIELD_COMMAND, {"cluster", "overrides", "*", "command init"}},
     {FIELD_COMMAND, {"cluster", "overrides", "*", "also", "*"}},
-    {FIELD_COMMAND, {"cluster", "membership", "join add remove transfer snapshot"}},
+    {FIELD_COMMAND, {"cluster", "membership", "members join add remove transfer snapshot"}},
     {FIELD_COMMAND, {"cluster", "client", "command"}},
     {FIELD_COMMAND, {"workload", "command"}},
     {FIELD_COMMAND, {"timeline", "run check"}},

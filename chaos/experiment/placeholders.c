@@ -59,14 +59,17 @@ static void add_addresses(struct variables *variables, const struct experiment_c
     }
 }
 
-/* Joins the entries of all nodes except the spares and the non-voters. */
+/* Joins the entries of the node's peers, which are normally the founders that vote. */
 static int expand_peers(const struct experiment_cluster *cluster,
                         const struct template_place *places, size_t node, char **peers,
                         struct error *error)
 {
     struct text list = {0};
-    for (size_t i = 0; i < cluster->node_count - cluster->membership.spares; i++) {
-        if (node_set_has(cluster->non_voters, i))
+    node_set listed = places[node].peers
+                          ? places[node].peers
+                          : node_set_all(cluster->node_count - cluster->membership.spares);
+    for (size_t i = 0; i < cluster->node_count; i++) {
+        if (!node_set_has(listed & ~cluster->non_voters, i))
             continue;
         char *entry;
         struct variables variables = {0};

@@ -5,6 +5,7 @@
 #include <jansson.h>
 
 #include "chaos/experiment/cluster.h"
+#include "chaos/experiment/node_set.h"
 #include "proxy/base/error.h"
 
 enum { TEMPLATE_ADDRESS_MAX = 64 };
@@ -12,6 +13,7 @@ enum { TEMPLATE_ADDRESS_MAX = 64 };
 struct template_place {              /* a node's addresses */
     char own[TEMPLATE_ADDRESS_MAX];  /* where it binds */
     char seen[TEMPLATE_ADDRESS_MAX]; /* where others reach it */
+    node_set peers;                  /* the nodes in its {peers}, or 0 for the founders */
 };
 
 /* Expands a node's command into a NULL-terminated array, without resolving the program's path.

@@ -29,7 +29,7 @@ struct system_type {
     const char *leader_line;    /* the default `leader` of an adopted cluster, or NULL */
     const char *lacks;          /* an operation that its clients do not support, or NULL */
     bool has_late_terms;        /* A new leader reports its old term for a while. */
-    bool changes_members;       /* Sever can add and remove its members. */
+    bool changes_members;       /* Its `membership` needs no commands. */
     bool status_proves_service; /* A node reports its status only once it serves. */
     bool needs_postgres_path;   /* Its programs are in PostgreSQL's own directory. */
     bool has_sessions;          /* Its driver can send writes in a client session. */

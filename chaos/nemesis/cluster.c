@@ -1,6 +1,7 @@
 /* Code that the implementations of the cluster interface share. */
 #include "chaos/nemesis/cluster.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -67,7 +68,31 @@ void cluster_info_membership(const struct experiment_cluster *cluster, const str
     *membership = (struct cluster_membership){
         read_names(cluster, info, "members"), read_names(cluster, info, "learners"),
         read_number(info, "membership_index"), read_number(info, "commit_index"),
-        read_number(info, "snapshot_index")};
+        .snapshot_index = read_number(info, "snapshot_index")};
+}
+
+static bool is_in_word(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '-' || c == '.';
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; *word && (at = strstr(at, word)); at++)
+        if ((at == text || !is_in_word(at[-1])) && !is_in_word(at[strlen(word)]))
+            return true;
+    return false;
+}
+
+node_set cluster_find_mentioned(const struct experiment_cluster *cluster,
+                                const struct template_place *places, const char *text)
+{
+    node_set nodes = 0;
+    for (size_t i = 0; i < cluster->node_count; i++)
+        node_set_put(&nodes, i,
+                     has_word(text, cluster->nodes[i]) || has_word(text, places[i].own) ||
+                         has_word(text, places[i].seen));
+    return nodes;
 }
 
 /* The request names the address at which the other nodes reach the subject. */

@@ -85,6 +85,8 @@ struct cluster_membership {
     node_set voters, learners; /* from the latest membership in its log; a spare has no voters */
     uint64_t index;            /* that entry's log index, or 0 for the initial members */
     uint64_t commit_index, snapshot_index;
+    node_set uncertain; /* These may have been added or removed since. */
+    node_set joining;   /* These voters are being started, and have not responded yet. */
 };
 
 struct cluster_operations {
@@ -201,6 +203,9 @@ bool cluster_info_leads(const struct experiment_cluster *cluster, const struct t
 /* Reads the membership from a node's INFO text. What the text lacks is 0. */
 void cluster_info_membership(const struct experiment_cluster *cluster, const struct text *info,
                              struct cluster_membership *membership);
+/* Returns the nodes whose name or address is a whole word of the text. */
+node_set cluster_find_mentioned(const struct experiment_cluster *cluster,
+                                const struct template_place *places, const char *text);
 /* Appends the request of an action about `subject` in the Redis protocol. */
 int cluster_format_request(const struct experiment_cluster *cluster,
                            const struct template_place *places, enum experiment_action action,

@@ -79,8 +79,8 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     period.changing = state->changing;
     period.degraded = state->faults > 0 || state->changing;
     period.faulty = period.partitioned || period.degraded;
-    period.alive = state->alive;
-    period.restarting = state->restarting & ~state->alive;
+    period.alive = state->alive & ~state->joining;
+    period.restarting = (state->restarting | state->alive) & ~period.alive;
     bool restarting = period.restarting != 0, otherwise = period.faulty;
     for (size_t i = 0; i < state->count; i++) {
         period.exit[i] = state->exit[i];

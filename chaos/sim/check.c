@@ -40,6 +40,9 @@ static int check_cluster(const struct experiment_cluster *cluster, struct error 
         return error_set_at(error, -EOPNOTSUPP, "cluster.system",
                             "sever sim can simulate only raftkv and apkv: use sever run for %s",
                             system_type_of(cluster->system)->name);
+    if (cluster->membership.members.count)
+        return error_set_at(error, -EOPNOTSUPP, "cluster.membership.members",
+                            "sever sim starts no programs: use sever run");
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct experiment_launch *launch = &cluster->launches[i];
         if (launch->command.count == 0 || !is_program(launch->command.items[0], system->program))

@@ -81,8 +81,9 @@ static bool read_membership(void *context, size_t node, struct cluster_membershi
     if (world->nodes[node].turns == 0)
         return false;
     struct sim_view view = world->system->view(world->nodes[node].system, sim_now(world));
-    *membership = (struct cluster_membership){view.voters, view.learners, view.membership_index,
-                                              view.commit_index, view.snapshot_index};
+    *membership =
+        (struct cluster_membership){view.voters, view.learners, view.membership_index,
+                                    view.commit_index, .snapshot_index = view.snapshot_index};
     return true;
 }
 

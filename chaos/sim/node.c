@@ -456,7 +456,7 @@ int sim_node_set_command(struct sim_node *node, const struct experiment_words *c
     const struct sim_setup *setup = node->world->setup;
     const struct experiment_cluster *cluster = &node->world->experiment->cluster;
     struct experiment_words words = {command->items + 1, command->count - 1};
-    struct template_place places[EXPERIMENT_NODES_MAX];
+    struct template_place places[EXPERIMENT_NODES_MAX] = {0};
     sim_make_places(node->world, places);
     placeholders_free_words(node->arguments);
     node->arguments = NULL;

@@ -27,7 +27,7 @@ int sim_request_send(void *context, size_t slot, enum experiment_action action, 
 {
     struct sim_world *world = context;
     struct sim_request *request = &world->requests[slot];
-    struct template_place places[EXPERIMENT_NODES_MAX];
+    struct template_place places[EXPERIMENT_NODES_MAX] = {0};
     struct text command = {0};
     hang_up(request);
     text_clear(&request->reply);

@@ -148,6 +148,68 @@ static void a_real_member_is_removed_wiped_and_added_again(void **state)
     text_free(&output);
 }
 
+/* raftkv stands in for a server that can run only as a member. Each start logs {peers} and the
+ * node's files, and a joining node first evaluates $JOINING. */
+static const char commanded_cluster[] =
+    "name: commands\n"
+    "workload: {kind: register, clients: 3, rate: 50}\n"
+    "cluster:\n"
+    "  nodes: 2\n"
+    "  command: [sh, -c, 'echo start {peers} $(ls).; test -z $1 || eval \"$JOINING\";\n"
+    "    exec raftkv --id {name} --data db --bind {address}\n"
+    "    --peers n1={address.n1}:16379 $1', sh]\n"
+    "  ports: {client: 6379, peer: 16379}\n"
+    "  peers: '{name}'\n"
+    "  leader: 'role:leader'\n"
+    "  ready: {within: 30s}\n"
+    "  membership:\n"
+    "    spares: 1\n"
+    "    start_when_added: true\n"
+    "    join: --join\n"
+    "    members: [sh, -c, 'echo n1 n2 >&2; redis-cli -e -h {address.leader} set a 1 &&\n"
+    "      redis-cli -h {address.leader} raft members']\n"
+    "    add: [sh, -c, 'touch {dir}/obsolete;\n"
+    "      redis-cli -e -h {address.leader} raft add {name} {address}:16379']\n"
+    "    remove: redis-cli -e -h {address.leader} raft remove {name}\n";
+
+/* n1 cannot be removed until n2 has joined, and the wipe makes the timeline wait for that. */
+static void commands_change_members_and_start_them(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    child_needs("redis-cli");
+    write_experiment("commands.yaml", commanded_cluster,
+                     "  environment: {JOINING: 'if mkdir tried; then exit 1; fi'}\n"
+                     "duration: 2s\n"
+                     "timeline:\n"
+                     "- {at: 500ms, add: {node: n2, within: 30s}}\n"
+                     "- {at: 500ms, remove: {node: n1, within: 30s}}\n"
+                     "- {at: 500ms, restart: {node: n1, wipe: true}}\n"
+                     "expect: [all nodes come back]\n");
+    expect_code(run("commands.yaml", "commands", NULL, &output), PASS, &output);
+    assert_non_null(strstr(text_get(&output), "changed 2 times, from n1 to n2\n"));
+    char *log = read_file("commands", "n2/log");
+    assert_ptr_equal(strstr(log, "start n1,n2 .\n"), log);
+    assert_non_null(strstr(log, " tried.\n"));
+    free(log);
+    text_free(&output);
+}
+
+static void a_new_member_that_crashes_fails_the_run(void **state)
+{
+    (void)state;
+    struct text output = {0};
+    child_needs("redis-cli");
+    write_experiment("panic.yaml", commanded_cluster,
+                     "  environment: {JOINING: exit 2}\n"
+                     "duration: 3s\n"
+                     "timeline: [{at: 200ms, add: n2}]\n"
+                     "expect: [no node crashes]\n");
+    expect_code(run("panic.yaml", "panic", NULL, &output), FAIL, &output);
+    assert_non_null(strstr(text_get(&output), "n2 crashed"));
+    text_free(&output);
+}
+
 static void a_missing_program_is_refused_before_the_run(void **state)
 {
     (void)state;
@@ -168,6 +230,8 @@ int main(void)
         cmocka_unit_test(the_simulator_changes_arguments_but_starts_no_programs),
         cmocka_unit_test(stop_upgrade_and_run_steps_work_on_real_nodes),
         cmocka_unit_test(a_real_member_is_removed_wiped_and_added_again),
+        cmocka_unit_test(commands_change_members_and_start_them),
+        cmocka_unit_test(a_new_member_that_crashes_fails_the_run),
         cmocka_unit_test(a_missing_program_is_refused_before_the_run),
     };
     return cmocka_run_group_tests_name("run_steps", tests, sever_set_up_in_memory, sever_tear_down);

@@ -109,6 +109,12 @@ bool coverage_loss_could_be_seen(struct coverage *coverage)
     for (size_t i = 1; i < checker->timeline->count; i++) {
         node_set restarted = periods[i].restarting & ~periods[i - 1].restarting;
         size_t down = i;
+        /* A node that is outside the cluster, or is only joining it, has no data to lose. */
+        for (size_t node = 0; node < checker->timeline->node_count; node++)
+            if (periods[i].membership[node] == CHECK_NO_MEMBER ||
+                (periods[i].membership[node] == CHECK_MAYBE_MEMBER &&
+                 node_set_has(periods[i - 1].alive, node)))
+                restarted &= ~node_set_of(node);
         if (!restarted)
             continue;
         while (down > 0 && !(periods[down - 1].alive & restarted))

@@ -169,12 +169,11 @@ void cluster_launch_free(struct cluster_node *node)
 
 /* ---- running --------------------------------------------------------------------------------- */
 
-int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
-                           char *const *arguments, const char *log_path, bool shares_node,
-                           struct process *process, struct error *error)
+struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
+                                           struct cluster_node *node, char *const *arguments,
+                                           const char *log_path, char *own)
 {
-    char own[PATH_MAX];
-    struct process_setup setup = {.arguments = arguments,
+    return (struct process_setup){.arguments = arguments,
                                   .environment = node->environment,
                                   .directory = node->directory,
                                   .log_path = log_path,
@@ -184,8 +183,16 @@ int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_no
                                   .init_pid = node->init_pid,
                                   .clock = node->clock,
                                   .disk = {node->disk.path.data, cluster_hurry_disk, &node->disk},
-                                  .shares_node = shares_node,
                                   .privileged = cluster->experiment->cluster.privileged};
+}
+
+int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_node *node,
+                           char *const *arguments, const char *log_path, bool shares_node,
+                           struct process *process, struct error *error)
+{
+    char own[PATH_MAX];
+    struct process_setup setup = cluster_setup_in_node(cluster, node, arguments, log_path, own);
+    setup.shares_node = shares_node;
     return process_start(&setup, process, error);
 }
 

@@ -15,6 +15,7 @@
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/members.h"
 #include "chaos/cluster/local/power.h"
 #include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
@@ -124,7 +125,7 @@ static int prepare_all(struct real_cluster *cluster, struct error *error)
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++)
         code = prepare(cluster, i, pages, error);
     json_decref(pages);
-    return code;
+    return code < 0 ? code : members_prepare(cluster, error);
 }
 
 /* ---- starting -------------------------------------------------------------------------------- */
@@ -135,6 +136,8 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
     node->restart_ns = 0;
     cluster_note_serving(cluster, i, false);
     int code = power_reconnect(cluster, i, error);
+    if (code == 0 && standby_defers_start(cluster, i))
+        return 0;
     if (code == 0)
         code = cluster_launch_in_node(cluster, node, node->arguments, node->log_path, false,
                                       &node->process, error);

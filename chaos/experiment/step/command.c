@@ -6,8 +6,7 @@
 
 #define RUN_WITHIN_NS (30 * NS_PER_S)
 
-/* An argument may also use {leader}, {address.leader} and {history}. */
-static int check_node_argument(const struct reader *reader, const struct document_node *argument)
+int step_check_node_argument(const struct reader *reader, const struct document_node *argument)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     if (!cluster->leader_line && (step_mentions(argument->text, "{leader}") ||
@@ -32,7 +31,7 @@ static int check_host_argument(const struct reader *reader, const struct documen
                                  "%s belongs to a node, but this command runs on the host: write "
                                  "{node: NODE, command: ...}, or use {address.NODE}",
                                  of_node[i]);
-    return check_node_argument(reader, argument);
+    return step_check_node_argument(reader, argument);
 }
 
 static int read_run(const struct reader *reader, const struct document_node *value,
@@ -53,7 +52,7 @@ static int read_run(const struct reader *reader, const struct document_node *val
     if (!result)
         result = experiment_read_command(
             reader, map ? document_get(value, "command") : value, "command",
-            node ? check_node_argument : check_host_argument, &step->command);
+            node ? step_check_node_argument : check_host_argument, &step->command);
     for (size_t i = 0; !result && !step->is_final && i < step->command.count; i++)
         if (step_mentions(step->command.items[i], "{history}"))
             return reader_refuse(reader, value,

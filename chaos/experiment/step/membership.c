@@ -32,17 +32,53 @@ static int read_join(const struct reader *reader, const struct document_node *no
     return result;
 }
 
+static int read_members(const struct reader *reader, const struct document_node *map)
+{
+    struct experiment_cluster *cluster = &reader->experiment->cluster;
+    struct experiment_membership *membership = &cluster->membership;
+    const struct document_node *members = document_get(map, "members"),
+                               *start = document_get(map, "start_when_added");
+    int result =
+        start ? reader_flag(reader, start, "start_when_added", &membership->starts_when_added) : 0;
+    const struct document_node *status = document_get(map, "removed_exit");
+    if (!result && status)
+        result =
+            membership->starts_when_added
+                ? reader_integer(reader, status, "exit status", 0, EXPERIMENT_STATUSES - 1,
+                                 &membership->removed_exit)
+                : reader_refuse(reader, status, "'removed_exit' needs 'start_when_added: true'");
+    if (result)
+        return result;
+    if (!members &&
+        (membership->starts_when_added || !system_type_of(cluster->system)->changes_members))
+        return reader_refuse(reader, map,
+                             "this 'membership' needs the key 'members': a command that prints the "
+                             "name or the address of each member");
+    if (membership->starts_when_added && !membership->can_wipe)
+        return reader_refuse(reader, start,
+                             "'start_when_added' empties a node's directory, so it needs the key "
+                             "'join', and nodes without 'files' and 'init'");
+    if (members && document_get(map, "snapshot"))
+        return reader_refuse(reader, document_get(map, "snapshot"),
+                             "'members' can't show that a snapshot was taken: use a 'run' step "
+                             "instead of 'snapshot'");
+    return members ? experiment_read_command(reader, members, "members", step_check_node_argument,
+                                             &membership->members)
+                   : 0;
+}
+
 int experiment_read_membership(const struct reader *reader, const struct document_node *map)
 {
-    const char *keys[2 + EXPERIMENT_ACTIONS] = {"spares", "join"};
-    size_t key_count = 2;
+    enum { SETTINGS = 5 };
+    const char *keys[SETTINGS + EXPERIMENT_ACTIONS] = {"spares", "join", "members",
+                                                       "start_when_added", "removed_exit"};
+    size_t key_count = SETTINGS;
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     const struct document_node *node;
     int64_t spares = 0;
-    if (reader_adopts(reader) || !system_type_of(cluster->system)->changes_members ||
-        !cluster->leader_line)
+    if (reader_adopts(reader) || !cluster->leader_line)
         return reader_refuse(reader, map,
-                             "'membership' needs nodes that Sever starts, the system raftkv, and "
+                             "'membership' needs nodes that Sever starts, and "
                              "the key 'leader' in the cluster");
     for (enum experiment_action action = 0; action < EXPERIMENT_ACTIONS; action++)
         if (step_sends_request(action))
@@ -58,11 +94,15 @@ int experiment_read_membership(const struct reader *reader, const struct documen
         return reader_refuse(reader, map,
                              "spares need the key 'join': the arguments that make a node wait "
                              "until it is added, such as [--join]");
-    for (size_t i = 2; !result && i < key_count; i++) {
+    if (!result)
+        result = read_members(reader, map);
+    reader_check_fn *check =
+        cluster->membership.members.count ? step_check_node_argument : experiment_check_argument;
+    for (size_t i = SETTINGS; !result && i < key_count; i++) {
         const char *key = keys[i];
         if ((node = document_get(map, key)))
             result =
-                experiment_read_command(reader, node, key, experiment_check_argument,
+                experiment_read_command(reader, node, key, check,
                                         &cluster->membership.requests[step_type_find(key)->action]);
     }
     return result;

@@ -61,7 +61,8 @@ static void collect_reports(struct nemesis *nemesis)
 static void update_state(struct nemesis *nemesis)
 {
     struct nemesis_membership *known = nemesis->membership;
-    node_set voters = known->committed.voters, uncertain = known->committed.learners;
+    node_set voters = known->committed.voters, joining = known->committed.joining;
+    node_set uncertain = known->committed.learners | known->committed.uncertain | joining;
     uint64_t now_ns = nemesis_now(nemesis);
     for (size_t i = 0; i < nemesis->state.count; i++)
         if (known->reports[i].index > known->committed.commit_index)
@@ -75,7 +76,9 @@ static void update_state(struct nemesis *nemesis)
         if (change == STEP_CHANGES_MEMBERS)
             uncertain |= node_set_of(request->subject);
     }
-    bool differs = known->is_changing != (now_ns < known->calm_ns);
+    bool differs =
+        known->is_changing != (now_ns < known->calm_ns) || joining != nemesis->state.joining;
+    nemesis->state.joining = joining;
     known->is_changing = now_ns < known->calm_ns;
     for (size_t i = 0; i < nemesis->state.count; i++) {
         uint8_t now = node_set_has(uncertain, i) ? CHECK_MAYBE_MEMBER
@@ -96,7 +99,7 @@ static bool is_reached(const struct nemesis *nemesis, const struct nemesis_reque
     const struct cluster_membership *committed = &nemesis->membership->committed;
     enum experiment_action action = step_of(nemesis, request)->action;
     if (action == EXPERIMENT_ADD)
-        return node_set_has(committed->voters, request->subject);
+        return node_set_has(committed->voters & ~committed->joining, request->subject);
     if (action == EXPERIMENT_REMOVE)
         return !node_set_has(committed->voters | committed->learners, request->subject);
     if (action == EXPERIMENT_TRANSFER)

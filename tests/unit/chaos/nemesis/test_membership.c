@@ -215,7 +215,7 @@ static const struct check_period *expect_period(const struct fake *fake, uint64_
 
 static void spares_get_join_arguments_and_are_omitted_from_peers(void **state)
 {
-    struct template_place places[NODES] = {[3] = {"private", "public"}};
+    struct template_place places[NODES] = {[3] = {.own = "private", .seen = "public"}};
     struct fake fake = {0};
     struct text request = {0};
     char **words;
@@ -239,6 +239,9 @@ static void incomplete_membership_settings_are_refused(void **state)
 {
     static const char *const cases[][4] = {
         {"{spares: 1}", "", "", "spares need the key 'join'"},
+        {"{join: -j, start_when_added: true}", "", "", "needs the key 'members'"},
+        {"{members: list, start_when_added: true}", "", "", "needs the key 'join'"},
+        {"{members: list, snapshot: save}", "", "", "use a 'run' step"},
         {"{spares: 5, join: -j}", "", "", "number of spares"},
         {"{add: ADD}", "{at: 1s, remove: n1}", "", "needs the key 'remove'"},
         {"{add: ADD}", "{at: 1s, add: n1, for: 1s}", "", "remove 'for'"},
@@ -253,6 +256,19 @@ static void incomplete_membership_settings_are_refused(void **state)
         if (!strstr(fake.error.message, cases[i][3]))
             fail_msg("%s", fake.error.message);
     }
+}
+
+static void a_list_of_members_is_matched_by_whole_words(void **state)
+{
+    char names[][RULESET_NAME_MAX] = {"n1", "n10", "db"};
+    const struct experiment_cluster cluster = {.nodes = names, .node_count = 3};
+    const struct template_place places[] = {
+        {.own = "10.0.0.1"}, {.seen = "10.0.0.10"}, {.own = ""}};
+    (void)state;
+    assert_int_equal(cluster_find_mentioned(&cluster, places, "n10, db-2, my_db"), 2);
+    assert_int_equal(cluster_find_mentioned(&cluster, places, "http://10.0.0.10:2380\ndb"), 6);
+    assert_int_equal(cluster_find_mentioned(&cluster, places, "n100 [n1]"), 1);
+    assert_int_equal(cluster_find_mentioned(&cluster, places, ""), 0);
 }
 
 static void each_step_proves_its_effect(void **state)
@@ -371,6 +387,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(spares_get_join_arguments_and_are_omitted_from_peers),
         cmocka_unit_test(incomplete_membership_settings_are_refused),
+        cmocka_unit_test(a_list_of_members_is_matched_by_whole_words),
         cmocka_unit_test(each_step_proves_its_effect),
         cmocka_unit_test(a_positive_reply_alone_proves_nothing),
         cmocka_unit_test(an_uncertain_membership_needs_a_majority_of_both_configurations),
