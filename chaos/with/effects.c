@@ -13,6 +13,7 @@
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/sock_diag.h"
+#include "proxy/wire/codec.h"
 
 struct totals {
     long long connections, sent_bytes, received_bytes;
@@ -28,15 +29,34 @@ static const char *name_of(const struct with_plan *plan, size_t target)
     return target < plan->service_count ? plan->services[target].name : WITH_DNS;
 }
 
+/* Returns the number of targets for a service that the plan does not have. */
+static size_t find_target(const struct with_plan *plan, const char *name)
+{
+    size_t target = 0;
+    while (target < count_targets(plan) && strcmp(name_of(plan, target), name) != 0)
+        target++;
+    return target;
+}
+
 static bool has_end(struct ruleset_link link, const char *name)
 {
     return strcmp(link.from, name) == 0 || strcmp(link.to, name) == 0;
 }
 
-static int read_totals(const struct with_effects *effects, size_t target, struct totals *totals,
+static long long count_lab_connections(struct with_gateway *gateway, const char *name)
+{
+    size_t count;
+    struct with_traffic *rows = with_gateway_traffic(gateway, &count);
+    long long sum = 0;
+    for (size_t i = 0; i < count; i++)
+        sum += strcmp(rows[i].service, name) == 0 ? (long long)rows[i].connections : 0;
+    free(rows);
+    return sum;
+}
+
+static int read_totals(const struct with_effects *effects, const char *name, struct totals *totals,
                        struct error *error)
 {
-    const char *name = name_of(effects->plan, target);
     json_t *response = NULL, *state;
     size_t i;
     int code = with_daemon_send(effects->daemon, "GET", "/v1/links?node=" WITH_APP, NULL, &response,
@@ -55,6 +75,25 @@ static int read_totals(const struct with_effects *effects, size_t target, struct
                               json_integer_value(json_object_get(state, "refused"));
     }
     json_decref(response);
+    if (effects->path->gateway)
+        totals->connections = count_lab_connections(effects->path->gateway, name);
+    size_t target = find_target(effects->plan, name);
+    if (target < count_targets(effects->plan)) {
+        totals->sent_bytes -= effects->bytes_before[target][0];
+        totals->received_bytes -= effects->bytes_before[target][1];
+    }
+    return code;
+}
+
+int with_effects_begin(struct with_effects *effects, struct error *error)
+{
+    int code = 0;
+    for (size_t i = 0; code == 0 && i < count_targets(effects->plan); i++) {
+        struct totals totals;
+        code = read_totals(effects, name_of(effects->plan, i), &totals, error);
+        effects->bytes_before[i][0] = totals.sent_bytes;
+        effects->bytes_before[i][1] = totals.received_bytes;
+    }
     return code;
 }
 
@@ -78,15 +117,18 @@ static bool accepts(const struct sockaddr *address, socklen_t length)
     return connected;
 }
 
-static bool upstream_accepts(const struct with_service *service)
+/* The server is given as HOST:PORT. */
+static bool server_accepts(const char *server)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM}, *found;
-    char host[ADDRESS_NAME_MAX], port[TEXT_DECIMAL_MAX];
-    const char *name = service->host + (service->host[0] == '[');
+    struct address address = {0};
+    char host[ADDRESS_NAME_MAX];
     bool connected = false;
-    snprintf(host, sizeof(host), "%.*s", (int)strcspn(name, "]"), name);
-    text_format_decimal(service->upstream_port, port);
-    if (getaddrinfo(host, port, &hints, &found) != 0)
+    if (address_parse_named(server, &address, host, sizeof(host), &(uint16_t){0}, NULL) < 0)
+        return false;
+    if (!host[0])
+        return accepts((const struct sockaddr *)&address.storage, address.length);
+    if (getaddrinfo(host, strrchr(server, ':') + 1, &hints, &found) != 0)
         return false;
     for (const struct addrinfo *one = found; one && !connected; one = one->ai_next)
         connected = accepts(one->ai_addr, one->ai_addrlen);
@@ -94,22 +136,62 @@ static bool upstream_accepts(const struct with_service *service)
     return connected;
 }
 
+/* Returns the port of a server on a loopback address, or 0 for any other server. */
+static uint16_t local_port(const char *server)
+{
+    struct address address;
+    return address_parse(server, &address, NULL) == 0 && address_is_loopback(&address)
+               ? address_port(&address)
+               : 0;
+}
+
+/* The gateway refuses an attempt at once if a local service has no server. */
+static bool is_live_in_lab(const struct with_effects *effects, const struct ruleset_route *route,
+                           bool may_connect)
+{
+    size_t count;
+    struct with_traffic *rows = with_gateway_traffic(effects->path->gateway, &count);
+    bool live = false, is_other = effects->plan->covers_all && strcmp(route->name, WITH_OTHER) == 0;
+    for (size_t i = 0; i < count && !live; i++) {
+        const char *server = is_other ? rows[i].destination : route->upstream;
+        if (strcmp(rows[i].service, route->name) == 0 && rows[i].attempts > rows[i].refused)
+            live = rows[i].connections || rows[i].is_udp || local_port(server) ||
+                   (may_connect && server_accepts(server));
+    }
+    free(rows);
+    return live;
+}
+
+static bool is_live_on_route(const struct with_effects *effects, const struct ruleset_route *route,
+                             bool may_connect)
+{
+    struct totals totals;
+    uint16_t port = local_port(route->upstream);
+    read_totals(effects, route->name, &totals, &(struct error){0});
+    if (route->protocol == RULESET_UDP || totals.sent_bytes || totals.received_bytes)
+        return true;
+    if (port && sock_diag_list(1U << TCP_LISTEN, clear_if_listening, &port) == 0 && port == 0)
+        return true;
+    return may_connect && server_accepts(route->upstream);
+}
+
 /* A fault may have kept every connection from the service. Sever then connects to it itself, but
  * only as a last resort, because that can block and the server sees it. */
 static bool is_live(const struct with_effects *effects, size_t target, bool may_connect)
 {
-    struct totals totals;
+    char path[2 * RULESET_NAME_MAX];
+    struct ruleset_route route;
+    json_t *response = NULL;
     if (target == effects->plan->service_count)
         return true;
-    const struct with_service *service = &effects->plan->services[target];
-    uint16_t port = service->upstream_port;
-    read_totals(effects, target, &totals, &(struct error){0});
-    if (!effects->path->node && (totals.sent_bytes || totals.received_bytes))
-        return true;
-    if (strcmp(service->host, "localhost") == 0 &&
-        sock_diag_list(1U << TCP_LISTEN, clear_if_listening, &port) == 0 && port == 0)
-        return true;
-    return may_connect && upstream_accepts(service);
+    /* The command may have given the service another port. */
+    snprintf(path, sizeof(path), "/v1/routes/%s", name_of(effects->plan, target));
+    bool exists =
+        with_daemon_send(effects->daemon, "GET", path, NULL, &response, &(struct error){0}) == 0 &&
+        wire_decode_route(response, &route, NULL) == 0;
+    json_decref(response);
+    return exists && (effects->path->gateway ? is_live_in_lab(effects, &route, may_connect)
+                                             : is_live_on_route(effects, &route, may_connect));
 }
 
 /* ---- measuring ------------------------------------------------------------------------------- */
@@ -156,7 +238,7 @@ int with_effects_measure(struct with_effects *effects, size_t option, bool on_ro
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-enum { TRAFFIC_COLUMNS = 4 };
+enum { TRAFFIC_COLUMNS = 4, UNCOVERED_SHOWN = 8 };
 
 static bool aims_at(const struct with_plan *plan, const struct with_fault *fault, size_t target)
 {
@@ -165,11 +247,11 @@ static bool aims_at(const struct with_plan *plan, const struct with_fault *fault
 }
 
 /* Each further fault of a service gets a row of its own. */
-static void add_faults(const struct with_effects *effects, size_t target, struct table *table)
+static void add_faults(const struct with_effects *effects, const char *name, struct table *table)
 {
     const struct with_plan *plan = effects->plan;
-    size_t rows = 0;
-    for (size_t i = 0; i < plan->fault_count; i++) {
+    size_t rows = 0, target = find_target(plan, name);
+    for (size_t i = 0; target < count_targets(plan) && i < plan->fault_count; i++) {
         const struct text *evidence = &effects->evidence[target][i];
         if (!aims_at(plan, &plan->faults[i], target))
             continue;
@@ -180,29 +262,53 @@ static void add_faults(const struct with_effects *effects, size_t target, struct
         rows++;
     }
     if (rows == 0)
-        table_add(table, TABLE_PLAIN, "%s", plan->is_random ? "random" : "-");
+        table_add(table, TABLE_PLAIN, "%s",
+                  plan->is_random && target < plan->service_count ? "random" : "-");
 }
 
+static void append_uncovered(struct with_gateway *gateway, struct text *out)
+{
+    size_t count, found = 0;
+    struct with_traffic *rows = with_gateway_traffic(gateway, &count);
+    for (size_t i = 0; i < count; i++)
+        if (!rows[i].service[0] && rows[i].connections && found++ < UNCOVERED_SHOWN)
+            text_append(out, "%s%s%s (%llu connection%s)", found == 1 ? "no fault covered " : ", ",
+                        rows[i].destination, rows[i].is_udp ? "/udp" : "",
+                        (unsigned long long)rows[i].connections,
+                        rows[i].connections == 1 ? "" : "s");
+    if (found > UNCOVERED_SHOWN)
+        text_append(out, " and %zu more", found - UNCOVERED_SHOWN);
+    free(rows);
+}
+
+/* The rows are severd's nodes, which include the services that the command has added. */
 int with_effects_print(const struct with_effects *effects, struct error *error)
 {
     static const char *const headings[] = {"SERVICE",   ">CONNECTIONS", ">BYTES SENT",
                                            ">RECEIVED", "FAULTS",       NULL};
     struct table table;
     struct text out = {0};
-    int code = 0;
+    json_t *response = NULL;
     if (count_targets(effects->plan) == 0)
         return 0;
     table_begin(&table, headings);
-    for (size_t i = 0; code == 0 && i < count_targets(effects->plan); i++) {
+    int code = with_daemon_send(effects->daemon, "GET", "/v1/nodes", NULL, &response, error);
+    json_t *nodes = json_object_get(response, "nodes");
+    for (size_t i = 0; code == 0 && i < json_array_size(nodes); i++) {
+        const char *name = json_text_at(json_array_get(nodes, i), "name");
         struct totals totals;
-        code = read_totals(effects, i, &totals, error);
-        table_add(&table, TABLE_PLAIN, "%s", name_of(effects->plan, i));
+        if (strcmp(name, WITH_APP) == 0)
+            continue;
+        code = read_totals(effects, name, &totals, error);
+        table_add(&table, TABLE_PLAIN, "%s", name);
         table_add(&table, TABLE_PLAIN, "%lld", totals.connections > 0 ? totals.connections : 0);
         table_add(&table, TABLE_PLAIN, "%lld", totals.sent_bytes);
         table_add(&table, TABLE_PLAIN, "%lld", totals.received_bytes);
-        add_faults(effects, i, &table);
+        add_faults(effects, name, &table);
     }
+    json_decref(response);
     table_end(&table, false, &out);
+    append_uncovered(effects->path->gateway, &out);
     for (char *rest = out.data; code == 0 && rest && *rest;)
         command_print_line(stderr, "sever: %s", strsep(&rest, "\n"));
     text_free(&out);

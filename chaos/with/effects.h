@@ -11,10 +11,13 @@ struct with_effects {
     struct with_daemon *daemon;
     const struct with_path *path;
     /* The other members start as zero. The index after the last service stands for DNS. */
+    long long bytes_before[WITH_SERVICES_MAX + 1][2]; /* sent and received */
     bool is_live[WITH_SERVICES_MAX + 1];
     struct text evidence[WITH_SERVICES_MAX + 1][WITH_FAULTS_MAX];
 };
 
+/* Excludes the traffic so far from the table. A lab's nodes send some when they start. */
+int with_effects_begin(struct with_effects *effects, struct error *error);
 /* Works like rules_measure for the rule of the plan's fault number `option`. */
 int with_effects_measure(struct with_effects *effects, size_t option, bool on_routes,
                          struct cluster_rule *rule, struct text *evidence, struct error *error);

@@ -194,13 +194,33 @@ static const char *check_routes(struct with_daemon *daemon, const struct ruleset
                          : cluster_fault_useless(EXPERIMENT_ROUTES, fault);
 }
 
+/* Returns why the fault cannot work on this service, or NULL. */
+static const char *check_service(const struct with_faults *faults,
+                                 const struct with_service *service,
+                                 const struct with_fault *option, const struct ruleset_fault *fault)
+{
+    const struct fault_type *type = fault_type_of(fault->type);
+    if (service->is_udp && !type->on_datagrams && !type->on_packets)
+        return "this fault acts on TCP, but the service uses UDP";
+    if (faults->has_lab || (service->is_udp && type->on_datagrams))
+        return NULL;
+    if (type->of_connections && option->direction == RULESET_DOWNSTREAM)
+        return "on routes, this fault acts only in the direction from the command to a service";
+    return check_routes(faults->daemon, fault);
+}
+
+/* A fault for all services must be able to work on at least one. */
 static int check_target(const struct with_faults *faults, const struct with_fault *option,
                         const struct ruleset_fault *fault, struct error *error)
 {
     const struct fault_type *type = fault_type_of(fault->type);
-    const char *why = faults->has_lab ? NULL : check_routes(faults->daemon, fault);
-    if (!faults->has_lab && type->of_connections && option->direction == RULESET_DOWNSTREAM)
-        why = "on routes, this fault acts only in the direction from the command to a service";
+    const char *why = NULL;
+    for (size_t i = 0; i < faults->plan->service_count; i++) {
+        const struct with_service *service = &faults->plan->services[i];
+        if ((!option->service[0] || strcmp(option->service, service->name) == 0) &&
+            !(why = check_service(faults, service, option, fault)))
+            return 0;
+    }
     if (strcmp(option->service, WITH_DNS) == 0 && faults->plan->has_dns && !type->on_datagrams &&
         !type->on_packets)
         why = "this fault acts on TCP, but DNS queries use UDP; give it a service as its target";
@@ -257,6 +277,8 @@ int with_faults_create(const struct with_plan *plan, struct with_daemon *daemon,
     snprintf(faults->nodes[1 + plan->service_count], RULESET_NAME_MAX, WITH_DNS);
     for (size_t i = 0; code == 0 && i < plan->fault_count; i++)
         code = add_step(faults, &plan->faults[i], error);
+    if (code == 0)
+        code = with_effects_begin(&faults->effects, error);
     faults->timeline.steps = faults->steps;
     faults->timeline.duration_ns = 2 * RULESET_SPAN_NS_MAX;
     faults->start_ns = monotonic_now_ns();
@@ -365,7 +387,7 @@ static void await_counters(const struct with_faults *faults)
     size_t count;
     const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
     bool is_pending = false;
-    for (size_t i = 0; !faults->has_lab && i < count; i++)
+    for (size_t i = 0; i < count; i++)
         is_pending |=
             records[i].proof == NEMESIS_PENDING && step_changes_network(records[i].step->action);
     if (is_pending)

@@ -234,16 +234,20 @@ static bool may_have_dropped_data(const struct stream_end *end)
     const struct stream_connection *connection = end->connection;
     struct address own = {.length = sizeof(own.storage)}, peer = own;
     struct sock_diag_socket found;
+    if (connection->is_handed_over && end == &connection->ends[STREAM_CLIENT])
+        return false; /* The lab's switch has counted the client's packets. */
     if (end->filtered_ppb < RANDOM_PPB_ONE &&
         connection->active_ns + COUNT_NS >= loop_now_ns(connection->plane->loop))
         return true;
     if (getsockname(end->fd, (struct sockaddr *)&own.storage, &own.length) < 0 ||
         getpeername(end->fd, (struct sockaddr *)&peer.storage, &peer.length) < 0)
         return connection->state != STREAM_OPEN;
-    if (!sock_diag_find(&peer, &own, &found))
-        return !address_is_loopback(&peer) || !sock_diag_find(&own, &peer, &found);
+    /* A server whose socket is gone has reset the connection, as it does when keep-alives fail. */
+    if (!sock_diag_find(&peer, &own, &found) || found.state == TCP_LISTEN)
+        return end == &connection->ends[STREAM_SERVER] || !address_is_loopback(&peer) ||
+               !sock_diag_find(&own, &peer, &found);
     bool has_fin = found.state != TCP_ESTABLISHED && found.state != TCP_CLOSE_WAIT;
-    return found.state != TCP_LISTEN && found.unacknowledged > has_fin;
+    return found.unacknowledged > has_fin;
 }
 
 void stream_end_count_dropped(struct stream_end *end)

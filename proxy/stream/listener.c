@@ -11,7 +11,6 @@
  * the retransmission. */
 #include <assert.h>
 #include <errno.h>
-#include <netinet/in.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -175,14 +174,6 @@ static void listener_revive(struct stream_listener *listener)
     listener_watch(listener);
 }
 
-/* Unlike a socket filter, a minimum TTL needs no privileges. */
-static void drop_syns(const struct stream_listener *listener, bool drops)
-{
-    int hops = drops ? UINT8_MAX : 0;
-    setsockopt(listener->spec->fd, IPPROTO_IP, IP_MINTTL, &hops, sizeof(hops));
-    setsockopt(listener->spec->fd, IPPROTO_IPV6, IPV6_MINHOPCOUNT, &hops, sizeof(hops));
-}
-
 static void poll_attempt(struct loop_timer *timer)
 {
     struct stream_listener *listener = loop_container(timer, struct stream_listener, attempt_timer);
@@ -198,7 +189,7 @@ static void poll_attempt(struct loop_timer *timer)
     relaxed_add(&link->dropped[FAULT_CAUSE_REJECT], 1);
     relaxed_add(&link->significant, 1);
     listener_refuse(listener);
-    drop_syns(listener, false);
+    socket_set_silent(listener->spec->fd, false);
 }
 
 static void await_attempt(struct stream_listener *listener, uint16_t reject_slot)
@@ -208,14 +199,14 @@ static void await_attempt(struct stream_listener *listener, uint16_t reject_slot
         return;
     listener->drops_before_attempt = filter_dropped(listener->spec->fd);
     listener->attempt_timer.fn = poll_attempt;
-    drop_syns(listener, true);
+    socket_set_silent(listener->spec->fd, true);
     poll_attempt(&listener->attempt_timer);
 }
 
 static void stop_awaiting(struct stream_listener *listener)
 {
     if (listener->attempt_timer.loop)
-        drop_syns(listener, false);
+        socket_set_silent(listener->spec->fd, false);
     loop_timer_cancel(&listener->attempt_timer);
 }
 

@@ -314,6 +314,7 @@ def test_faults_on_routes_work_or_are_refused():
     finish(start(f'{options} --slow-close 1ms', client('echo({port.db})')), 0, 'took effect')
     for fault in '--cut dns', '--reject db->app':
         finish(start(f'{options} {fault}', ['false']), 2, 'routes')
+    finish(start('--port 8125/udp --reset @0s', ['false']), 2, 'the service uses UDP')
     lossy = start(f'{options} --loss 100%', client('try_echo({port.db})'))
     finish(lossy, lossy.wait(), 'only with CAP_NET_ADMIN' if lossy.wait() else 'took effect')
 
@@ -323,6 +324,10 @@ def test_a_table_shows_each_service():
                           client('echo({port.db}); echo({port.db})')), 0)
     assert re.search(r'db +2 +2 +2 +--delay 1ms: affected 4 ', output), output
     assert re.search(r'idle +0 +0 +0 +--delay 1ms: no effect', output), output
+    db, other = serve(), serve()
+    output = finish(start(f'--network lab --port db={db}', client(f'echo({db}); echo({other})')), 0,
+                    f'no fault covered 127.0.0.1:{other} (1 connection)\n')
+    assert re.search(r'db +1 ', output), output
 
 
 def test_the_random_nemesis_proves_its_faults():
@@ -419,7 +424,7 @@ def use_toxiproxys_api(port):
 
 @also_as_nobody
 def test_only_the_users_toxiproxy_clients_need_no_token():
-    for network in ['routes']:
+    for network in 'lab', 'routes':
         process = start(f'--network {network} --port db={serve()}',
                         client('use_toxiproxys_api({port.db})'), stdin=subprocess.PIPE)
         url = process.stdout.readline().strip()
