@@ -64,8 +64,8 @@ static const char *advice_for(const char *word)
 int main(int argc, char **argv)
 {
     /* Remove the token, so that the system under test cannot control a severd. `sever wrap` keeps
-     * it until it has passed it to its own severd. */
-    if (argc < 2 || strcmp(argv[1], "wrap") != 0)
+     * it until it has passed it to its own severd, and `sever with --add` needs it. */
+    if (argc < 2 || (strcmp(argv[1], "wrap") != 0 && strcmp(argv[1], "with") != 0))
         wire_token_forget();
     kernel_let_libc_fall_back();
     if (argc < 2) {

@@ -12,6 +12,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/base/random.h"
 #include "proxy/fault/type.h"
+#include "proxy/wire/token.h"
 
 enum { OPTION_TEXT_MAX = 96, SEEDS = 1000000 };
 
@@ -165,6 +166,8 @@ int with_command(int argc, char **argv)
     struct error error = {0};
     add_fault_rows(options);
     int code = command_parse(&line, argc, argv, options, &words, &error);
+    if (!options->added)
+        wire_token_forget();
     if (code == 0)
         code = (options->added ? add_service : complete_plan)(options, &words, &error);
     if (code != 0)

@@ -1,6 +1,6 @@
 /* Builds the path from the command to its services. Each service is a node and a route of severd.
  *
- * In a lab, the gateway (gateway/gateway.h) leads a connection through the switch, which injects the
+ * In a lab, the gateway (gateway/gateway.h) leads a connection to the switch, which injects the
  * faults that act on packets, and then hands it to the route, which injects the others. Without a
  * lab, the command connects to the route itself. */
 #ifndef SEVER_CHAOS_WITH_NETWORK_H

@@ -27,7 +27,7 @@ static bool is_own_user(const struct gateway_flow *flow)
 }
 
 /* Shows a local server the client's address, and its port if that is free. The command's UDP ports
- * stay free for publishing. A socket in the command's node must not take a port from the command. */
+ * stay free for publishing. A socket in the command's node must not take the command's port. */
 static void copy_source(const struct gateway_flow *flow, int fd, bool is_in_node)
 {
     struct address source = flow->client;

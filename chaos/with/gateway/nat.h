@@ -1,5 +1,6 @@
 /* Sets up the nftables rules of the lab's nodes. All of them disappear with their namespaces. The
- * functions return 0 or -errno, and act on the calling thread's namespace unless they take a socket. */
+ * functions return 0 or -errno, and act on the calling thread's namespace unless they take
+ * a socket. */
 #ifndef SEVER_CHAOS_WITH_GATEWAY_NAT_H
 #define SEVER_CHAOS_WITH_GATEWAY_NAT_H
 

@@ -1,4 +1,4 @@
-/* Reads the packets that nftables holds in queue 0 of a namespace, and gives them their verdicts. */
+/* Reads the packets that nftables holds in queue 0 of a namespace, and gives them verdicts. */
 #ifndef SEVER_CHAOS_WITH_GATEWAY_QUEUE_H
 #define SEVER_CHAOS_WITH_GATEWAY_QUEUE_H
 

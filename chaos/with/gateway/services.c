@@ -1,7 +1,7 @@
 /* Keeps the list of services, and finds the one that a flow belongs to.
  *
  * A service is a handover route of severd. The command reaches it at the route's port on any local
- * address, or directly at its upstream. An upstream's name is resolved again whenever a flow goes to
+ * address, or directly at its upstream. An upstream's name is resolved again when a flow goes to
  * the right port of an unknown address. Its earlier addresses still count, because the command may
  * have cached them. */
 #include <string.h>

@@ -55,6 +55,22 @@ static void a_port_has_a_name_and_an_upstream(void **state)
     assert_string_equal(plan.services[2].host, "[fd00::1]");
 }
 
+static void a_service_may_use_udp_or_wait_for_its_port(void **state)
+{
+    static const char *const texts[] = {"6379/udp", "8125:stats.example:9125/udp", "later",
+                                        "queue/tcp"};
+    (void)state;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
+        assert_int_equal(with_plan_add_service(&plan, texts[i], &error), 0);
+        assert_int_equal(plan.services[2 + i].is_udp, i < 2);
+    }
+    assert_string_equal(plan.services[2].name, "udp-6379");
+    assert_int_equal(plan.services[3].upstream_port, 9125);
+    assert_string_equal(plan.services[5].name, "queue");
+    assert_int_equal(plan.services[5].port, 0);
+    expect_refusal(with_plan_add_service(&plan, "1/sctp", &error), "port");
+}
+
 static void invalid_ports_are_refused(void **state)
 {
     static const char *const cases[][2] = {
@@ -135,6 +151,7 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
         TEST(a_port_has_a_name_and_an_upstream),
+        TEST(a_service_may_use_udp_or_wait_for_its_port),
         TEST(invalid_ports_are_refused),
         TEST(a_fault_has_a_target_values_and_a_time),
         TEST(a_clock_has_a_rule_and_a_time_of_its_own),
