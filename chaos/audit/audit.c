@@ -123,13 +123,14 @@ static void study_periods(struct audit *audit)
             audit->running |= node_set_of(node);
         if (last->membership[node] == CHECK_MEMBER)
             audit->members |= node_set_of(node);
-        node_set_put(&audit->down, node, !runs && last->membership[node] != CHECK_NO_MEMBER);
+        bool is_whole = runs && !node_set_has(last->incomplete, node);
+        node_set_put(&audit->down, node, !is_whole && last->membership[node] != CHECK_NO_MEMBER);
         for (const struct check_period *period = audit->setup.periods; period <= last; period++)
             audit->had_restarts |= node_set_has(period->restarting & ~cluster->unqueried, node);
     }
     audit->up = audit->running;
     audit->running &= ~cluster->unqueried;
-    audit->members &= ~cluster->clientless;
+    audit->members &= ~(cluster->clientless | last->incomplete);
 }
 
 static node_set find_serving_nodes(const struct audit *audit, const struct history *history)

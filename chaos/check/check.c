@@ -6,7 +6,7 @@
 /* Nodes on one side are joined by a chain of links that are open both ways. */
 uint8_t check_side_of_group(node_set group, const uint8_t *membership, size_t count)
 {
-    size_t inside[CHECK_NO_MEMBER + 1] = {0}, outside[CHECK_NO_MEMBER + 1] = {0};
+    size_t inside[CHECK_NON_VOTER + 1] = {0}, outside[CHECK_NON_VOTER + 1] = {0};
     for (size_t i = 0; i < count; i++)
         (node_set_has(group, i) ? inside : outside)[membership[i]]++;
     if (inside[CHECK_MEMBER] > outside[CHECK_MEMBER] + outside[CHECK_MAYBE_MEMBER])

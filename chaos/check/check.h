@@ -81,7 +81,7 @@ enum check_exit {
 /* A member is a voter. While a change is under way, the membership is any set that has all nodes
  * with CHECK_MEMBER and some with CHECK_MAYBE_MEMBER. Only definite members are required to
  * serve. A non-voter, such as a proxy, belongs to the cluster but never counts for a majority. */
-enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NON_VOTER, CHECK_NO_MEMBER };
+enum check_membership { CHECK_MEMBER, CHECK_MAYBE_MEMBER, CHECK_NO_MEMBER, CHECK_NON_VOTER };
 
 static inline bool check_may_vote(uint8_t membership)
 {
@@ -102,6 +102,7 @@ struct check_period { /* an interval in which neither the rules nor the live nod
      * partition or the node is down. */
     uint8_t side[RULESET_NODES_MAX];
     node_set alive;
+    node_set incomplete; /* A step has killed or paused one process of these nodes. */
     uint8_t membership[RULESET_NODES_MAX]; /* an enum check_membership */
     /* The partitions alone leave the node without a majority, whichever nodes are alive. */
     node_set cut_off;

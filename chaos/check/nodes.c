@@ -78,7 +78,7 @@ void checker_come_back(struct checker *checker)
                      memchr(last->membership, CHECK_NO_MEMBER, timeline->node_count) ? "member"
                                                                                      : "node");
     for (size_t node = 0; node < timeline->node_count && !blame_silence(checker, node); node++) {
-        if ((!node_set_has(last->alive, node) || is_starting(last, node)) &&
+        if ((!node_set_has(last->alive & ~last->incomplete, node) || is_starting(last, node)) &&
             last->membership[node] != CHECK_NO_MEMBER && checker->result->cause != CAUSE_NO_SERVICE)
             checker_untested(checker,
                              is_starting(last, node) ? CAUSE_NO_SERVICE : CAUSE_DRAWN_FAULTS,

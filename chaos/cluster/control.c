@@ -10,6 +10,7 @@
 #include "chaos/cluster/commands.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
+#include "chaos/cluster/local/one_process.h"
 #include "chaos/cluster/log_reader.h"
 #include "chaos/cluster/membership.h"
 #include "chaos/cluster/rules.h"
@@ -225,6 +226,12 @@ static int confirm(void *context, const struct experiment_step *step, size_t nod
     return cluster_confirm(cluster_of(context), step, node, outcome, error);
 }
 
+static int signal_process(void *context, size_t node, enum experiment_action action,
+                          const char *name, struct text *evidence, struct error *error)
+{
+    return cluster_signal_process(cluster_of(context), node, action, name, evidence, error);
+}
+
 static int start_command(void *context, const struct experiment_step *step, size_t node,
                          const char *leader, struct error *error)
 {
@@ -280,6 +287,7 @@ struct cluster cluster_control_open(struct cluster_control *control, struct real
         .has_read_damage = has_read_damage,
         .signal = send_signal,
         .confirm = confirm,
+        .signal_process = signal_process,
         .start_command = start_command,
         .poll_command = poll_command,
         .command_log = command_log,

@@ -82,6 +82,8 @@ struct cluster_node {
     struct process process;
     struct cluster_sidecar *sidecars;
     size_t sidecar_count;
+    /* For each index of cluster_process_at, the name by which a step has killed it, or "". */
+    char killed_as[1 + EXPERIMENT_FILES_MAX][RULESET_NAME_MAX];
     char **init; /* the init command, or NULL */
     char *init_log;
     char **arguments; /* the expanded command, with the program's absolute path */
@@ -110,6 +112,12 @@ struct cluster_node {
     char evidence[CLUSTER_EXIT_TEXT_MAX]; /* the effect of the last signal */
     uint64_t earliest_ns;                 /* See struct cluster_outcome. */
 };
+
+/* Index 0 is the node's command, and the sidecar processes follow it. */
+static inline struct process *cluster_process_at(struct cluster_node *node, size_t index)
+{
+    return index ? &node->sidecars[index - 1].process : &node->process;
+}
 
 struct real_cluster {
     const struct experiment *experiment;
@@ -244,8 +252,8 @@ struct process_setup cluster_setup_in_node(const struct real_cluster *cluster,
                                            const char *log_path, char *own);
 int cluster_launch_sidecars(struct real_cluster *cluster, size_t node, struct error *error);
 void cluster_kill_sidecars(struct cluster_node *node);
-/* Returns the first sidecar process that has exited, or NULL. */
-struct cluster_sidecar *cluster_poll_sidecars(struct cluster_node *node);
+/* Finds the first process that has exited, unless a step killed only that one. */
+bool cluster_find_exited(struct cluster_node *node, size_t *index);
 
 /* ---- waits ----------------------------------------------------------------------------------- */
 

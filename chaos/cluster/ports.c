@@ -94,12 +94,12 @@ bool cluster_any_port_is_open(struct real_cluster *cluster, size_t node, uint64_
 
 static bool owns_listener(struct real_cluster *cluster, size_t index, uint16_t port)
 {
-    const struct cluster_node *node = &cluster->nodes[index];
+    struct cluster_node *node = &cluster->nodes[index];
     cluster_go_to_node(cluster, index, NULL);
     struct listeners listeners = find_listeners(cluster, index, port);
     for (size_t k = 0; listeners.count && !listeners.held && k <= node->sidecar_count; k++) {
         struct proc_tree tree;
-        process_read_tree(k ? &node->sidecars[k - 1].process : &node->process, &tree);
+        process_read_tree(cluster_process_at(node, k), &tree);
         for (size_t i = 0; !listeners.held && i < tree.count; i++)
             proc_each_socket(tree.items[i].stat.pid, look_for_listener, &listeners);
         proc_tree_free(&tree);

@@ -34,6 +34,9 @@ enum { CLUSTER_HOST = EXPERIMENT_NODES_MAX };
  * it. It counts as proof only when the fault or the timeline ends. */
 enum { CLUSTER_AVOIDED = 2 };
 
+/* These results of `signal_process` concern a process that the node itself has to start. */
+enum { CLUSTER_CHILD_KILLED = 1, CLUSTER_CHILD_MISSING };
+
 enum cluster_node_state { CLUSTER_DOWN, CLUSTER_RUNNING, CLUSTER_PAUSED };
 
 /* What one step adds to the network: either a partition or some faults. The nemesis owns it. */
@@ -158,6 +161,12 @@ struct cluster_operations {
      * is complete. It is required together with signal. */
     int (*confirm)(void *context, const struct experiment_step *step, size_t node,
                    struct cluster_outcome *outcome, struct error *error);
+    /* Kills, pauses or resumes the named process of a running node, and waits for the effect. A
+     * restart starts it if it was killed. The node stays CLUSTER_RUNNING. For a child process, a
+     * kill returns CLUSTER_CHILD_KILLED, and a restart returns CLUSTER_CHILD_MISSING unless it runs
+     * again. */
+    int (*signal_process)(void *context, size_t node, enum experiment_action action,
+                          const char *name, struct text *evidence, struct error *error);
 
     /* Starts the command of a step on a node or on CLUSTER_HOST, and does not wait for it.
      * `leader` is the name of the leader if the command mentions it. */

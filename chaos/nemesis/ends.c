@@ -39,7 +39,9 @@ bool nemesis_update_end(const struct nemesis *nemesis, struct nemesis_record *en
     struct experiment_group *group = step->groups;
     group->count = 0;
     for (size_t i = 0, fault; i < nemesis->state.count; i++) {
-        if (find_node_fault(nemesis, i, step->action, &fault) && fault == end->fault)
+        if (step->process[0]
+                ? node_set_has(nemesis->records[end->fault].held, i)
+                : find_node_fault(nemesis, i, step->action, &fault) && fault == end->fault)
             memcpy(group->members[group->count++].name, nemesis->setup.experiment->cluster.nodes[i],
                    RULESET_NAME_MAX);
     }
@@ -56,6 +58,7 @@ size_t nemesis_plan_end(struct nemesis *nemesis, size_t fault, uint64_t at_ns)
     step->at_ns = at_ns;
     step->action = step_type_of(record->step->action)->ended_by->action;
     step->text = text.data;
+    memcpy(step->process, record->step->process, sizeof(step->process));
     step->line = record->step->line;
     step->column = record->step->column;
     if (step_ends_by_name(step->action)) {

@@ -19,6 +19,7 @@ struct nemesis_node {
     size_t process_record; /* the last step that killed, paused, resumed or restarted it */
     bool unconfirmed;      /* That step is not complete yet. */
     uint64_t signalled_ns;
+    uint64_t child_killed_ns; /* when a step last killed one of its child processes, or 0 */
     size_t clock_record;
     struct clock_shift clock;
     enum disk_fault_kind disk; /* the lasting fault that the step of disk_record has set */
@@ -72,6 +73,7 @@ struct nemesis {
     size_t rule_count;
     struct nemesis_node nodes[RULESET_NODES_MAX];
     struct periods_state state;
+    size_t process_faults; /* the number of nodes in `held`, summed over all records */
     uint8_t side[RULESET_NODES_MAX];
 
     struct nemesis_exit *exits;
@@ -169,6 +171,15 @@ int nemesis_commit(struct nemesis *nemesis, struct error *error);
 int nemesis_look_for_proof(struct nemesis *nemesis, struct error *error);
 /* Derives the cut links and the number of faults in nemesis->state from the active rules. */
 void nemesis_derive_cuts(struct nemesis *nemesis);
+
+/* ---- step/one_process.c ---------------------------------------------------------------------- */
+
+/* Forgets the faults of single processes that a step ends on this node, or all of them if `step` is
+ * NULL. Returns their number. */
+size_t nemesis_release_processes(struct nemesis *nemesis, size_t node,
+                                 const struct experiment_step *step);
+/* Returns the nodes that have a killed or paused process. */
+node_set nemesis_find_incomplete_nodes(const struct nemesis *nemesis);
 
 /* ---- restarts.c ------------------------------------------------------------------------------ */
 

@@ -130,12 +130,21 @@ void nemesis_add_evidence(struct nemesis *nemesis, size_t index, enum nemesis_pr
     text_free(&all);
 }
 
+/* A node also restarts after one of its child processes was killed. That step stays proved. */
+static void fail_restart(struct nemesis *nemesis, size_t node, const char *evidence)
+{
+    size_t record = nemesis->nodes[node].process_record;
+    if (step_starts_nodes(nemesis->records[record].step->action))
+        nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, evidence);
+}
+
 void nemesis_state_changed(struct nemesis *nemesis, uint64_t at_ns)
 {
     if (nemesis->finished)
         return;
     assert(!(nemesis->state.alive & nemesis->state.restarting));
     nemesis_derive_cuts(nemesis);
+    nemesis->state.incomplete = nemesis_find_incomplete_nodes(nemesis);
     nemesis->state.faults += nemesis->membership && nemesis->membership->is_changing;
     for (size_t i = 0; i < nemesis->state.count; i++)
         nemesis->state.faults += nemesis->nodes[i].disk != DISK_HEALTHY;
@@ -205,7 +214,7 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
     if (node_set_has(nemesis->state.restarting, node)) {
         /* Refusing to start is a correct response to a failed disk. */
         if (!disk_failed)
-            nemesis_set_proof(nemesis, record, NEMESIS_UNPROVED, exit->what);
+            fail_restart(nemesis, node, exit->what);
         else if (nemesis->records[record].proof == NEMESIS_PENDING)
             nemesis_set_proof(nemesis, record, NEMESIS_PROVED, exit->what);
     }
@@ -213,6 +222,14 @@ static void note_node_down(struct nemesis *nemesis, const struct nemesis_exit *e
     if (disk_failed)
         nemesis->state.exit[node] = CHECK_EXIT_DISK;
     nemesis_state_changed(nemesis, nemesis_now(nemesis));
+}
+
+/* A script that only waits for its server exits as soon as a step kills that server. */
+static bool follows_child(const struct nemesis *nemesis, const struct cluster_exit *exit)
+{
+    uint64_t killed_ns = nemesis->nodes[exit->node].child_killed_ns;
+    return killed_ns && exit->at_ns <= killed_ns + EXIT_GRACE_NS && exit->status >= 0 &&
+           !exit->node_survives;
 }
 
 /* A node that the policy restarts is excused from serving only if it had a reason to shut down. */
@@ -239,7 +256,16 @@ static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct clust
              NEMESIS_EXIT_TEXT_MAX - 64, exit->what, disk_failed ? " (after a disk fault)" : "");
     bool shuts_down = node_set_has(nemesis->state.alive, node) &&
                       (disk_failed || nemesis->side[node] == CHECK_SIDE_MINORITY);
-    if (found.restarts && !shuts_down) {
+    bool was_killed = follows_child(nemesis, exit);
+    found.excused |= was_killed;
+    nemesis->nodes[node].child_killed_ns = 0;
+    if (found.restarts || (!exit->node_survives && !was_killed))
+        nemesis_release_processes(nemesis, node, NULL);
+    if (was_killed && !found.restarts) {
+        nemesis->state.alive &= ~node_set_of(node);
+        nemesis->state.restarting &= ~node_set_of(node);
+        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    } else if (found.restarts && !shuts_down) {
         nemesis->state.exit[node] = CHECK_EXIT_RESTARTS;
         nemesis_state_changed(nemesis, nemesis_now(nemesis));
     } else if (!exit->node_survives) {
@@ -446,8 +472,7 @@ int nemesis_finish(struct nemesis *nemesis, struct error *error)
         if (code == 0 && nemesis->nodes[i].disk)
             code = nemesis_set_disk(nemesis, 0, i, &(struct disk_fault){0}, error);
         if (node_set_has(nemesis->state.restarting, i))
-            nemesis_set_proof(nemesis, nemesis->nodes[i].process_record, NEMESIS_UNPROVED,
-                              "the node did not respond before the run ended");
+            fail_restart(nemesis, i, "the node did not respond before the run ended");
     }
     for (size_t i = 0; i < nemesis->record_count; i++) {
         if (nemesis->records[i].proof == NEMESIS_PENDING)

@@ -77,7 +77,8 @@ static struct check_period describe(uint64_t at_ns, const struct periods_state *
     struct check_period period = {.begin_ns = at_ns, .end_ns = at_ns};
     period.partitioned = is_partitioned(state);
     period.changing = state->changing;
-    period.degraded = state->faults > 0 || state->changing;
+    period.degraded = state->faults > 0 || state->changing || state->incomplete;
+    period.incomplete = state->incomplete;
     period.faulty = period.partitioned || period.degraded;
     period.alive = state->alive & ~state->joining;
     period.restarting = (state->restarting | state->alive) & ~period.alive;
@@ -106,7 +107,7 @@ static bool looks_the_same(const struct check_period *a, const struct check_peri
            a->changing == b->changing && a->degraded == b->degraded &&
            a->undisturbed == b->undisturbed && a->restarting == b->restarting &&
            a->partitioned == b->partitioned && memcmp(a->side, b->side, sizeof(a->side)) == 0 &&
-           a->alive == b->alive &&
+           a->alive == b->alive && a->incomplete == b->incomplete &&
            memcmp(a->membership, b->membership, sizeof(a->membership)) == 0 &&
            a->cut_off == b->cut_off && memcmp(a->exit, b->exit, sizeof(a->exit)) == 0;
 }

@@ -14,6 +14,7 @@ struct periods_state {
     node_set alive;                                  /* nodes that run and respond */
     node_set restarting;                             /* restarted nodes that do not respond yet */
     node_set joining;                                /* new members that count as restarting */
+    node_set incomplete;                             /* as in struct check_period */
     node_set shifted;                                /* nodes with a skewed clock */
     node_set quit;                                   /* see periods_state_sides */
     uint8_t exit[RULESET_NODES_MAX];                 /* as in struct check_period */

@@ -60,7 +60,7 @@ static bool merge_node_end(struct replay *replay, size_t end)
             continue;
         if (!step_can_end(steps[end].action, steps[i].action) ||
             nodes != replay->records[i].nodes || steps[end].command.count || steps[end].wipes ||
-            !may_come_first(replay, end))
+            steps[end].process[0] || steps[i].process[0] || !may_come_first(replay, end))
             return false;
         steps[i].for_ns = steps[end].at_ns - steps[i].at_ns;
         return true;

@@ -138,7 +138,8 @@ static node_set pick_set(const struct resolver *resolver, enum experiment_select
     if (kind == EXPERIMENT_NODE_REST && step->group_count == 1 && step->groups[0].count == 1)
         return nodes & resolver->before->rest;
     /* A new command is meant for every node, and not only for those that are down. */
-    if (kind == EXPERIMENT_NODE_ALL && step_starts_nodes(step->action) && !step->command.count)
+    if (kind == EXPERIMENT_NODE_ALL && step_starts_nodes(step->action) && !step->command.count &&
+        !step->process[0])
         return nodes & ~view->running & ~view->paused;
     return nodes;
 }

@@ -40,7 +40,8 @@ static bool ends(const struct experiment_step *end, const struct experiment_step
 {
     struct experiment_step twin = *end;
     twin.groups = fault->groups;
-    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count || end->wipes)
+    if (!step_ends_fault(end) || !step_lasts(fault) || end->command.count || end->wipes ||
+        strcmp(end->process, fault->process) != 0)
         return false;
     if (step_changes_network(end->action))
         return step_is_ended_by(fault, end);

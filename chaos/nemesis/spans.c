@@ -1,5 +1,7 @@
 #include "chaos/nemesis/spans.h"
 
+#include <string.h>
+
 #include "chaos/experiment/step/step.h"
 #include "proxy/base/array.h"
 
@@ -19,7 +21,9 @@ static uint64_t find_end(const struct nemesis_record *records, size_t count, siz
     for (size_t i = index + 1; i < count && records[i].done_ns; i++) {
         const struct nemesis_record *later = &records[i];
         enum experiment_action action = later->step->action;
+        const char *process = later->step->process;
         bool ends = node_set_has(later->nodes, node) &&
+                    (!*process || strcmp(process, fault->process) == 0) &&
                     (step_is_setting(fault->action)
                          ? action == fault->action
                          : step_ends_fault(later->step) && !step_is_setting(action));

@@ -83,6 +83,8 @@ static int check_step(const void *context, const struct experiment_step *step, s
         why = "the simulator can change a node's arguments, but not its program";
     else if (is_fault && !ruleset_fault_acts_on(fault->type, RULESET_UDP))
         why = "this fault acts on TCP streams, but the simulated network carries packets";
+    else if (step->process[0])
+        why = "a simulated node has no separate processes";
     else if (fault->match[0])
         why = "simulated packets have no headers for 'match' to inspect";
     if (!why)

@@ -5,7 +5,7 @@
 #
 # This example needs the Debian packages pg-auto-failover-cli and postgresql-15-auto-failover.
 name: pg_auto_failover, a partition during maintenance
-duration: 80s
+duration: 100s
 expected: fail recovers within 30s
 cluster:
   network: lab
@@ -22,7 +22,7 @@ cluster:
     monitor:
       command: pg_autoctl create monitor --run --hostname {address} --auth trust --no-ssl
   once: [sh, -c, "pg_autoctl show state | grep 'secondary.*secondary'"]   # A failover is possible.
-  restart: 12                     # pg_autoctl exits if it starts while the monitor is unreachable.
+  restart: [3, 12]                # pg_autoctl exits if it starts while the monitor is unreachable.
   environment: {PGDATA: "{dir}/pg", HOME: "{dir}", XDG_RUNTIME_DIR: /run/postgresql}
   private: [/run, /dev/shm]
   ports: {client: 5432}
@@ -30,7 +30,7 @@ cluster:
   ready: {within: 120s}
 workload: {kind: set, clients: 4, rate: 12, timeout: 3s, mix: {add: 3, read: 1}}
 timeline:
-  - {at: 3s, isolate: a, for: 42s}
+  - {at: 3s, isolate: a, for: 65s}        # The primary stops itself after about 50 s.
   - at: 3.2s
     run:
       node: monitor

@@ -22,7 +22,7 @@ cluster:
     monitor:
       command: pg_autoctl create monitor --run --hostname {address} --auth trust --no-ssl
   once: [sh, -c, "pg_autoctl show state | grep 'secondary.*secondary'"]   # A failover is possible.
-  restart: 12                     # pg_autoctl exits if it starts while the monitor is unreachable.
+  restart: [3, 12]                # pg_autoctl exits if it starts while the monitor is unreachable.
   environment: {PGDATA: "{dir}/pg", HOME: "{dir}", XDG_RUNTIME_DIR: /run/postgresql}
   private: [/run, /dev/shm]
   ports: {client: 5432}

@@ -104,4 +104,47 @@ def test_a_wildcard_address_on_routes_is_explained():
         workload=SET).ends(CANNOT_RUN, 'network: lab', '{address}')
 
 
+def on_process(script, *steps, expect='recovers within 10s', **more):
+    """Each step is an action, a process and other keys. They are one second apart."""
+    cluster = {'system': 'redis', 'nodes': 1, 'ports': {'client': 6379},
+               'command': ['sh', '-c', script], 'also': {'agent': 'sleep 600'}}
+    timeline = [{'at': f'{at}s', action: {'node': 'n1', 'process': process} if process else 'n1',
+                 **keys} for at, (action, process, keys) in enumerate(steps, 1)]
+    return Run(cluster, timeline, [expect, 'no node crashes'],
+               workload={**SET, 'timeout': '500ms'}, **more)
+
+
+def test_one_process_is_killed_or_paused_while_the_others_run():
+    server, briefly = 'exec ' + REDIS, {'for': '1s'}
+    serves = 'availability during faults at least 50%'
+    agent = on_process(server, ('pause', 'agent', briefly), ('kill', 'agent', {}),
+                       ('restart', 'agent', {}), ('kill', 'sleep', {}), expect=serves)
+    paused = on_process(server, ('pause', 'redis-server', {'for': '3s'}),
+                        expect='availability during faults at most 30%')
+    killed = on_process(server, ('kill', 'redis-server', briefly))
+    mixed = on_process(server, ('kill', 'agent', {}), ('pause', None, briefly),
+                       ('stop', None, {'for': '100ms'}))
+    unknown = on_process(server, ('kill', 'mysqld', {}))
+    running = on_process(server, ('resume', 'agent', {}))
+    assert agent.ends(PASS, 'kill n1 (process agent)').read('n1/log').count('Ready to accept') == 1
+    paused.ends(PASS, '1 process was paused')
+    assert killed.ends(PASS).read('n1/log').count('Ready to accept') == 2
+    mixed.ends(PASS)
+    unknown.ends(CANNOT_RUN, 'no process named mysqld', 'redis-server, sleep')
+    running.ends(CANNOT_RUN, 'agent is not paused')
+
+
+def test_a_supervisor_has_to_replace_a_killed_child():
+    kill = 'kill', 'redis-server'
+    supervised = on_process(f'while :; do {REDIS}; done', (*kill, {}))
+    neglected = on_process(REDIS + '; sleep 600', (*kill, {}), expect='serves again',
+                           audit={'within': '1s'})
+    helped = on_process(REDIS + '; sleep 600', (*kill, {'for': '1s'}))
+    wrapped = on_process(REDIS + '; exit $?', (*kill, {'for': '1s'}))
+    assert supervised.ends(PASS).read('n1/log').count('Ready to accept') == 2
+    assert 'process: "redis-server"' in neglected.ends(FAIL).read('replay.yaml')
+    helped.ends(PASS, 'with its whole node')
+    wrapped.ends(PASS, 'exit status 137')
+
+
 globals()[sys.argv[1]]()

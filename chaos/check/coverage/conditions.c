@@ -28,7 +28,8 @@ struct fault {
 static bool has_node_down(const struct check_timeline *timeline, const struct check_period *period)
 {
     for (size_t node = 0; node < timeline->node_count; node++)
-        if (!node_set_has(period->alive, node) && period->membership[node] != CHECK_NO_MEMBER)
+        if (!node_set_has(period->alive & ~period->incomplete, node) &&
+            period->membership[node] != CHECK_NO_MEMBER)
             return true;
     return false;
 }

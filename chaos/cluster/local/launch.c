@@ -213,11 +213,10 @@ void cluster_kill_sidecars(struct cluster_node *node)
         process_kill(&node->sidecars[k].process);
 }
 
-struct cluster_sidecar *cluster_poll_sidecars(struct cluster_node *node)
+bool cluster_find_exited(struct cluster_node *node, size_t *index)
 {
-    for (size_t k = 0; k < node->sidecar_count; k++) {
-        if (!process_poll(&node->sidecars[k].process))
-            return &node->sidecars[k];
-    }
-    return NULL;
+    for (*index = 0; *index <= node->sidecar_count; ++*index)
+        if (!node->killed_as[*index][0] && !process_poll(cluster_process_at(node, *index)))
+            return true;
+    return false;
 }

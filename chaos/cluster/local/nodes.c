@@ -134,6 +134,7 @@ int cluster_start_node(struct real_cluster *cluster, size_t i, struct error *err
 {
     struct cluster_node *node = &cluster->nodes[i];
     node->restart_ns = 0;
+    memset(node->killed_as, 0, sizeof(node->killed_as));
     cluster_note_serving(cluster, i, false);
     int code = power_reconnect(cluster, i, error);
     if (code == 0 && standby_defers_start(cluster, i))
@@ -186,12 +187,11 @@ bool cluster_apply_restart_policy(struct real_cluster *cluster, size_t i)
 bool cluster_is_between_starts(struct real_cluster *cluster, size_t i)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    const struct cluster_sidecar *sidecar =
-        process_poll(&node->process) ? cluster_poll_sidecars(node) : NULL;
-    const struct process *process = sidecar ? &sidecar->process : &node->process;
+    size_t k;
     return node->restart_ns ||
-           (!process->running && restart_policy_expects(&cluster->experiment->cluster.restart,
-                                                        exit_status_of(process->status)));
+           (cluster_find_exited(node, &k) &&
+            restart_policy_expects(&cluster->experiment->cluster.restart,
+                                   exit_status_of(cluster_process_at(node, k)->status)));
 }
 
 /* Carries out the planned restart if it is due. Returns true and fills `what` if that fails. */
@@ -279,10 +279,11 @@ static int pause_node(struct real_cluster *cluster, size_t i, char *evidence, si
 {
     struct cluster_node *node = &cluster->nodes[i];
     size_t count = 0;
-    int code = process_pause(&node->process, PROOF_TIMEOUT_NS, &count, error);
-    for (size_t k = 0; code == 0 && k < node->sidecar_count; k++) {
+    int code = 0;
+    for (size_t k = 0; code == 0 && k <= node->sidecar_count; k++) {
         size_t more = 0;
-        code = process_pause(&node->sidecars[k].process, PROOF_TIMEOUT_NS, &more, error);
+        if (!node->killed_as[k][0])
+            code = process_pause(cluster_process_at(node, k), PROOF_TIMEOUT_NS, &more, error);
         count += more;
     }
     if (count > 1)
@@ -297,9 +298,10 @@ static int resume_node(struct real_cluster *cluster, size_t i, char *evidence, s
                        struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
-    int code = process_resume(&node->process, PROOF_TIMEOUT_NS, error);
-    for (size_t k = 0; code == 0 && k < node->sidecar_count; k++)
-        code = process_resume(&node->sidecars[k].process, PROOF_TIMEOUT_NS, error);
+    int code = 0;
+    for (size_t k = 0; code == 0 && k <= node->sidecar_count; k++)
+        if (!node->killed_as[k][0])
+            code = process_resume(cluster_process_at(node, k), PROOF_TIMEOUT_NS, error);
     snprintf(evidence, evidence_size, "pid %d is running again", (int)node->process.pid);
     return code;
 }
@@ -339,17 +341,14 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
         return false;
     if (node->restart_ns)
         return fails_to_restart(cluster, i, what, size);
-    bool ended = !process_poll(&node->process);
-    struct cluster_sidecar *sidecar = ended ? NULL : cluster_poll_sidecars(node);
-    if (!ended && !sidecar)
+    size_t k;
+    if (!cluster_find_exited(node, &k))
         return false;
-    node->status = ended ? node->process.status : sidecar->process.status;
-    if (ended)
-        describe_exit(cluster, &node->process, "", node->log_path, what, size);
-    else
-        describe_exit(cluster, &sidecar->process,
-                      cluster->experiment->cluster.launches[i].also[sidecar - node->sidecars].name,
-                      sidecar->log_path, what, size);
+    const struct process *process = cluster_process_at(node, k);
+    node->status = process->status;
+    describe_exit(cluster, process,
+                  k ? cluster->experiment->cluster.launches[i].also[k - 1].name : "",
+                  k ? node->sidecars[k - 1].log_path : node->log_path, what, size);
     return true;
 }
 

@@ -9,12 +9,6 @@
 #include "chaos/cluster/nodes.h"
 #include "proxy/base/units.h"
 
-/* Index 0 is the node's command, and the sidecar processes follow it. */
-static struct process *process_at(struct cluster_node *node, size_t index)
-{
-    return index ? &node->sidecars[index - 1].process : &node->process;
-}
-
 int cluster_begin_stop(struct real_cluster *cluster, size_t i, struct error *error)
 {
     struct cluster_node *node = &cluster->nodes[i];
@@ -23,7 +17,7 @@ int cluster_begin_stop(struct real_cluster *cluster, size_t i, struct error *err
     if (nodes_local.has_ended(cluster, i, what, sizeof(what)))
         return error_set(error, -ECHILD, "%s had just %s", cluster_node_name(cluster, i), what);
     for (size_t k = 0; k <= node->sidecar_count; k++)
-        process_terminate(process_at(node, k));
+        process_terminate(cluster_process_at(node, k));
     return 0;
 }
 
@@ -36,14 +30,14 @@ int cluster_confirm_stop(struct real_cluster *cluster, size_t i, uint64_t within
     uint64_t waited_ns = monotonic_now_ns() - atomic_load(&node->since_ns);
     bool runs = false;
     for (size_t k = 0; k <= node->sidecar_count; k++)
-        runs |= process_poll(process_at(node, k));
+        runs |= process_poll(cluster_process_at(node, k));
     if (runs && waited_ns < within_ns)
         return -EAGAIN;
     for (size_t k = 0; k <= node->sidecar_count; k++) {
-        struct process *process = process_at(node, k);
+        struct process *process = cluster_process_at(node, k);
         process_kill(process);
-        bool crashed = !node->restart_ns && WIFSIGNALED(process->status) &&
-                       WTERMSIG(process->status) != SIGTERM;
+        bool crashed = !node->restart_ns && !node->killed_as[k][0] &&
+                       WIFSIGNALED(process->status) && WTERMSIG(process->status) != SIGTERM;
         if (k == 0 || crashed)
             node->status = process->status;
         outcome->failed |= runs || crashed;

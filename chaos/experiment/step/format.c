@@ -74,7 +74,7 @@ void step_format_name(const struct experiment_step *step, struct text *out)
 
 void step_format_options(const struct experiment_step *step, struct text *out)
 {
-    if (!step->command.count && !step->within_ns && !step->wipes) {
+    if (!step->command.count && !step->within_ns && !step->wipes && !step->process[0]) {
         step_format_groups(step, out);
         return;
     }
@@ -89,6 +89,10 @@ void step_format_options(const struct experiment_step *step, struct text *out)
     }
     if (step->command.count)
         text_append(out, "]");
+    if (step->process[0]) {
+        text_append(out, ", process: ");
+        step_append_quoted(out, step->process);
+    }
     if (step->within_ns) {
         text_append(out, ", within: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->within_ns);

@@ -1,8 +1,38 @@
 /* The steps kill, pause, resume, restart and stop. */
+#include <stdio.h>
+
 #include "chaos/experiment/step/syntax.h"
 #include "proxy/base/monotonic.h"
 
 #define STOP_WITHIN_NS (10 * NS_PER_S)
+
+static int read_process(const struct reader *reader, const struct document_node *value,
+                        struct experiment_step *step)
+{
+    const struct document_node *process = document_get(value, "process");
+    const char *name;
+    if (!process)
+        return 0;
+    if (reader_adopts(reader))
+        return reader_refuse(reader, process,
+                             "sever can signal only all processes of an adopted node: remove "
+                             "'process', or use a 'run' step");
+    if (document_get(value, "command") || document_get(value, "wipe"))
+        return reader_refuse(reader, process,
+                             "'command' and 'wipe' apply to a whole node: remove 'process'");
+    int result = reader_line(reader, process, "process", RULESET_NAME_MAX - 1, &name);
+    if (!result)
+        snprintf(step->process, sizeof(step->process), "%s", name);
+    return result;
+}
+
+static int read_signal(const struct reader *reader, const struct document_node *value,
+                       struct experiment_step *step)
+{
+    static const char *const keys[] = {"node", "process"};
+    int result = selector_read_map(reader, value, keys, 2, step);
+    return result ? result : read_process(reader, value, step);
+}
 
 static int read_stop(const struct reader *reader, const struct document_node *value,
                      struct experiment_step *step)
@@ -34,9 +64,11 @@ static int read_wipe(const struct reader *reader, const struct document_node *va
 static int read_restart(const struct reader *reader, const struct document_node *value,
                         struct experiment_step *step)
 {
-    static const char *const keys[] = {"node", "command", "wipe"};
+    static const char *const keys[] = {"node", "command", "wipe", "process"};
     const struct document_node *command = document_get(value, "command");
-    int result = selector_read_map(reader, value, keys, 3, step);
+    int result = selector_read_map(reader, value, keys, 4, step);
+    if (!result)
+        result = read_process(reader, value, step);
     if (!result)
         result = read_wipe(reader, value, step);
     if (result || !command)
@@ -57,8 +89,8 @@ const struct step_type step_type_kill = {
     .ended_by = &step_type_restart,
     .on_failure = STEP_TOLERATED,
     .operand = STEP_TAKES_NODES,
-    .read = selector_read_nodes,
-    .format = step_format_groups,
+    .read = read_signal,
+    .format = step_format_options,
     .selects = STEP_UP,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
@@ -73,8 +105,8 @@ const struct step_type step_type_pause = {
     .ended_by = &step_type_resume,
     .on_failure = STEP_TOLERATED,
     .operand = STEP_TAKES_NODES,
-    .read = selector_read_nodes,
-    .format = step_format_groups,
+    .read = read_signal,
+    .format = step_format_options,
     .selects = STEP_RUNNING,
     .candidates = STEP_AMONG_MEMBERS,
     .memory = STEP_REMEMBERED,
@@ -88,8 +120,8 @@ const struct step_type step_type_resume = {
     .role = STEP_ENDS_FAULT,
     .on_failure = STEP_TOLERATED,
     .operand = STEP_TAKES_NODES,
-    .read = selector_read_nodes,
-    .format = step_format_groups,
+    .read = read_signal,
+    .format = step_format_options,
     .selects = STEP_PAUSED,
     .candidates = STEP_AMONG_ALL,
     .memory = STEP_REMEMBERED,

@@ -96,6 +96,8 @@ bool step_defines_rest(const struct experiment_step *step)
 
 enum step_states step_selected_states(const struct experiment_step *step)
 {
+    if (step->process[0] && !step_starts_nodes(step->action))
+        return STEP_RUNNING;
     return disk_fault_damages(step->disk.kind) ? STEP_DOWN : step_type_of(step->action)->selects;
 }
 
@@ -241,7 +243,8 @@ bool step_equal(const struct experiment_step *a, const struct experiment_step *b
 {
     bool same = a->at_ns == b->at_ns && a->for_ns == b->for_ns && a->action == b->action &&
                 strcmp(a->name, b->name) == 0 && a->group_count == b->group_count &&
-                a->shape == b->shape && a->wipes == b->wipes && a->both_ways == b->both_ways &&
+                a->shape == b->shape && strcmp(a->process, b->process) == 0 &&
+                a->wipes == b->wipes && a->both_ways == b->both_ways &&
                 a->command.count == b->command.count && a->within_ns == b->within_ns &&
                 a->retry_ns == b->retry_ns && a->is_final == b->is_final &&
                 same_fault(&a->fault, &b->fault) && clock_rule_same(&a->clock, &b->clock) &&

@@ -35,6 +35,8 @@ const struct step_player *nemesis_player_of(enum experiment_action action);
 /* These functions serve more than one family. */
 bool nemesis_has_network(const struct nemesis *nemesis);
 int nemesis_send_signal(struct play *play, struct error *error);
+/* Plays a step that has a `process`. Sets *whole to the nodes that need a restart instead. */
+int nemesis_signal_process(struct play *play, node_set *whole, struct error *error);
 int nemesis_set_clock(struct nemesis *nemesis, size_t node, const struct clock_rule *rule,
                       struct error *error);
 

@@ -55,15 +55,20 @@ int nemesis_send_signal(struct play *play, struct error *error)
     static const char *const states[] = {"down", "running", "paused"};
     struct nemesis *nemesis = play->nemesis;
     enum experiment_action action = play->step->action;
+    node_set nodes = play->record->nodes;
+    int code = play->step->process[0] ? nemesis_signal_process(play, &nodes, error) : 0;
+    if (code < 0 || !nodes)
+        return code;
     for (size_t i = 0; i < play->view.count; i++) {
         enum cluster_node_state state = nemesis->cluster->state(nemesis->context, i);
         struct nemesis_node *node = &nemesis->nodes[i];
-        if (!node_set_has(play->record->nodes, i))
+        if (!node_set_has(nodes, i))
             continue;
         if (!(step_type_of(action)->signal.accepts & 1U << state))
             return error_set(error, -EINVAL, "%s is %s, so it can't be %s", play->view.nodes[i],
                              states[state], step_type_of(action)->signal.participle);
-        if (node_set_has(nemesis->state.restarting, i))
+        if (node_set_has(nemesis->state.restarting, i) &&
+            step_starts_nodes(nemesis->records[node->process_record].step->action))
             interrupt_restart(play, node->process_record);
         nemesis->state.restarting &= ~node_set_of(i);
         node->process_record = play->index;
@@ -77,8 +82,7 @@ int nemesis_send_signal(struct play *play, struct error *error)
     if (nemesis->state.changing)
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
     uint64_t requested_ns = nemesis_now(nemesis);
-    int code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record),
-                                        play->record->nodes, error);
+    code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record), nodes, error);
     note_slow_signal(nemesis, requested_ns);
     return code;
 }
@@ -94,6 +98,7 @@ static void note_outcome(struct nemesis *nemesis, size_t node,
     record->effect_ns = effect_ns > record->effect_ns ? effect_ns : record->effect_ns;
     assert(nemesis->nodes[node].unconfirmed && node_set_has(record->nodes, node));
     nemesis->nodes[node].unconfirmed = false;
+    nemesis_release_processes(nemesis, node, record->step->process[0] ? NULL : record->step);
     node_set_put(&nemesis->state.alive, node,
                  step_type_of(action)->signal.result == STEP_NODE_CONTINUES);
     node_set_put(&nemesis->state.restarting, node, step_starts_nodes(action));

@@ -184,6 +184,7 @@ class Reference(unittest.TestCase):
             (step('loss: {?: 1}'), 'loss', steps['loss']),
             (step('rate: {?: 1}'), 'rate', steps['rate']),
             (step('clock: {?: 1}'), 'Clock', steps['clock']),
+            (step('kill: {?: 1}'), 'One process', DEFINITIONS['processes']),
             (step('stop: {?: 1}'), 'stop', steps['stop']),
             (step('restart: {?: 1}'), 'restart', steps['restart']),
             (step('run: {?: 1}'), 'run', steps['run']),
