@@ -134,6 +134,16 @@ def test_one_process_is_killed_or_paused_while_the_others_run():
     running.ends(CANNOT_RUN, 'agent is not paused')
 
 
+def test_a_leader_whose_server_is_paused_is_replaced():
+    cluster = {'nodes': 3, 'ports': {'client': 6379}, 'peers': '{name}={address}:16379',
+               'leader': 'role:leader',
+               'command': 'raftkv --id {name} --bind {address} -p 6379 --peer-port 16379 '
+                          '--peers {peers} --data {dir}'}
+    pause = {'at': '1s', 'pause': {'node': 'leader', 'process': 'raftkv'}, 'for': '4s'}
+    Run(cluster, [pause], ['new leader within 4s', 'at most one leader within 1s'], duration='6s',
+        workload=SET).ends(PASS)
+
+
 def test_a_supervisor_has_to_replace_a_killed_child():
     kill = 'kill', 'redis-server'
     supervised = on_process(f'while :; do {REDIS}; done', (*kill, {}))

@@ -15,6 +15,7 @@ struct episode {
     uint64_t begin_ns, end_ns;
     uint64_t doubt_ns; /* It may have begun up to this much later. */
     bool minority;     /* If this is false, the node is down or paused. */
+    bool is_partial;   /* Only one of its processes is, which may not call for an election. */
 };
 
 static const struct check_role *role_at(const struct checker *checker, size_t node, uint64_t at_ns)
@@ -38,6 +39,11 @@ static bool is_lost(const struct check_period *period, size_t node)
     return period->side[node] == CHECK_SIDE_MINORITY || !node_set_has(period->alive, node);
 }
 
+static bool is_partly_lost(const struct check_period *period, size_t node)
+{
+    return node_set_has(period->incomplete, node) && !is_lost(period, node);
+}
+
 /* Finds the node's next episode from period *at on, and moves *at past it. */
 static bool next_episode(const struct checker *checker, size_t node, size_t *at,
                          struct episode *episode)
@@ -45,19 +51,23 @@ static bool next_episode(const struct checker *checker, size_t node, size_t *at,
     const struct check_timeline *timeline = checker->timeline;
     while (*at < timeline->count) {
         const struct check_period *first = &timeline->periods[*at];
-        if (!is_lost(first, node)) {
+        bool is_partial = is_partly_lost(first, node);
+        if (!is_lost(first, node) && !is_partial) {
             (*at)++;
             continue;
         }
         *episode = (struct episode){.node = node,
                                     .begin_ns = first->begin_ns,
+                                    .is_partial = is_partial,
                                     .minority = first->side[node] == CHECK_SIDE_MINORITY};
         uint64_t doubt_ns = checker_doubt_ns(checker, *at);
         if (leads_at(checker, node, first->begin_ns - doubt_ns)) {
             episode->begin_ns -= doubt_ns;
             episode->doubt_ns = doubt_ns;
         }
-        for (; *at < timeline->count && is_lost(&timeline->periods[*at], node); (*at)++)
+        for (; *at < timeline->count &&
+               (is_partial ? is_partly_lost : is_lost)(&timeline->periods[*at], node);
+             (*at)++)
             episode->end_ns = timeline->periods[*at].end_ns;
         if (leads_at(checker, node, episode->begin_ns))
             return true;
@@ -239,6 +249,8 @@ static struct slowest find_slowest(const struct checker *checker, bool election)
                 continue;
             uint64_t at_ns = election ? find_role(checker, &episode, is_election)
                                       : find_resignation(checker, &episode);
+            if (episode.is_partial && at_ns == HISTORY_NEVER)
+                continue;
             if (election && at_ns - episode.begin_ns > checker->expectation->within_ns &&
                 !is_election_due(checker, &episode))
                 slowest.excused++;

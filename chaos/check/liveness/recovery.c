@@ -125,7 +125,20 @@ static struct recovery find_recovery(const struct checker *checker, struct servi
 struct node_writes {
     size_t sent, ever_acknowledged;        /* in the whole run */
     size_t answered, acknowledged, failed; /* before the first fault */
+    bool has_just_read;                    /* Its latest operation was an answered read. */
+    size_t refusals; /* writes that failed right after such a read, before it acknowledged any */
 };
+
+/* Random faults can begin before a replica has received any request. It then shows itself by
+ * refusing writes between the reads that it answers. */
+static void note_refusal(struct node_writes *node, const struct history_operation *operation,
+                         bool writes)
+{
+    bool is_answered = history_is_answered(operation);
+    node->refusals += node->has_just_read && writes && !is_answered &&
+                      operation->outcome == HISTORY_FAIL && !node->ever_acknowledged;
+    node->has_just_read = !writes && is_answered;
+}
 
 /* Returns how many services it filled in: one for each live member, and perhaps one for the
  * cluster. */
@@ -142,6 +155,9 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
             continue;
         bool writes = !history_only_reads(checker->history, operation);
         nodes[node].sent += writes;
+        note_refusal(&nodes[node], operation, writes);
+        has_replica |=
+            checker->expectation->random_faults && nodes[node].refusals >= REPLICA_REFUSALS_MIN;
         nodes[node].ever_acknowledged += history_is_acknowledged_write(checker->history, operation);
         if (operation->settled_ns >= checker->begin_ns)
             continue;

@@ -298,6 +298,19 @@ static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
     forget(&played);
 }
 
+static void a_replica_is_recognized_although_random_faults_begin_at_once(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV REGISTER SPLIT RECOVERS, 1, &played);
+    played.experiment.expectations[0].random_faults = true;
+    refuse(&played, (struct selection){"n2", WRITES, 1, 60});
+    assert_verdict(&played, CHECK_FAIL, "n2 acknowledged no write");
+    never_send(&played, (struct selection){"n2", ALL, 0, 1});
+    assert_verdict(&played, CHECK_PASS, "all 3");
+    forget(&played);
+}
+
 static void the_cluster_is_not_blamed_for_a_client_restart(void **state)
 {
     (void)state;
@@ -635,6 +648,7 @@ int main(void)
         cmocka_unit_test(recovery_means_that_writes_are_acknowledged),
         cmocka_unit_test(the_cluster_is_not_blamed_for_a_client_restart),
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
+        cmocka_unit_test(a_replica_is_recognized_although_random_faults_begin_at_once),
         cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
         cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
         cmocka_unit_test(clients_fail_over_but_watchdogs_keep_their_nodes),
