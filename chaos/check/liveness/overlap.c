@@ -70,6 +70,11 @@ static struct overlap next_interval(struct sweep *sweep, const struct check_peri
         if (at_ns < sweep->awake_ns[node] || node_set_has(sweep->timeline->unqueried, node))
             continue;
         const struct check_role_span *span = find_span(sweep, node, at_ns);
+        /* If a node falls silent while one of its processes is stopped, that was its server. */
+        if (node_set_has(period->incomplete, node) && (!span || span->begin_ns >= period->end_ns)) {
+            sweep->awake_ns[node] = period->end_ns + WAKING_NS;
+            continue;
+        }
         bool is_known = span && span->begin_ns <= at_ns;
         if (span)
             limit_interval(&interval, is_known ? span->end_ns : span->begin_ns);
