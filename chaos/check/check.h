@@ -96,16 +96,16 @@ static inline bool check_belongs(uint8_t membership)
 
 struct check_period { /* an interval in which neither the rules nor the live nodes change */
     uint64_t begin_ns, end_ns;
+    node_set alive;
+    node_set incomplete; /* A step has killed or paused one process of these nodes. */
+    /* The partitions alone leave the node without a majority, whichever nodes are alive. */
+    node_set cut_off;
     bool faulty; /* A partition, fault or clock offset is active, or a node is down or paused. */
     bool partitioned;
     /* Each node's side of the partition (see check_sides). It is CHECK_SIDE_NONE if there is no
      * partition or the node is down. */
     uint8_t side[RULESET_NODES_MAX];
-    node_set alive;
-    node_set incomplete; /* A step has killed or paused one process of these nodes. */
     uint8_t membership[RULESET_NODES_MAX]; /* an enum check_membership */
-    /* The partitions alone leave the node without a majority, whichever nodes are alive. */
-    node_set cut_off;
     /* An enum check_exit, which lasts until the node is restarted. A node that has shut down and is
      * never restarted does not make a period faulty, because Sever injected nothing there. */
     uint8_t exit[RULESET_NODES_MAX];

@@ -65,13 +65,13 @@ struct experiment_workload {
     bool renews;                     /* Clients renew the lease while they hold a lock. */
     bool adds_one;                   /* The system can only increment a counter by 1. */
     bool fails_over;                 /* After a failure, a client turns to the next node. */
-    node_set clientless;             /* The assignment of clients to nodes leaves these out. */
     struct experiment_words command; /* used with EXPERIMENT_COMMAND */
     /* The workload of one probe has a client for each node, and these instead of a rate: */
     char probe[RULESET_NAME_MAX];
     uint64_t interval_ns;
     unsigned probes_in_flight; /* the limit on concurrent probes to one node */
     node_set skipped_nodes;    /* one bit for each node that the probe leaves out */
+    node_set clientless;       /* The assignment of clients to nodes leaves these out. */
 };
 
 /* A probe is a small workload of its own. Its request is the `ready` of its client. */
