@@ -225,6 +225,9 @@ static void expect_patch(const struct ruleset_parameter *row, const struct rules
                                                             : as_json(row, value));
     assert_int_equal(through_text(json, fault, &out, &error), 0);
     ruleset_parameter_set(row, &wanted, value);
+    /* A dns fault has only one effect, so silence replaces the others. */
+    if (wanted.type == RULESET_DNS && wanted.dns.silence)
+        wanted.dns.rcode[0] = wanted.dns.address[0] = '\0';
     assert_true(ruleset_same_fault(&wanted, &out));
     assert_false(ruleset_same_fault(fault, &out));
     json_decref(json);
