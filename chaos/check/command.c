@@ -83,6 +83,9 @@ void checker_checks(struct checker *checker)
     else if (worst->cause == CAUSE_VIOLATION)
         checker_conclude(checker, CAUSE_VIOLATION, "the check on line %u failed at %.2f s: %s",
                          worst->line, checker_time(checker, worst->end_ns), worst->evidence);
+    else if (worst->cause == CAUSE_DRAWN_FAULTS)
+        checker_untested(checker, CAUSE_DRAWN_FAULTS, "the check on line %u was skipped: %s",
+                         worst->line, worst->evidence);
     else if (worst->cause == CAUSE_BROKEN_TEST)
         checker_conclude(checker, CAUSE_BROKEN_TEST, "the check on line %u does not count: %s",
                          worst->line, worst->evidence);

@@ -174,7 +174,8 @@ static bool shell_lacked_program(const struct real_cluster *cluster, const char 
     struct text output = {0};
     struct error ignored = {0};
     regex_t message;
-    if (regcomp(&message, "^([^ :]+: (line )?[0-9]+|[^ :]*sh): [^ :]+: (command )?not found$",
+    if (regcomp(&message,
+                "^([^ :]+: (line )?[0-9]+|([^ :]*/)?(a|ba|da)?sh): [^ :]+: (command )?not found$",
                 REG_EXTENDED | REG_NEWLINE | REG_NOSUB) != 0)
         return false;
     text_file_read_beneath(cluster->directory_fd, cluster->directory, log, SEARCHED_BYTES_MAX,

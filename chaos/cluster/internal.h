@@ -91,10 +91,10 @@ struct cluster_node {
     struct process_clock clock;
     char *directory;
     char *log_path;
-    _Atomic int state;     /* an enum cluster_node_state, which other threads read */
-    int status;            /* the wait status of the first process that exited */
-    uint64_t restart_ns;   /* when the restart policy will start it, or 0 */
-    size_t early_restarts; /* how often that happened before the cluster was ready */
+    _Atomic int state;           /* an enum cluster_node_state, which other threads read */
+    int status;                  /* the wait status of the first process that exited */
+    _Atomic uint64_t restart_ns; /* when the restart policy will start it, or 0 */
+    size_t early_restarts;       /* how often that happened before the cluster was ready */
     struct address private_address;
     /* the inodes of its listening sockets at the last cluster_has_closed_port */
     uint32_t *listeners;

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -98,11 +99,19 @@ static void record_span(struct watched *self, int code, const struct text *info,
     struct observer *observer = self->observer;
     struct observer_state now = {.role = "unavailable"};
     struct query query = {sent_ns, monotonic_now_ns()};
+    const struct experiment_cluster *section = &observer->cluster->experiment->cluster;
     uint64_t term;
+    /* A node that awaits its restart has no process, whatever its files or addresses suggest. */
+    bool awaits_restart = atomic_load(&observer->cluster->nodes[self->node].restart_ns) != 0;
+    if (awaits_restart)
+        code = -ENOTCONN;
     if (code == 0)
         observer_parse(text_get(info), info->length, &now);
-    if (cluster_programs(
-            observer->cluster)) /* Their driver returns the result of an earlier query. */
+    bool leads = code == 0 && cluster_info_leads(section, info, &term);
+    bool has_programs = cluster_programs(observer->cluster) != NULL;
+    if (!has_programs && !now.role[0] && section->leader_line)
+        snprintf(now.role, sizeof(now.role), "%s", leads ? "leader" : "not leader");
+    if (has_programs && !awaits_restart) /* Their driver returns the result of an earlier query. */
         query =
             (struct query){read_time(info, "role_sent_ns"), read_time(info, "role_answered_ns")};
     if (code == -ETIMEDOUT || !query.sent_ns || !now.role[0] ||
@@ -112,10 +121,8 @@ static void record_span(struct watched *self, int code, const struct text *info,
     }
     if (query.sent_ns == self->last.sent_ns)
         return;
-    struct check_role_span span = {
-        query.answered_ns, query.answered_ns, self->node,
-        .leads =
-            code == 0 && cluster_info_leads(&observer->cluster->experiment->cluster, info, &term)};
+    struct check_role_span span = {query.answered_ns, query.answered_ns, self->node,
+                                   .leads = leads};
     memcpy(span.role, now.role, sizeof(span.role));
     pthread_mutex_lock(&observer->lock);
     struct check_role_span *open =

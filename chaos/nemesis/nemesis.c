@@ -366,6 +366,7 @@ int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, stru
             int code = nemesis->cluster->wait(nemesis->context, now_ns + NEMESIS_TICK_NS, error);
             if (code < 0)
                 return code;
+            nemesis_note_exits(nemesis); /* The restart policy still applies. */
         }
     }
     for (size_t i = 0; i < nemesis->state.count; i++)

@@ -9,6 +9,15 @@
 
 #define STABLE_MARGIN_NS NS_PER_S
 
+/* The end of the run heals the network, but does not bring back the nodes that steps have stopped. */
+static bool lacks_majority(const struct periods_state *state)
+{
+    node_set remaining = state->alive | state->restarting;
+    for (size_t i = 0; i < state->count; i++)
+        remaining |= state->exit[i] != CHECK_EXIT_NONE ? node_set_of(i) : 0;
+    return check_side_of_group(remaining, state->membership, state->count) == CHECK_SIDE_MINORITY;
+}
+
 static bool has_fault(const struct nemesis *nemesis)
 {
     const struct check_period *period = &nemesis->periods.items[nemesis->periods.count - 1];
@@ -34,7 +43,7 @@ enum nemesis_restart nemesis_apply_policy(struct nemesis *nemesis, const struct 
     uint64_t up_ns = uptime_ns(nemesis, node, exit->at_ns);
     bool was_stable = up_ns > policy->within_ns;
     node->restart_ns = exit->at_ns + policy->delay_ns;
-    if (was_stable || !node->loop_ns)
+    if (was_stable || !node->loop_ns || lacks_majority(&nemesis->state))
         node->loop_ns = node->restart_ns;
     if (exit->at_ns > node->loop_ns + policy->within_ns)
         return RESTART_GIVEN_UP;
@@ -62,7 +71,7 @@ static bool may_be_looping(const struct nemesis *nemesis)
     for (size_t i = 0; i < nemesis->state.count; i++)
         if (nemesis_now(nemesis) < nemesis->nodes[i].stable_ns &&
             nemesis->cluster->state(nemesis->context, i) == CLUSTER_RUNNING)
-            return true;
+            return !lacks_majority(&nemesis->state);
     return false;
 }
 

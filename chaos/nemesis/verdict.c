@@ -61,6 +61,8 @@ static struct check_step *convert_checks(const struct observations *observed, si
                                    record->proved_ns,
                                    step->retry_ns ?: step->within_ns,
                                    record->evidence};
+        if (record->is_skipped)
+            check.cause = CAUSE_DRAWN_FAULTS;
         if (is_unprepared && check.cause == CAUSE_VIOLATION) {
             check.cause = CAUSE_BROKEN_TEST;
             check.evidence = "it failed, but so did a 'run' step before it";

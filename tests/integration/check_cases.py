@@ -61,6 +61,33 @@ def test_a_check_after_a_failed_preparation_is_no_finding():
     run(CANNOT_RUN, {'at': '0s', 'run': 'false'}, check('false'))
 
 
+def test_a_missing_key_is_not_a_missing_program():
+    run(FAIL, check('echo hash: k1: not found; false'))
+
+
+def test_a_check_whose_line_never_comes_is_untested():
+    step = check('true', at='0s') | {'when': {'logs': 'never', 'within': '100ms'}}
+    assert 'was skipped' in run(CANNOT_RUN, step)
+
+
+def restarting_cluster(**policy):
+    """A node exits with 12 while it has the file `broken`, and counts its starts in `starts`."""
+    script = 'echo >>starts; until test -e broken; do sleep .05; done; exit 12'
+    return CLUSTER | {'command': ['sh', '-c', script], 'restart': {'when': 12} | policy}
+
+
+def test_the_restart_policy_applies_during_a_final_check():
+    script = 'touch broken; until test $(wc -l <starts) -gt 1; do sleep .05; done; rm broken'
+    run(PASS, check(script, node='n1'), cluster=restarting_cluster())
+
+
+def test_a_node_that_is_left_without_a_majority_may_keep_exiting():
+    run(PASS, {'at': '0s', 'kill': 'n2'},
+        {'at': '100ms', 'run': {'node': 'n1', 'command': 'touch broken'}},
+        check('until test $(wc -l <starts) -gt 2; do sleep .05; done', at='100ms', node='n1'),
+        cluster=restarting_cluster(within='1s'))
+
+
 def test_two_leaders_fail_and_are_drawn():
     output = run(FAIL, duration='3s', expect=['at most one leader'])
     assert 'n1 and n2 led at the same time' in output

@@ -58,6 +58,14 @@ static void limit_interval(struct overlap *interval, uint64_t at_ns)
         interval->end_ns = at_ns;
 }
 
+/* A node need not respond while it starts. A change that takes long is a node's shutdown. */
+static bool must_report_role(const struct check_period *period, size_t node)
+{
+    bool may_be_stopping = period->changing && period->end_ns - period->begin_ns > WAKING_NS;
+    return node_set_has(period->alive, node) && period->membership[node] != CHECK_NO_MEMBER &&
+           period->exit[node] != CHECK_EXIT_RESTARTS && !may_be_stopping;
+}
+
 /* Returns the roles from this time until the next change. */
 static struct overlap next_interval(struct sweep *sweep, const struct check_period *period,
                                     uint64_t at_ns)
@@ -80,9 +88,7 @@ static struct overlap next_interval(struct sweep *sweep, const struct check_peri
             limit_interval(&interval, is_known ? span->end_ns : span->begin_ns);
         sweep->reported |= is_known ? node_set_of(node) : 0;
         node_set_put(&interval.leaders, node, is_known && span->leads);
-        node_set_put(&interval.silent, node,
-                     !is_known && node_set_has(period->alive, node) &&
-                         period->membership[node] != CHECK_NO_MEMBER);
+        node_set_put(&interval.silent, node, !is_known && must_report_role(period, node));
     }
     return interval;
 }
@@ -116,7 +122,7 @@ static struct sweep sweep_phase(const struct checker *checker)
         for (uint64_t at_ns = period->begin_ns; at_ns < period->end_ns;) {
             struct overlap interval = next_interval(&sweep, period, at_ns);
             at_ns = interval.end_ns;
-            if (!is_in_phase(checker, period) || period->changing)
+            if (!is_in_phase(checker, period))
                 continue;
             sweep.phase_ns += length_ns(&interval);
             sweep.led_ns += interval.leaders ? length_ns(&interval) : 0;

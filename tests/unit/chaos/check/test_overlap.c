@@ -78,6 +78,20 @@ static void a_paused_leader_is_blamed_only_after_it_has_run(void **state)
            LEADS(1, 6000, 18000));
 }
 
+static void a_change_of_the_faults_does_not_interrupt_an_overlap(void **state)
+{
+    (void)state;
+    periods[1].changing = true;
+    EXPECT(CHECK_FAIL, ALL, 6399, SPLIT_BRAIN);
+}
+
+static void a_node_that_the_policy_restarts_needs_no_role(void **state)
+{
+    (void)state;
+    periods[1].exit[1] = CHECK_EXIT_RESTARTS;
+    EXPECT(CHECK_PASS, ALL, 0, LEADS(0, 0, 18000), FOLLOWS(1, 0, 5000), FOLLOWS(1, 12000, 18000));
+}
+
 static void a_silent_node_neither_fails_nor_passes(void **state)
 {
     (void)state;
@@ -106,6 +120,8 @@ int main(void)
         cmocka_unit_test_setup(an_overlap_counts_only_in_its_phase_and_beyond_its_tolerance,
                                reset_periods),
         cmocka_unit_test_setup(a_paused_leader_is_blamed_only_after_it_has_run, reset_periods),
+        cmocka_unit_test_setup(a_change_of_the_faults_does_not_interrupt_an_overlap, reset_periods),
+        cmocka_unit_test_setup(a_node_that_the_policy_restarts_needs_no_role, reset_periods),
         cmocka_unit_test_setup(a_silent_node_neither_fails_nor_passes, reset_periods),
         cmocka_unit_test_setup(a_run_that_ends_in_a_tolerated_overlap_does_not_pass, reset_periods),
         cmocka_unit_test_setup(a_phase_without_a_leader_does_not_pass, reset_periods),
