@@ -222,6 +222,11 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
         command->next_attempt_ns = now_ns + RETRY_PAUSE_NS;
         return -EAGAIN;
     }
+    bool lost_power =
+        code == -ECHILD && node != CLUSTER_HOST &&
+        cluster->nodes[node].disk.power_lost_ns > command->deadline_ns - step->within_ns;
+    if (lost_power)
+        text_append(evidence, "its node lost power while the command ran: ");
     if (code == -ENOEXEC)
         text_append(evidence, "the command could not find or execute a program");
     else if (runs)
@@ -237,7 +242,7 @@ int commands_poll(struct real_cluster *cluster, const struct experiment_step *st
                 code == 0 ? strrchr(command->log_path, '/') + 1 : log);
     if (code < 0)
         cluster_append_log_tail(cluster, command->log_path, evidence);
-    return code;
+    return lost_power ? -EINTR : code;
 }
 
 void commands_free(struct real_cluster *cluster)

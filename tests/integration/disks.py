@@ -301,6 +301,25 @@ def test_a_node_without_power_is_silent_and_reboots():
             process.terminate()
 
 
+STATELESS = '''
+name: stateless
+duration: 300ms
+cluster: {network: lab, nodes: 1, command: sleep 600, system: client, client: {role: echo leader}}
+timeline: [%s{at: 200ms, power-off: n1}]
+expect: [no node crashes]
+'''
+
+
+def test_a_power_loss_needs_no_data_and_fails_no_check():
+    check = '{at: 0s, check: {node: n1, command: [sh, -c, "while ls; do sleep .05; done; false"]}},'
+    for steps, verdict in ('', 'pass'), (check, 'cannot run'):
+        Path('stateless.yaml').write_text(STATELESS % steps)
+        words = ['sever', 'run', 'stateless.yaml', '--out', verdict]
+        output = subprocess.run(words, **CAPTURE).stdout
+        assert f'verdict: {verdict}' in output and 'NO EFFECT' not in output, output
+        assert not steps or 'lost power' in output, output
+
+
 def test_an_ordinary_user_needs_only_dev_fuse():
     os.mkdir('devices')
     run('mount', '-t', 'tmpfs', 'none', 'devices')

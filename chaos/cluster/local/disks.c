@@ -30,6 +30,7 @@
 #include "chaos/cluster/process/log_file.h"
 #include "chaos/disk/control.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/experiment/type.h"
 #include "proxy/base/array.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"
@@ -361,11 +362,19 @@ void cluster_begin_power_off(struct real_cluster *cluster, node_set nodes)
     }
 }
 
+/* Without a workload, the nodes may have no data, and silencing them is the whole effect. */
+static bool needs_data(const struct experiment *experiment)
+{
+    return !experiment->duration_ns || experiment->cluster.power_off_only_kills ||
+           workload_has_clients(&experiment->workload) ||
+           workload_type_of(experiment->workload.kind)->runs_command;
+}
+
 /* One node that has written nothing may have been idle. If none has, the disks are not in use. */
 static void note_power_off(struct real_cluster *cluster, struct cluster_disk *disk,
                            const struct disk_effect *effect, struct cluster_outcome *outcome)
 {
-    bool unused = !disk->was_written, all_are_off = true;
+    bool unused = !disk->was_written && needs_data(cluster->experiment), all_are_off = true;
     disk->is_off = disk->has_lost_power = true;
     disk->read_marks |=
         /* The next server cannot track the damaged files, so treat them as read. */
