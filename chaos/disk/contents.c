@@ -69,7 +69,8 @@ static struct disk_page *find_page(const struct disk_file *file, uint64_t offset
 
 static void add_page(struct disk_file *file, struct disk_page *page)
 {
-    assert(page->offset % DISK_PAGE == 0 && !find_page(file, page->offset));
+    assert(page->offset % DISK_PAGE == 0 &&
+           hash_table_get(&file->page_index, (int64_t)(page->offset / DISK_PAGE), -1) < 0);
     size_t count = file->page_index.count;
     hash_table_at(&file->page_index, (int64_t)(page->offset / DISK_PAGE), (int64_t)count);
     ARRAY_APPEND(file->pages, count, page);

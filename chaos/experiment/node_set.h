@@ -6,8 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A Maelstrom test can have more nodes than an experiment, and more than 64. */
-typedef unsigned __int128 node_set;
+/* A Maelstrom test can have more nodes than an experiment, and more than 64. The reduced alignment
+ * avoids padding in the many structs that hold a set. */
+typedef unsigned __int128 node_set __attribute__((aligned(8)));
 enum { NODE_SET_MAX = 8 * sizeof(node_set) };
 
 static inline node_set node_set_of(size_t node)

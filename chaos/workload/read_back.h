@@ -6,8 +6,8 @@
  * in place of the write. Keys that were never written have nothing to lose.
  *
  * A write through another node would also repair a replica that has come back without its data. All
- * clients therefore leave the odd keys alone until that replica has returned them, or for at most two
- * seconds. The even keys keep the cluster under load while it recovers.
+ * clients therefore leave the odd keys alone until that replica has returned them, or for at most
+ * two seconds. The even keys keep the cluster under load while it recovers.
  *
  * All clients of a workload share one struct read_back. Threads must hold a lock to use it. */
 #ifndef SEVER_CHAOS_WORKLOAD_READ_BACK_H
@@ -19,8 +19,8 @@
 
 /* A zeroed struct is ready for use. */
 struct read_back {
-    /* These nodes are cut off from the majority. Their clients keep writing, because their reads cannot
- * succeed, and the run has to show whether their writes do. */
+    /* These nodes are cut off from the majority. Their clients keep writing, because their reads
+     * cannot succeed, and the run has to show whether their writes do. */
     node_set minority;
     node_set served;                             /* the nodes that have answered a client */
     node_set restarted;                          /* the nodes whose last fault was a restart */
@@ -34,8 +34,8 @@ void read_back_free(struct read_back *state);
 bool read_back_follows(const struct experiment *experiment, const struct experiment_step *step);
 void read_back_note_fault(struct read_back *state, node_set nodes, bool is_restart,
                           uint64_t now_ns);
-/* Turns the operation that a client of `node` has chosen into a read if it could hide a loss at its `invoke_ns`. A
- * transaction is the last one of `txns`, which is NULL in other workloads. */
+/* Turns the operation that a client of `node` has chosen into a read if it could hide a loss at its
+ * `invoke_ns`. A transaction is the last one of `txns`, which is NULL in other workloads. */
 void read_back_apply(const struct read_back *state, size_t node,
                      struct history_operation *operation, struct txn_history *txns);
 void read_back_note_response(struct read_back *state, size_t node,
