@@ -10,6 +10,7 @@
 
 #include "proxy/base/log.h"
 #include "proxy/base/text.h"
+#include "proxy/daemon/shortcuts.h"
 #include "proxy/datagram/datagram.h"
 #include "proxy/io/pool.h"
 #include "proxy/io/slice.h"
@@ -44,6 +45,7 @@ struct workers {
     uint64_t settled;                      /* the last sequence that all settled (under lock) */
     atomic_bool stopping;
     struct workers_options options;
+    struct shortcuts shortcuts;
     struct descriptors descriptors;        /* the descriptor budget that all workers share */
     struct fault_connections *connections; /* the connections of lab and adopted nodes */
     unsigned count;
@@ -205,11 +207,13 @@ void workers_destroy(struct workers *workers)
     sparse_free(workers->connections);
     pthread_cond_destroy(&workers->changed);
     pthread_mutex_destroy(&workers->lock);
+    shortcuts_close(&workers->shortcuts);
     free(workers);
 }
 
 void workers_publish(struct workers *workers, const struct publication *publication)
 {
+    shortcuts_remove_stale(&workers->shortcuts, publication);
     uint64_t sequence = atomic_load(&workers->offered) + 1;
     pthread_mutex_lock(&workers->lock);
     assert(workers->missing == 0);
@@ -223,6 +227,7 @@ void workers_publish(struct workers *workers, const struct publication *publicat
     while (workers->settled < sequence)
         pthread_cond_wait(&workers->changed, &workers->lock);
     pthread_mutex_unlock(&workers->lock);
+    shortcuts_add_new(&workers->shortcuts, publication);
 }
 
 bool workers_check_liveness(struct workers *workers)

@@ -540,6 +540,16 @@ bool fault_plan_is_cut(const struct fault_plan *plan, uint16_t from, uint16_t to
     return plan->cut[from][to / WORD_BITS] >> (to % WORD_BITS) & 1;
 }
 
+bool fault_plan_is_direct(const struct fault_plan *plan, uint16_t from, uint16_t to)
+{
+    uint16_t fault;
+    assert(from < RULESET_NODES_MAX && to < RULESET_NODES_MAX);
+    uint64_t open = plan->handed_over[from][to / WORD_BITS] & ~plan->cut_with[from][to / WORD_BITS];
+    return (open >> (to % WORD_BITS) & 1) &&
+           !find_faults(plan, from, to, FAULT_NO_ROUTE, RULESET_BOTH, &fault, 1) &&
+           !find_faults(plan, to, from, FAULT_NO_ROUTE, RULESET_BOTH, &fault, 1);
+}
+
 void fault_plan_cut_with(const struct fault_plan *plan, uint16_t node,
                          uint64_t nodes[FAULT_NODE_WORDS])
 {

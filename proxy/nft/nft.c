@@ -89,6 +89,11 @@ void nft_add_table(struct nft *nft)
     put_number(nft, NFTA_TABLE_FLAGS, NFT_TABLE_F_OWNER);
 }
 
+void nft_remove_table(struct nft *nft)
+{
+    begin(nft, NFT_MSG_DELTABLE, 0);
+}
+
 void nft_add_ip_chain(struct nft *nft, const char *name, const char *type, uint32_t hook,
                       int priority)
 {

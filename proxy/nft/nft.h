@@ -25,6 +25,7 @@ int nft_commit(struct nft *nft, int fd);
  * the second one's when the namespace is destroyed. */
 void nft_add_table(struct nft *nft);
 void nft_add_lasting_table(struct nft *nft);
+void nft_remove_table(struct nft *nft);
 /* Adds a chain of an IP family. Its type is "filter" or "nat". */
 void nft_add_ip_chain(struct nft *nft, const char *name, const char *type, uint32_t hook,
                       int priority);

@@ -50,6 +50,7 @@
 
 #include "proxy/base/monotonic.h"
 #include "proxy/io/socket.h"
+#include "proxy/packet/bytes.h"
 
 enum {
     RESERVE = 6,
@@ -64,6 +65,7 @@ enum {
     RECEIVE_TRIES = 3,
     TAKE_BYTES = 1 << 20, /* the most bytes in one batch from the rings */
     VLAN_BYTES = 4,
+    IF_TCP_LENGTH = 9,            /* filter instructions */
     ADDRESS_BYTES = 2 * ETH_ALEN, /* the two addresses before a VLAN tag */
     HEADER_BYTES = sizeof(struct virtio_net_hdr),
     FLAGGED_BYTES = HEADER_BYTES + ETH_ALEN + 1,
@@ -141,12 +143,40 @@ static int set_number(int fd, int name, int value)
     return set_option(fd, SOL_PACKET, name, &value, sizeof(value));
 }
 
+/* Writes a program that rejects the TCP segments for these addresses, and returns its length. It
+ * compares the last four bytes, in which the nodes of a lab differ. */
+static size_t reject_tcp(const unsigned char *const *macs, size_t count, struct sock_filter *code)
+{
+    enum { IPV4_PROTOCOL = ETH_HLEN + 9, IPV6_PROTOCOL = ETH_HLEN + 6 };
+    const struct sock_filter if_tcp[IF_TCP_LENGTH] = {
+        BPF_STMT(BPF_LD | BPF_H | BPF_ABS, ADDRESS_BYTES),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_IP, 0, 2),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, IPV4_PROTOCOL),
+        BPF_STMT(BPF_JMP | BPF_JA, 2),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, ETH_P_IPV6, 0, 2),
+        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, IPV6_PROTOCOL),
+        BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, IPPROTO_TCP, 1, 0),
+        BPF_STMT(BPF_JMP | BPF_JA, (uint32_t)(1 + 2 * count)),
+        BPF_STMT(BPF_LD | BPF_W | BPF_ABS, 2),
+    };
+    size_t length = IF_TCP_LENGTH;
+    assert(count <= PACKET_IGNORED_MAX);
+    memcpy(code, if_tcp, sizeof(if_tcp));
+    for (size_t i = 0; i < count; i++) {
+        code[length++] =
+            (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, bytes_get32(macs[i] + 2), 0, 1);
+        code[length++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0);
+    }
+    return length;
+}
+
 /* Attaches a filter that accepts either the frames up to PACKET_SMALL_BYTES or the larger ones. If
- * `mark` is not 0, they must also have that mark. */
-static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark)
+ * `mark` is not 0, they must also have that mark. It rejects TCP for `macs`. */
+static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark,
+                         const unsigned char *const *macs, size_t count)
 {
     uint32_t above = kind == PACKET_RING_SMALL ? 0 : UINT32_MAX;
-    struct sock_filter code[] = {
+    const struct sock_filter by_size[] = {
         BPF_STMT(BPF_LD | BPF_W | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_MARK)),
         BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, mark, 1, mark == 0),
         BPF_STMT(BPF_RET | BPF_K, 0),
@@ -155,7 +185,11 @@ static int attach_filter(int fd, enum packet_ring_kind kind, uint32_t mark)
         BPF_STMT(BPF_RET | BPF_K, above),
         BPF_STMT(BPF_RET | BPF_K, ~above),
     };
-    struct sock_fprog program = {.len = sizeof(code) / sizeof(code[0]), .filter = code};
+    enum { BY_SIZE_LENGTH = sizeof(by_size) / sizeof(by_size[0]) };
+    struct sock_filter code[IF_TCP_LENGTH + 2 * PACKET_IGNORED_MAX + BY_SIZE_LENGTH];
+    size_t length = count ? reject_tcp(macs, count, code) : 0;
+    memcpy(code + length, by_size, sizeof(by_size));
+    struct sock_fprog program = {.len = (unsigned short)(length + BY_SIZE_LENGTH), .filter = code};
     return set_option(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
 }
 
@@ -180,7 +214,7 @@ static int prepare_socket(int fd, int device_index, enum packet_ring_kind kind, 
 {
     struct sockaddr_ll address = {
         .sll_family = AF_PACKET, .sll_protocol = htons(ETH_P_ALL), .sll_ifindex = device_index};
-    int on = 1, result = attach_filter(fd, kind, mark);
+    int on = 1, result = attach_filter(fd, kind, mark, NULL, 0);
     if (result == 0)
         result = set_number(fd, PACKET_VNET_HDR, 1);
     if (result == 0)
@@ -305,6 +339,15 @@ void packet_port_send_by(struct packet_port *port, int fd, bool flagged)
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind)
 {
     return port->rings[kind].fd;
+}
+
+int packet_port_ignore_tcp(const struct packet_port *port, const unsigned char *const *macs,
+                           size_t count)
+{
+    int result = 0;
+    for (int kind = 0; kind < PACKET_RINGS && result == 0; kind++)
+        result = attach_filter(port->rings[kind].fd, (enum packet_ring_kind)kind, 0, macs, count);
+    return result;
 }
 
 struct learned *packet_port_learned(struct packet_port *port)

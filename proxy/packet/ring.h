@@ -54,6 +54,11 @@ void packet_port_destroy(struct packet_port *port); /* Accepts NULL. */
 enum { PACKET_FLAG = 1 };
 void packet_port_send_by(struct packet_port *port, int fd, bool flagged);
 int packet_port_fd(const struct packet_port *port, enum packet_ring_kind kind);
+/* Makes a lab's port ignore the TCP segments for these Ethernet addresses of its nodes, instead of
+ * those of an earlier call. Any thread may call this. Returns 0 or -errno. */
+enum { PACKET_IGNORED_MAX = 128 };
+int packet_port_ignore_tcp(const struct packet_port *port, const unsigned char *const *macs,
+                           size_t count);
 /* Returns the port's table of learned addresses, which lives as long as the port. */
 struct learned *packet_port_learned(struct packet_port *port);
 

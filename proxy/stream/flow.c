@@ -231,7 +231,7 @@ void stream_flow_apply(struct stream_flow *flow, uint16_t from, uint16_t to)
     flow->to = to;
     flow->log_pending = log_shows(LOG_LEVEL_DEBUG); /* The timer logs, to keep the change fast. */
     flow->counters = fault_counters_link(plane->counters, from, to);
-    flow->delivered = connection->is_handed_over
+    flow->delivered = connection->is_handed_over && !fault_plan_is_direct(plane->plan, from, to)
                           ? fault_counters_link(plane->counters, ROUTE_NO_NODE, ROUTE_NO_NODE)
                           : flow->counters;
     stream_flow_update_cut(flow);

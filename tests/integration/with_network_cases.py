@@ -6,6 +6,7 @@ the statements that the case sends, with this file's functions.
 
 import contextlib
 import errno
+import http.client
 import os
 import socket
 import subprocess
@@ -26,6 +27,13 @@ def also_as_nobody(case):
 
 def shell(line):
     return subprocess.check_output(line, shell=True, text=True).strip()
+
+
+def call_api(method, path):
+    connection = http.client.HTTPConnection(os.environ['SEVER_URL'].removeprefix('http://'))
+    connection.request(method, '/v1/' + path,
+                       headers={'Authorization': 'Bearer ' + os.environ['SEVER_TOKEN']})
+    return connection.getresponse()
 
 
 def in_background(function, *arguments):
@@ -220,6 +228,19 @@ def test_the_servers_keep_alives_prevent_an_idle_timeout():
     with sever_with('--port 7000 --port 7001 --idle-timeout 2500ms,reset') as inside:
         inside('kept = dial(7000); time.sleep(0.5); silent = dial(7001)',
                'assert failure(silent.recv, 1) == "ECONNRESET"; echo(kept)')
+
+
+@also_as_nobody
+def test_an_open_connection_meets_later_faults_and_captures():
+    """The kernel forwards a healthy link, and must stop before severd needs its packets."""
+    serve(7000)
+    with sever_with('--port db=7000') as inside:
+        inside('db = dial(7000)')
+        for _ in range(2):
+            inside('echo(db); shell("severctl delay app db 20ms"); assert echo(db) >= 0.04',
+                   'call_api("DELETE", "faults")')
+        inside('capture = call_api("GET", "capture"); echo(db, b"needle"); seen = b""',
+               'while b"needle" not in seen: seen += capture.read1()')
 
 
 def test_the_last_data_arrives_after_the_command_has_ended():
