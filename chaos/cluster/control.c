@@ -69,12 +69,14 @@ static bool leads(void *context, size_t node, uint64_t *term)
 }
 
 /* The nemesis can wait only briefly. The observer has a longer timeout, so it also sees the
- * response of a slow node. A trigger must not be delayed at all, so then only the observer asks. */
+ * response of a slow node. A trigger must not be delayed at all, so then only the observer asks,
+ * except for the nodes that it does not query. */
 static bool responds(void *context, size_t node)
 {
     struct cluster_node *subject = &cluster_of(context)->nodes[node];
     bool may_wait =
-        !cluster_of(context)->experiment->has_triggers && !cluster_of(context)->plays_startup;
+        !cluster_is_queried(cluster_of(context), node) ||
+        (!cluster_of(context)->experiment->has_triggers && !cluster_of(context)->plays_startup);
     bool serves = atomic_load(&subject->answered_ns) > atomic_load(&subject->since_ns) ||
                   (may_wait && cluster_node_serves(cluster_of(context), node, RESPONSE_TIMEOUT_NS));
     atomic_store(&subject->needs_ping, !serves && !may_wait);

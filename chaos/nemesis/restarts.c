@@ -9,7 +9,7 @@
 
 #define STABLE_MARGIN_NS NS_PER_S
 
-/* The end of the run heals the network, but does not bring back the nodes that steps have stopped. */
+/* The end of the run heals the network, but does not bring back nodes that steps have stopped. */
 static bool lacks_majority(const struct periods_state *state)
 {
     node_set remaining = state->alive | state->restarting;

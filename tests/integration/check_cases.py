@@ -70,6 +70,12 @@ def test_a_check_whose_line_never_comes_is_untested():
     assert 'was skipped' in run(CANNOT_RUN, step)
 
 
+def test_a_witness_comes_back_in_a_run_with_triggers():
+    cluster = CLUSTER | {'command': ['sh', '-c', 'while echo tick; do sleep .1; done'],
+                         'without_clients': {'n2': 'voting'}}
+    run(PASS, {'when': 'tick', 'kill': 'n2', 'for': '100ms'}, cluster=cluster, duration='1s')
+
+
 def restarting_cluster(**policy):
     """A node exits with 12 while it has the file `broken`, and counts its starts in `starts`."""
     script = 'echo >>starts; until test -e broken; do sleep .05; done; exit 12'

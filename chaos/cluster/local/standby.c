@@ -34,7 +34,7 @@ bool standby_defers_start(struct real_cluster *cluster, size_t i)
     if (is_enabled(cluster) && !standby->attempts &&
         !node_set_has(members_get_view(cluster)->listed, i))
         standby->phase = STANDBY_OUTSIDE;
-    standby->waits &= standby->phase != STANDBY_JOINED;
+    standby->waits = standby->waits && standby->phase != STANDBY_JOINED;
     if (standby->waits || standby->phase == STANDBY_OUTSIDE)
         stand_by(cluster, i);
     return standby->waits;
