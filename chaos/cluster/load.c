@@ -18,6 +18,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/text_file.h"
 
 /* The command has the variables of the first node, but reaches that node as it does the others. */
@@ -150,21 +151,55 @@ uint64_t cluster_count_load_traffic(struct real_cluster *cluster)
     return count_traffic(cluster, cluster->client_node_count);
 }
 
-uint64_t cluster_count_significant_load(struct real_cluster *cluster)
+/* Sums a counter over the links from the command, or over those to it. */
+static uint64_t sum_links(json_t *response, const char *client, bool outgoing, const char *counter)
+{
+    json_t *state;
+    uint64_t sum = 0;
+    size_t i;
+    json_array_foreach(json_object_get(response, "links"), i, state)
+    {
+        struct ruleset_link link = {0};
+        ruleset_parse_link(json_text_at(state, "link"), &link, &(bool){0}, NULL);
+        if (strcmp(outgoing ? link.from : link.to, client) == 0)
+            sum += (uint64_t)json_integer_value(json_object_get(state, counter));
+    }
+    return sum;
+}
+
+/* Returns the links of the command, and the name of its node in `client`. */
+static json_t *get_load_links(struct real_cluster *cluster, char client[RULESET_NAME_MAX])
 {
     char path[2 * RULESET_NAME_MAX];
-    json_t *response = NULL, *link;
-    json_int_t sum = 0;
-    size_t i;
-    snprintf(path, sizeof(path), "/v1/links?node=client-%zu", cluster->client_node_count);
+    json_t *response = NULL;
+    snprintf(client, RULESET_NAME_MAX, "client-%zu", cluster->client_node_count);
+    snprintf(path, sizeof(path), "/v1/links?node=%s", client);
     wire_client_request(cluster->client, "GET", path, NULL, &response, NULL);
-    json_array_foreach(json_object_get(response, "links"), i, link)
-    {
-        sum += json_integer_value(json_object_get(link, "significant")) +
-               json_integer_value(json_object_get(link, "held_bytes"));
-    }
-    json_decref(response);
-    return (uint64_t)sum;
+    return response;
+}
+
+uint64_t cluster_count_significant_load(struct real_cluster *cluster)
+{
+    char client[RULESET_NAME_MAX];
+    json_t *links = get_load_links(cluster, client);
+    uint64_t sum = 0;
+    for (int outgoing = 0; outgoing < 2; outgoing++)
+        sum += sum_links(links, client, outgoing, "significant") +
+               sum_links(links, client, outgoing, "held_bytes");
+    json_decref(links);
+    return sum;
+}
+
+/* A lab shows a connection by its SYN-ACK, whereas a route counts it. */
+bool cluster_load_was_only_refused(struct real_cluster *cluster)
+{
+    char client[RULESET_NAME_MAX];
+    json_t *links = get_load_links(cluster, client);
+    uint64_t refused = sum_links(links, client, true, "refused");
+    bool connected = sum_links(links, client, false, "significant") ||
+                     sum_links(links, client, true, "connections") > refused;
+    json_decref(links);
+    return refused && !connected;
 }
 
 uint64_t cluster_count_probe_traffic(struct real_cluster *cluster)

@@ -27,4 +27,7 @@ uint64_t cluster_count_probe_traffic(struct real_cluster *cluster);
  * another nor received a datagram. This is known only in a lab. */
 bool cluster_load_never_connected(const struct real_cluster *cluster);
 
+/* Returns whether closed ports have refused the command, and no server has ever answered it. */
+bool cluster_load_was_only_refused(struct real_cluster *cluster);
+
 #endif

@@ -117,6 +117,15 @@ static const char *find_defect(struct load *load, int status)
     return NULL;
 }
 
+/* Only a step such as a kill can be the reason for a closed port. */
+static bool has_only_network_steps(const struct experiment *experiment)
+{
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (!step_changes_network(experiment->steps[i].action))
+            return false;
+    return !experiment->random_faults;
+}
+
 /* A command that was interrupted gets no `ending`, because it has neither succeeded nor failed. */
 static void end_command(struct load *load, bool timed_out)
 {
@@ -142,6 +151,11 @@ static void end_command(struct load *load, bool timed_out)
                   "the command failed %s: see " CLUSTER_LOAD_LOG
                   ", and make it pass without faults",
                   defect);
+    else if (command->succeeded && has_only_network_steps(load->experiment) &&
+             cluster_load_was_only_refused(load->cluster))
+        error_set(&load->broken_command, -EINVAL,
+                  "the command passed, but it found only closed ports: see " CLUSTER_LOAD_LOG
+                  ", and check which port it uses");
     load->started_ns = 0;
 }
 

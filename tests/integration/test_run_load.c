@@ -23,7 +23,8 @@ struct trial {
 /* The runs mostly wait, so they run together. */
 static void run_trials(const struct trial *trials, size_t count)
 {
-    struct child children[12];
+    struct child children[16];
+    assert_compare(count, <=, sizeof(children) / sizeof(children[0]));
     for (size_t i = 0; i < count; i++) {
         char file[64];
         snprintf(file, sizeof(file), "%s.yaml", trials[i].name);
@@ -73,6 +74,10 @@ static void a_command_passes_only_if_it_met_a_fault(void **state)
         {"only-fin", SERVICE(""),
          COMMAND(PING "; sleep 3; exec 3>&-; sleep 0.3") "timeline: [{at: 2s, isolate: db}]\n",
          CANNOT_RUN, "NO EFFECT"},
+        {"closed", SERVICE("  network: lab\n"),
+         COMMAND("(exec 3<>/dev/tcp/{address.db}/6400); true") "timeline: [{at: 0s, isolate: db, "
+                                                               "for: 500ms}]\n",
+         CANNOT_RUN, "only closed ports"},
         {"calm", SERVICE(""), COMMAND(PING), UNKNOWN, "no fault had an effect"},
         {"early", SERVICE(""), COMMAND(PING) DELAY "- {at: 5m, kill: db}\n", UNKNOWN,
          "before the step on line 10 was due"},
