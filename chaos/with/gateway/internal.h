@@ -98,10 +98,10 @@ struct with_gateway {
     struct gateway_address *addresses;
     size_t address_count;
     json_t *routes; /* the last response to GET /v1/routes */
-    LIST_HEAD(, gateway_node) nodes;
-    LIST_HEAD(, gateway_listener) listeners, published;
-    LIST_HEAD(, gateway_service) services;
-    LIST_HEAD(, gateway_flow) flows;
+    LIST_HEAD(gateway_node_list, gateway_node) nodes;
+    LIST_HEAD(gateway_listener_list, gateway_listener) listeners, published;
+    LIST_HEAD(gateway_service_list, gateway_service) services;
+    LIST_HEAD(gateway_flow_list, gateway_flow) flows;
     void *flow_tree;
     struct loop_timer scan_timer, sweep_timer;
     bool is_published; /* No packet has been read since the last call of gateway_publish. */
