@@ -59,7 +59,7 @@ int gateway_open_socket(const struct gateway_node *node, int family, uint8_t pro
 int gateway_open_listener(struct gateway_listener *listener)
 {
     const struct address *address = &listener->address;
-    const int on = 1;
+    const int on = 1, ipv6_only = listener->ipv6_only;
     bool is_tcp = listener->protocol == IPPROTO_TCP,
          is_ipv6 = address->storage.ss_family == AF_INET6;
     int code,
@@ -67,7 +67,7 @@ int gateway_open_listener(struct gateway_listener *listener)
     if (fd < 0)
         return fd;
     if (is_ipv6)
-        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &(int){listener->ipv6_only}, sizeof(int));
+        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &ipv6_only, sizeof(ipv6_only));
     if (listener->node) /* Its IPv6 address may not be ready yet. */
         setsockopt(fd, IPPROTO_IP, IP_FREEBIND, &on, sizeof(on));
     if (is_tcp)
