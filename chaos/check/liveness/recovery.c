@@ -38,6 +38,7 @@ struct calm { /* a time without faults that follows a heal */
 struct recovery {
     struct service service;
     size_t failed;     /* operations after the heal that did not succeed */
+    size_t refused;    /* those of them that certainly had no effect */
     size_t tried;      /* operations that began after the heal */
     uint64_t first_ns; /* when the first one succeeded, or HISTORY_NEVER */
     uint64_t last_ns;  /* when the latest one did */
@@ -47,6 +48,7 @@ struct recovery {
      * in it. It is proven if the failures alone span more than the allowed time. */
     uint64_t gap_ns, gap_from_ns;
     bool gap_proven;
+    bool may_be_standby; /* It refused writes, which may be correct, and was sent no reads. */
     bool overdue; /* before the first success, an operation waited or failed past the deadline */
 };
 
@@ -109,6 +111,7 @@ static struct recovery find_recovery(const struct checker *checker, struct servi
                             (!succeeded || operation->invoke_ns <= deadline_ns);
         if (!succeeded) {
             recovery.failed++;
+            recovery.refused += operation->outcome == HISTORY_FAIL;
             note_failure(&recovery, operation, end_ns);
             continue;
         }
@@ -180,6 +183,34 @@ static size_t list_services(const struct checker *checker, const struct calm *ca
     return *live + has_replica;
 }
 
+/* Whether the workload only writes, and some node refused its writes from the beginning. No read
+ * then shows whether a node that refuses writes is a healthy standby or is broken. */
+static bool may_have_unread_standby(const struct checker *checker)
+{
+    struct node_writes nodes[EXPERIMENT_NODES_MAX] = {0};
+    for (size_t i = 0; i < checker->history->count; i++) {
+        const struct history_operation *operation = &checker->history->operations[i];
+        size_t node = checker_node_index(checker, operation->node);
+        if (node == CHECKER_NO_NODE || operation->replaces_write)
+            continue;
+        if (history_only_reads(checker->history, operation))
+            return false;
+        bool is_early = operation->settled_ns < checker->begin_ns;
+        nodes[node].ever_acknowledged += history_is_answered(operation);
+        nodes[node].acknowledged += is_early && history_is_answered(operation);
+        nodes[node].failed += is_early && operation->outcome == HISTORY_FAIL;
+        nodes[node].refusals += operation->outcome == HISTORY_FAIL;
+    }
+    for (size_t i = 0; i < checker->timeline->node_count; i++) {
+        const struct node_writes *node = &nodes[i];
+        size_t refusals = checker->expectation->random_faults ? node->refusals : node->failed;
+        if (node->ever_acknowledged ? !node->acknowledged && node->failed >= REPLICA_REFUSALS_MIN
+                                    : refusals > 0)
+            return true;
+    }
+    return false;
+}
+
 /* Whether the node missed the deadline only because it was sent no write in time. That excuse does
  * not hold if a write hung there from before the heal until past the deadline, and none
  * succeeded. */
@@ -217,6 +248,8 @@ static void add_failures(struct checker *checker, struct service service, uint64
 /* Concludes with a failure and returns true if the run proves one. */
 static bool blame(struct checker *checker, const struct recovery *recovery, const struct calm *calm)
 {
+    if (recovery->may_be_standby)
+        return false;
     uint64_t within_ns = checker->expectation->within_ns;
     uint64_t healed_ns = calm->healed_ns, end_ns = calm->end_ns;
     bool writes = recovery->service.writes, never = recovery->first_ns == HISTORY_NEVER;
@@ -260,6 +293,12 @@ static bool doubt(struct checker *checker, const struct recovery *recovery, uint
                          "%s had not recovered when the run ended %.2f s after the last "
                          "heal; make the 'duration' longer",
                          name_of(recovery), checker_seconds(end_ns - healed_ns));
+    else if (recovery->may_be_standby &&
+             (recovery->first_ns - healed_ns > within_ns || recovery->gap_ns))
+        checker_untested(checker, CAUSE_NO_SERVICE,
+                         "%s refused writes after the heal, but it may be a healthy standby; "
+                         "use a workload that also reads",
+                         name_of(recovery));
     else if (recovery->tried == 0)
         checker_untested(checker, CAUSE_DRAWN_FAULTS,
                          "no %s was sent to %s after the heal; give every node a client, "
@@ -309,12 +348,17 @@ static void check_services(struct checker *checker, const struct calm *calm)
                          "no node was running at the end; add a 'restart' step");
         return;
     }
+    bool has_standby = may_have_unread_standby(checker);
     for (size_t i = 0; i < count; i++) {
         recoveries[i] = find_recovery(checker, services[i], calm);
         if (i < live && services[i].writes && had_rare_writes(checker, &recoveries[i], healed_ns)) {
             services[i].writes = false;
             recoveries[i] = find_recovery(checker, services[i], calm);
             count = live + 1; /* Some node must acknowledge a write instead. */
+        }
+        if (i < live && has_standby && recoveries[i].refused > 0) {
+            recoveries[i].may_be_standby = true;
+            count = live + 1;
         }
         if (recoveries[i].first_ns >= recoveries[slowest].first_ns)
             slowest = i;

@@ -298,6 +298,26 @@ static void one_refusal_shows_a_replica_that_never_accepts_writes(void **state)
     forget(&played);
 }
 
+static void a_standby_is_not_blamed_if_the_workload_only_writes(void **state)
+{
+    (void)state;
+    struct played played;
+    play(RAFTKV "workload: {kind: register, clients: 3, mix: {write: 1}}\n" SPLIT RECOVERS, 1,
+         &played);
+    refuse(&played, (struct selection){"n2", WRITES, 1, 60});
+    assert_verdict(&played, CHECK_FAIL, "n2 acknowledged no write");
+    refuse(&played, (struct selection){"n2", WRITES, 0, 60});
+    assert_verdict(&played, CHECK_UNKNOWN, "n2 refused writes");
+    /* A failover can turn another node into a standby, but a standby does not hang. */
+    refuse(&played, (struct selection){"n1", WRITES, 2, 60});
+    assert_verdict(&played, CHECK_UNKNOWN, "refused writes");
+    time_out(&played, (struct selection){"n1", WRITES, 2, 60});
+    assert_verdict(&played, CHECK_FAIL, "n1 acknowledged no write");
+    refuse(&played, (struct selection){NULL, WRITES, 2, 60});
+    assert_verdict(&played, CHECK_FAIL, "the cluster acknowledged no write");
+    forget(&played);
+}
+
 static void a_replica_is_recognized_although_random_faults_begin_at_once(void **state)
 {
     (void)state;
@@ -649,6 +669,7 @@ int main(void)
         cmocka_unit_test(the_cluster_is_not_blamed_for_a_client_restart),
         cmocka_unit_test(reads_do_not_hide_a_write_that_still_hangs),
         cmocka_unit_test(a_replica_is_recognized_although_random_faults_begin_at_once),
+        cmocka_unit_test(a_standby_is_not_blamed_if_the_workload_only_writes),
         cmocka_unit_test(one_refusal_shows_a_replica_that_never_accepts_writes),
         cmocka_unit_test(clients_on_the_majority_side_lose_an_isolated_node),
         cmocka_unit_test(clients_fail_over_but_watchdogs_keep_their_nodes),
