@@ -383,7 +383,8 @@ static void note_power_off(struct real_cluster *cluster, struct cluster_disk *di
         if (unused)
             cluster_count_disk(cluster, i);
         unused &= !cluster->nodes[i].disk.was_written;
-        all_are_off &= cluster->nodes[i].disk.is_off;
+        all_are_off &= cluster->nodes[i].disk.is_off ||
+                       node_set_has(cluster->experiment->cluster.unqueried, i);
     }
     cluster->blackout_ns = all_are_off ? outcome->effect_ns : cluster->blackout_ns;
     outcome->failed = unused || effect->missed;
@@ -404,6 +405,8 @@ bool cluster_doubt_power_losses(struct real_cluster *cluster, uint64_t written_n
     const char *outside = NULL;
     for (size_t i = 0; i < cluster->node_count; i++) {
         const struct cluster_disk *disk = &cluster->nodes[i].disk;
+        if (node_set_has(cluster->experiment->cluster.unqueried, i))
+            continue; /* The files of a witness say nothing about the workload's data. */
         cluster_count_disk(cluster, i);
         if (disk->read_marks & DATA_MARK)
             return false;

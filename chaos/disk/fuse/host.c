@@ -218,9 +218,20 @@ static int import_file(struct disk *disk, struct disk_file *file, const char *pa
     return code;
 }
 
+/* Creates or removes the store, and sets errno if it returns false. The directory keeps its
+ * modification time, because a new one would suggest that the node had written data there. */
+static bool set_store(bool exists)
+{
+    struct stat before;
+    if (stat(".", &before) || (exists ? mkdir(STORE, 0700) : rmdir(STORE)))
+        return false;
+    utimensat(AT_FDCWD, ".", (struct timespec[]){before.st_atim, before.st_mtim}, 0);
+    return true;
+}
+
 struct disk *host_import(const struct disk_options *options)
 {
-    if (mkdir(STORE, 0700)) {
+    if (!set_store(true)) {
         if (report("create", STORE) == -EEXIST)
             fputs("Another run uses this directory, or one was killed while it did. If none is "
                   "running, remove " STORE ".\n",
@@ -232,7 +243,7 @@ struct disk *host_import(const struct disk_options *options)
     hash_table_free(&numbers);
     if (code || claim_files(disk) || disk_sync(disk, NULL)) {
         disk_free(disk);
-        rmdir(STORE);
+        set_store(false);
         return NULL;
     }
     disk->counters = (struct disk_counters){0};
@@ -288,6 +299,6 @@ int host_export(struct disk *disk)
     if (claim_files(disk) || !export_file(disk->root, "."))
         disk->medium = NULL; /* The stored files may be the only copies, so they stay. */
     disk_free(disk);
-    rmdir(STORE);
+    set_store(false);
     return failure;
 }
