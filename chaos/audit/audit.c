@@ -67,7 +67,9 @@ static void set_deadline(struct audit *audit)
 bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
 {
     const struct audit_setup *setup = &audit->setup;
-    node_set exited = setup->operations->find_exits(setup->context);
+    node_set crashed;
+    node_set exited = setup->operations->find_exits(setup->context, &crashed);
+    audit->crashed |= crashed;
     if (exited & audit->up) {
         audit->down |= exited & audit->up;
         audit->up &= ~exited;
@@ -87,11 +89,7 @@ bool audit_retry(struct audit *audit, uint64_t deadline_ns, const char *reason)
 
 static bool have_all_crashed(const struct audit *audit)
 {
-    const struct check_period *last = &audit->setup.periods[audit->setup.period_count - 1];
-    for (size_t node = 0; node < audit->experiment->cluster.node_count; node++)
-        if (node_set_has(audit->members, node) && last->exit[node] != CHECK_EXIT_UNEXPECTED)
-            return false;
-    return audit->members != 0;
+    return audit->members && !(audit->members & ~audit->crashed);
 }
 
 void audit_report_outage(struct audit *audit, const char *reason)
@@ -123,6 +121,7 @@ static void study_periods(struct audit *audit)
             audit->running |= node_set_of(node);
         if (last->membership[node] == CHECK_MEMBER)
             audit->members |= node_set_of(node);
+        node_set_put(&audit->crashed, node, last->exit[node] == CHECK_EXIT_UNEXPECTED);
         bool is_whole = runs && !node_set_has(last->incomplete, node);
         node_set_put(&audit->down, node, !is_whole && last->membership[node] != CHECK_NO_MEMBER);
         for (const struct check_period *period = audit->setup.periods; period <= last; period++)

@@ -22,8 +22,9 @@ struct audit_operations {
     uint64_t (*now_ns)(void *context);
     /* Waits until `until_ns`. `reason` tells the user what the audit is waiting for. */
     int (*wait)(void *context, uint64_t until_ns, const char *reason);
-    /* Returns the nodes that have exited by themselves and are down now. */
-    node_set (*find_exits)(void *context);
+    /* Returns the nodes that have exited by themselves and are down now. Sets *crashed to
+     * those of them that had no reason to exit. */
+    node_set (*find_exits)(void *context, node_set *crashed);
     /* Sets *leaders to those of `nodes` that report that they lead. Returns -EAGAIN with the reason
      * if something else, such as a Redis Sentinel, disagrees with the only leader. */
     int (*find_leaders)(void *context, node_set nodes, node_set *leaders, struct error *error);

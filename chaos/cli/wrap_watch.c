@@ -73,7 +73,7 @@ static size_t report_exits(struct real_cluster *cluster)
     for (int node; (node = cluster_poll_exit(cluster, what, sizeof(what))) >= 0; count++) {
         const char *name = cluster_node_name(cluster, (size_t)node);
         if (cluster_apply_restart_policy(cluster, (size_t)node)) {
-            printf("%s will be restarted: it %s\n", name, what);
+            printf("%s will be restarted: %s\n", name, what);
             continue;
         }
         bool reported = wrap_report_process(cluster, (size_t)node, false, "", NULL) == 0;

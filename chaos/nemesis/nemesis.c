@@ -236,9 +236,9 @@ static bool follows_child(const struct nemesis *nemesis, const struct cluster_ex
 static struct nemesis_exit note_exit(struct nemesis *nemesis, const struct cluster_exit *exit)
 {
     static const char *const prefixes[] = {[RESTART_NONE] = "",
-                                           [RESTART_PLANNED] = "will be restarted: it ",
+                                           [RESTART_PLANNED] = "will be restarted: ",
                                            [RESTART_GIVEN_UP] =
-                                               "is in a restart loop and stays down: it "};
+                                               "is in a restart loop and stays down: "};
     size_t node = exit->node;
     assert(node < nemesis->state.count);
     bool disk_failed = nemesis_disk_has_failed(nemesis, node);
@@ -301,7 +301,7 @@ node_set nemesis_find_minority(const struct nemesis *nemesis)
     return minority;
 }
 
-node_set nemesis_find_late_exits(struct nemesis *nemesis)
+node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed)
 {
     node_set nodes = 0;
     nemesis_note_exits(nemesis);
@@ -309,6 +309,10 @@ node_set nemesis_find_late_exits(struct nemesis *nemesis)
         node_set_put(&nodes, i,
                      nemesis->state.exit[i] != CHECK_EXIT_NONE &&
                          nemesis->cluster->state(nemesis->context, i) == CLUSTER_DOWN);
+    *crashed = 0;
+    for (size_t i = 0; i < nemesis->state.count; i++)
+        if (nemesis->state.exit[i] == CHECK_EXIT_UNEXPECTED)
+            *crashed |= nodes & node_set_of(i);
     return nodes;
 }
 

@@ -67,8 +67,9 @@ const struct periods *nemesis_periods(const struct nemesis *nemesis);
 const struct cluster_rule *nemesis_rule(const struct nemesis *nemesis, size_t index,
                                         size_t *record);
 
-/* Records the exits since nemesis_finish, and returns the nodes that are down after an exit. */
-node_set nemesis_find_late_exits(struct nemesis *nemesis);
+/* Records the exits since nemesis_finish, and returns the nodes that are down after an exit.
+ * Sets *crashed to those of them that had no reason to exit. */
+node_set nemesis_find_late_exits(struct nemesis *nemesis, node_set *crashed);
 /* Waits after nemesis_finish for nodes that were still starting, and proves their restarts once all
  * of them respond. The periods do not change. Returns 0, or -ECANCELED when interrupted. */
 int nemesis_await_late_restarts(struct nemesis *nemesis, uint64_t until_ns, struct error *error);

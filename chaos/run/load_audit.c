@@ -40,10 +40,10 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     return poll(&interruption, 1, (int)(left_ns / NS_PER_MS) + 1) == 1 ? -ECANCELED : 0;
 }
 
-static node_set find_exits(void *context)
+static node_set find_exits(void *context, node_set *crashed)
 {
     const struct access *access = context;
-    return nemesis_find_late_exits(access->nemesis);
+    return nemesis_find_late_exits(access->nemesis, crashed);
 }
 
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)

@@ -14,10 +14,10 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     return sim_play(context, until_ns, NULL, NULL);
 }
 
-static node_set find_exits(void *context)
+static node_set find_exits(void *context, node_set *crashed)
 {
     const struct sim_world *world = context;
-    return nemesis_find_late_exits(world->result->nemesis);
+    return nemesis_find_late_exits(world->result->nemesis, crashed);
 }
 
 static int find_leaders(void *context, node_set nodes, node_set *leaders, struct error *error)

@@ -199,8 +199,9 @@ static int skip_time(void *context, uint64_t until_ns, const char *reason)
     return 0;
 }
 
-static node_set find_exits(void *context)
+static node_set find_exits(void *context, node_set *crashed)
 {
+    *crashed = 0;
     (void)context;
     return 0;
 }

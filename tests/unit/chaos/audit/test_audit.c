@@ -102,8 +102,9 @@ static int wait_until(void *context, uint64_t until_ns, const char *reason)
     return model->scenario->is_interrupted ? -ECANCELED : 0;
 }
 
-static node_set find_exits(void *context)
+static node_set find_exits(void *context, node_set *crashed)
 {
+    *crashed = 0;
     (void)context;
     return 0;
 }
