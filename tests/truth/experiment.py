@@ -3,12 +3,15 @@ import json
 import sys
 from pathlib import Path
 
-from server import PORT
-from table import BROKEN, DEAD, EXPECTATIONS, FAULTS, RESTARTING, SCRIPTED, UNREACHABLE, WORKLOADS
+from server import PORT, RESTART_STATUS
+from table import (BROKEN, DEAD, EXPECTATIONS, FAULTS, ON_ONE_PROCESS, RESTARTING, SCRIPTED,
+                   UNREACHABLE, WITH_RESTART_POLICY, WORKLOADS)
 
 HERE = Path(__file__).resolve().parent
 PYTHON = [sys.executable, '-BES']
 QUIET_S, RANDOM_FAULTS_S = 1.5, 1.2
+WITNESS = [*PYTHON, '-c', 'import signal, socket; '
+           f'listener = socket.create_server(("{{address}}", {PORT + 2})); signal.pause()']
 
 
 def milliseconds(seconds):
@@ -44,7 +47,12 @@ def request(client, path, mistake):
         program = 'no-such-program' if mistake == 'missing-program' else f'"{HERE}/get.sh"'
         return f'{program} {{address}} {port(mistake)} {path}'
     separator = '::' if mistake == 'invalid-url' else ':'
-    return {'get': f'http://{{address}}{separator}{port(mistake)}/{path}'}
+    host = '127.0.0.1' if client == 'on-node' else '{address}'
+    return {'get': f'http://{host}{separator}{port(mistake)}/{path}'}
+
+
+def placement(cell):
+    return {'on_node': True} if cell.client == 'on-node' else {}
 
 
 def program(cell, role, *arguments):
@@ -60,7 +68,8 @@ def client(cell):
                 'answers': queries + [path for path in paths if path in ('setup', 'final')]}
     return ({path: request('http', path, None) for path in queries}
             | {path.split('/')[0]: request(cell.client, path, cell.behaviour) for path in paths}
-            | {'refused': '^HTTP 503|Connection refused', 'mismatch': '^HTTP 409'})
+            | {'refused': '^HTTP 503|Connection refused', 'mismatch': '^HTTP 409'}
+            | placement(cell))
 
 
 def load(cell):
@@ -77,7 +86,7 @@ def load(cell):
     if cell.workload == 'probes':
         probe = request(cell.client, 'echo/1', cell.behaviour)
         probe = {'shell': probe} if cell.client == 'shell' else probe
-        return {'probes': {'echo': probe | {'every': '50ms', 'timeout': timeout}}}
+        return {'probes': {'echo': probe | {'every': '50ms', 'timeout': timeout} | placement(cell)}}
     options = WORKLOADS[cell.workload].options
     if (cell.behaviour, cell.workload) == ('loses-all', 'register'):
         options = {'mix': {'read': 5, 'write': 95}}  # A write is then likely to hide the loss.
@@ -91,9 +100,23 @@ def faults(cell):
         quiet_s = QUIET_S + (60 if cell.workload == 'command' else 0)
         return {'nemesis': {'faults': fault.random, 'interval': '150ms',
                             'quiet': milliseconds(quiet_s)}}
-    offset_s = 60 if cell.behaviour == 'tests-exit-early' else 0
+    offset_s = 60 if cell.behaviour == 'tests-exit-early' else fault.startup_s
+    early = [(-0.2, 0.1, {'kill': 'all'})] if fault.startup_s else []
     return {'timeline': [{'at': milliseconds(offset_s + at), 'for': milliseconds(length)} | action
-                         for at, length, action in fault.steps]}
+                         for at, length, action in [*early, *fault.steps]]}
+
+
+def processes(cell, server):
+    """Returns the keys of the cluster that say what runs on its nodes."""
+    keys = {'nodes': nodes(cell), 'command': server}
+    if cell.fault in ON_ONE_PROCESS:
+        keys |= {'command': ['sleep', 'infinity'], 'also': {'server': server}}
+    if cell.cluster == 'witness':
+        keys |= {'nodes': [*nodes(cell), 'witness'], 'without_clients': {'witness': 'voting'},
+                 'overrides': {'witness': {'command': WITNESS}}}
+    if cell.behaviour in WITH_RESTART_POLICY:
+        keys['restart'] = {'when': RESTART_STATUS, 'within': '3s'}
+    return keys
 
 
 def write(cell, directory):
@@ -101,16 +124,16 @@ def write(cell, directory):
     (directory / 'records').mkdir()
     (directory / 'settings.json').write_text(json.dumps({
         'records': f'{directory}/records', 'kind': cell.workload, 'behaviour': cell.behaviour,
-        'has_defect': cell.behaviour in BROKEN,
+        'has_defect': cell.behaviour in BROKEN, 'on_node': cell.client == 'on-node',
         'timed': cell.fault not in RESTARTING or cell.fault not in SCRIPTED,
         'second_seed_only': cell.way.startswith('mixed')}))
     # A time limit is short only where Sever would wait in vain.
     never_ready = cell.behaviour in UNREACHABLE and WORKLOADS[cell.workload].requests
-    cluster = {'network': 'lab', 'nodes': nodes(cell), 'ports': {'client': PORT},
-               'command': [*PYTHON, f'{HERE}/server.py', f'{directory}/settings.json',
-                           '{name}', '{address}', '{dir}', '{peers}'],
-               'peers': '{address}',
-               'ready': {'within': '4s' if never_ready else '30s'}}
+    ready_s = 4 if never_ready else 8 if cell.behaviour == 'never-starts-again' else 30
+    server = [*PYTHON, f'{HERE}/server.py', f'{directory}/settings.json',
+              '{name}', '{address}', '{dir}', '{peers}']
+    cluster = {'network': 'lab', 'ports': {'client': PORT}, 'peers': '{address}',
+               'ready': {'within': f'{ready_s}s'}} | processes(cell, server)
     audit = {'within': '2s' if cell.behaviour in (*DEAD, *UNREACHABLE, 'two-masters') else '20s',
              'catch_up': '500ms' if cell.behaviour in BROKEN else '10s'}
     if cell.cluster != 'undeclared':
@@ -119,6 +142,9 @@ def write(cell, directory):
         cluster |= {'system': 'client', 'client': client(cell)}
     experiment = {'name': 'cell', 'duration': milliseconds(duration_s(cell)), 'cluster': cluster,
                   'audit': audit} | load(cell) | faults(cell)
+    if startup_s := FAULTS[cell.fault].startup_s:
+        experiment |= {'startup': milliseconds(startup_s),
+                       'duration': milliseconds(startup_s + duration_s(cell))}
     if sentence := EXPECTATIONS[cell.expectation].sentence:
         experiment['expect'] = [sentence]
     if cell.expectation == 'checks':

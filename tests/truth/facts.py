@@ -21,6 +21,9 @@ class Run:
                        if each.name == 'echo' or each.wrote and each.name != 'dequeue']
         # This is when the first request arrived.
         self.begin = min((each.arrived for each in self.work), default=0)
+        if self.fault.startup_s:  # The rules are about restarts that interrupt the workload.
+            self.events = [each for each in self.events
+                           if each.event != 'restart' or each.at > self.begin]
         self.end = max([self.begin + experiment.duration_s(cell)] + [w.at for w in self.work])
         self.defect = next(iter(self.find('defect')), None)
         self.dead = self.shows(*DEAD)

@@ -52,7 +52,8 @@ def fresh(run, by_s=0):
     stale = any(is_stale(run, read, by_s) for read in wrong_reads(run))
     # No later write may hide that all nodes went down and came back empty.
     if (not stale and run.as_planned and run.shows('loses-all')
-            and run.cell.fault in ('kill', 'delay-then-kill', 'power-off')
+            and run.cell.fault in ('kill', 'kill-process', 'startup-kill', 'delay-then-kill',
+                                   'power-off')
             and run.served_before_faults()):
         return NO_PASS
     return consistent(run, stale, tolerates_lag=by_s > 0)
@@ -274,6 +275,11 @@ def worst(verdicts):
 def of_run(run):
     """Returns the right verdicts of one run."""
     cell = run.cell
+    if run.as_planned and not run.find('restart') and any(each.at < run.end - 0.5
+                                                          for each in run.find('exit')):
+        return set()  # Sever has ignored the restart policy.
+    if run.as_planned and cell.behaviour == 'never-starts-again' and run.find('stuck'):
+        return VIOLATED if cell.expectation in ('serves-again', 'recovers') else {CANNOT_RUN}
     if not run.work:
         if cell.behaviour in (*UNREACHABLE, 'tests-exit-early') or cell.expectation == 'invariants':
             return {CANNOT_RUN}

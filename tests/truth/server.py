@@ -19,6 +19,7 @@ from record import Record
 from store import ERROR, GARBAGE, INVENTED, MISMATCH, OK, REFUSED, Operation, damage
 
 PORT = 8080
+RESTART_STATUS = 12
 HEARTBEAT_S, SILENCE_S = 0.05, 0.25
 SLOW_S, LAG_S, LOADING_S, DEFECT_AT_S = 0.22, 0.3, 0.7, 0.8
 RESTART_S = {'slow-restart': 0.4, 'very-slow-restart': 2}
@@ -34,11 +35,14 @@ class Server:
         self.settings, self.name, self.address = settings, name, address
         self.peers = peers.split(',')
         run_directory = os.path.dirname(os.path.dirname(directory))
-        self.record = Record(run_directory, settings['records'], name)
+        # The oracle does not judge the rehearsal that precedes a startup with faults.
+        records = run_directory if run_directory.endswith('/rehearsal') else settings['records']
+        self.record = Record(run_directory, records, name)
         spared = settings['second_seed_only'] and not run_directory.endswith('-2')
         self.behaviour = 'healthy' if spared else settings['behaviour']
         self.has_defect = settings['has_defect'] and not spared
         if self.behaviour == 'data-outside':
+            os.listdir(directory)  # This must not count as reading data back.
             directory = os.path.dirname(directory)
         self.journal = open(f'{directory}/journal', 'ab+', buffering=0)
         self.silent_peers = set()
@@ -57,7 +61,8 @@ class Server:
             if self.restarted:
                 self.begin_defect()
         print('starting', flush=True)
-        if self.shows('stays-down'):
+        self.exit_if_broken('keeps-exiting', RESTART_STATUS)
+        if self.shows('stays-down') or self.is_broken_by_startup():
             self.record.add('stuck')
             hang()
         if self.restarted:
@@ -66,9 +71,24 @@ class Server:
             self.load()
         threading.Thread(target=self.exchange_heartbeats).start()
         listener = socket.create_server((self.address, PORT))
+        if self.settings['on_node']:
+            local = socket.create_server(('127.0.0.1', PORT))
+            threading.Thread(target=self.accept, args=[local]).start()
         self.record.add('listen')
+        self.accept(listener)
+
+    def accept(self, listener):
         while True:
             threading.Thread(target=self.serve, args=listener.accept()).start()
+
+    def is_broken_by_startup(self):
+        return (self.behaviour == 'never-starts-again' and self.restarted
+                and not self.record.find('operation'))
+
+    def exit_if_broken(self, behaviour, status):
+        if self.shows(behaviour):
+            self.record.add('crash')
+            os._exit(status)
 
     def load(self):
         self.journal.seek(0)
@@ -166,9 +186,11 @@ class Server:
             if (first and self.settings['timed'] and not request['direct']
                     and time.monotonic() > first[0]['at'] + DEFECT_AT_S):
                 self.begin_defect()
-            if self.shows('crashes'):
-                self.record.add('crash')
-                os._exit(70)
+                if self.behaviour == 'exits-once' and not self.record.find('exit'):
+                    self.record.add('exit')
+                    os._exit(RESTART_STATUS)
+            self.exit_if_broken('crashes', 70)
+            self.exit_if_broken('keeps-exiting', RESTART_STATUS)
             if name in ('ready', 'role'):
                 return OK, self.role()
         if self.shows('hangs'):

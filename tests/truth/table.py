@@ -6,12 +6,13 @@ from collections import namedtuple
 
 # The last three react to a partition, which the other servers ignore.
 HEALTHY = ('healthy', 'slow', 'slow-restart', 'very-slow-restart', 'loads-on-demand', 'lags',
-           'fails-over', 'shuts-down', 'waits')
+           'exits-once', 'fails-over', 'shuts-down', 'waits')
 REACTING = HEALTHY[-3:]
 LOSING = 'loses-all', 'loses-last', 'loses-all-on-one', 'loses-last-on-one', 'two-masters'
-DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked'
+DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked', 'keeps-exiting'
+WITH_RESTART_POLICY = 'exits-once', 'keeps-exiting'
 GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
-BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice'
+BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice', 'never-starts-again'
 # In the remaining behaviours, the server is healthy and the experiment has a mistake.
 UNREACHABLE = 'wrong-port', 'missing-program', 'invalid-url'
 MISTAKES = *UNREACHABLE, 'tests-exit-early', 'tests-go-idle', 'data-outside'
@@ -82,7 +83,10 @@ EXPECTATIONS = {
 }
 
 # A step is its start and its length in seconds, and its action. `random` lists kinds of faults.
-Fault = namedtuple('Fault', 'steps restarts random', defaults=[(), False, ()])
+# With `startup_s`, all nodes are also killed during a startup of that length, before the steps.
+Fault = namedtuple('Fault', 'steps restarts random startup_s', defaults=[(), False, (), 0])
+SERVER_PROCESS = {'node': 'all', 'process': 'server'}
+ON_ONE_PROCESS = 'pause-process', 'kill-process'
 DELAY = {'delay': {'link': 'n1<->*', 'by': '5ms'}}
 FAULTS = {
     'pause': Fault([(0.6, 0.3, {'pause': 'all'})]),
@@ -94,6 +98,9 @@ FAULTS = {
     'disk-full': Fault([(0.6, 0.3, {'disk': {'node': 'all', 'fault': 'full'}})]),
     'kill': Fault([(0.6, 0.2, {'kill': 'all'})], True),
     'triggered-kill': Fault([(0.6, 0.2, {'when': '^a client has', 'kill': 'all'})], True),
+    'startup-kill': Fault([(0.6, 0.2, {'kill': 'all'})], True, startup_s=1),
+    'pause-process': Fault([(0.6, 0.3, {'pause': SERVER_PROCESS})]),
+    'kill-process': Fault([(0.6, 0.2, {'kill': SERVER_PROCESS})], True),
     'stop-one': Fault([(0.6, 0.2, {'stop': 'n1'})], True),
     'delay-then-kill': Fault([(0, 0.8, DELAY), (1.2, 0.2, {'kill': 'all'})], True),
     'power-off': Fault([(0.6, 0.2, {'power-off': 'all'})], True),
@@ -111,9 +118,10 @@ DIMENSIONS = {
     'fault': tuple(FAULTS),
     # With "mixed", the server is healthy in the first of the two seeds.
     'way': ('run', 'test', 'expected-fail', 'search', 'mixed-search', 'mixed-test', 'shrink'),
-    # The last three have three nodes. "undeclared" does not say that each of them has all data.
-    'cluster': ('single', 'replicas', 'leader', 'undeclared'),
-    'client': ('http', 'program', 'shell'),
+    # All but the first have three servers. "undeclared" does not say that each has all data, and
+    # "witness" has a fourth node without clients.
+    'cluster': ('single', 'replicas', 'leader', 'undeclared', 'witness'),
+    'client': ('http', 'program', 'shell', 'on-node'),
 }
 Cell = namedtuple('Cell', DIMENSIONS)
 
@@ -143,13 +151,23 @@ NEEDS = [
                                          'behaviour': ['healthy', 'two-masters', *REACTING]}),
     ('expectation', ['invariants'], {'behaviour': ['healthy'], 'fault': ['none']}),
     ('fault', ['long-partition'], {'expectation': about('partition')}),
-    ('fault', ['triggered-kill'], {'behaviour': HEALTHY + BROKEN}),
+    ('fault', ['triggered-kill', 'startup-kill'], {'behaviour': HEALTHY + BROKEN}),
+    ('fault', ['startup-kill'], {'workload': WITH_HISTORY}),
+    ('fault', ON_ONE_PROCESS, {'cluster': other_than('cluster', 'witness')}),
+    # The server cannot tell such a client from the audit, so there must be no data to audit.
+    # Network faults do not reach the client.
+    ('client', ['on-node'], {'workload': ['echo', 'probes'],
+                             'behaviour': other_than('behaviour', *GARBLING),
+                             'fault': ['none', 'pause', 'kill', 'stop-one', *ON_ONE_PROCESS]}),
     ('fault', ['partition'], {'cluster': THREE_NODES}),
     ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
-    ('workload', ['probes'], {'client': ['http', 'shell']}),
-    ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas']}),
+    ('workload', ['probes'], {'client': ['http', 'shell', 'on-node']}),
+    ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas', 'witness']}),
     ('cluster', ['undeclared'], {'workload': ['set'], 'expectation': ['lost', 'defaults']}),
     ('way', ['mixed-search', 'mixed-test'], {'behaviour': BROKEN}),
+    ('behaviour', ['exits-once'], {'fault': ['none', 'delay', 'pause', 'partition']}),
+    ('behaviour', ['never-starts-again'],
+     {'fault': ['startup-kill'], 'expectation': ['serves-again', 'recovers', 'linearizable']}),
     ('behaviour', REACTING, {'expectation': about('partition')}),
     ('behaviour', ['slow-restart', 'very-slow-restart', 'loads-on-demand', 'stays-down'],
      {'fault': RESTARTING}),
@@ -216,6 +234,9 @@ SAMPLE = '''
     healthy.command.command.pause.test.single.program
     fails-over.register.new-leader.long-partition.run.leader.http
     two-masters.register.single-leader.long-partition.run.leader.http
+    exits-once.echo.no-crash.pause.run.witness.on-node
+    keeps-exiting.set.serves-again.pause-process.run.single.http
+    loses-all.set.lost.startup-kill.run.single.http
     errors.echo.checks.kill.run.single.http
     wrong-port.probes.availability.pause.expected-fail.single.http
     missing-program.probes.availability.kill.expected-fail.single.shell
