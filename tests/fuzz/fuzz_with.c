@@ -4,6 +4,14 @@
 
 #include "chaos/with/plan.h"
 
+/* A service has both of its ports, unless only its name was given. */
+static void check_service(const struct with_service *service, const char *value)
+{
+    bool is_only_name = value[0] >= 'a' && value[0] <= 'z' && !strchr(value, '=');
+    require((service->port == 0) == is_only_name);
+    require((service->upstream_port == 0) == is_only_name);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
 {
     static struct with_plan plan;
@@ -16,7 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *bytes, size_t size)
             continue; /* These would open a file. */
         if (strcmp(verb, "port") == 0) {
             if (fuzz_is_read(with_plan_add_service(&plan, value, &fuzz_error)))
-                require(plan.services[plan.service_count - 1].upstream_port != 0);
+                check_service(&plan.services[plan.service_count - 1], value);
         } else if (fuzz_is_read(with_plan_add_fault(&plan, verb, value, &fuzz_error))) {
             require(plan.faults[plan.fault_count - 1].at_ns <= RULESET_SPAN_NS_MAX);
         }

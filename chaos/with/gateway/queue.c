@@ -17,6 +17,7 @@
 #include "proxy/io/socket.h"
 
 enum { COPIED_BYTES = 128, PACKETS_MAX = 65536, BUFFER_BYTES = 16 << 20, MESSAGE_BYTES = 1024 };
+enum { TRANSPORT_BYTES = 8 }; /* This covers the ports and the sequence number of TCP. */
 
 static struct nl_msg *begin(int type)
 {
@@ -58,16 +59,20 @@ int with_queue_open(void)
     return code < 0 ? code : fd;
 }
 
-/* The buffer is long enough for the longest IPv4 header and the fields that follow it. */
-static void read_headers(const uint8_t bytes[COPIED_BYTES], struct with_packet *packet)
+void with_queue_parse_headers(const uint8_t *bytes, size_t size, struct with_packet *packet)
 {
     struct conntrack_tuple *key = &packet->key;
+    if (size < sizeof(struct ip))
+        return;
     bool is_ipv4 = bytes[0] >> 4 == 4;
+    size_t header_size = is_ipv4 ? (size_t)(bytes[0] & 15) * 4 : sizeof(struct ip6_hdr);
+    if (header_size < sizeof(struct ip) || size < header_size + TRANSPORT_BYTES)
+        return;
     uint8_t protocol =
         bytes[is_ipv4 ? offsetof(struct ip, ip_p) : offsetof(struct ip6_hdr, ip6_nxt)];
     const uint8_t *source =
         bytes + (is_ipv4 ? offsetof(struct ip, ip_src) : offsetof(struct ip6_hdr, ip6_src));
-    const uint8_t *ports = bytes + (is_ipv4 ? (size_t)(bytes[0] & 15) * 4 : sizeof(struct ip6_hdr));
+    const uint8_t *ports = bytes + header_size;
     key->protocol = protocol == IPPROTO_TCP || protocol == IPPROTO_UDP ? protocol : 0;
     key->address_size = is_ipv4 ? 4 : 16;
     size_t skipped = sizeof(key->source) - key->address_size;
@@ -87,14 +92,14 @@ bool with_queue_read(int fd, struct with_packet *packet)
     } message;
     for (ssize_t length; (length = recv(fd, &message, sizeof(message), 0)) > 0;) {
         struct nlattr *parts[NFQA_MAX + 1];
-        uint8_t bytes[COPIED_BYTES] = {0};
         if (!nlmsg_ok(&message.header, (int)length) || message.header.nlmsg_type == NLMSG_ERROR ||
             nlmsg_parse(&message.header, sizeof(struct nfgenmsg), parts, NFQA_MAX, NULL) < 0 ||
             !parts[NFQA_PACKET_HDR])
             continue;
         *packet = (struct with_packet){.id = nla_get_u32(parts[NFQA_PACKET_HDR])};
-        nla_memcpy(bytes, parts[NFQA_PAYLOAD], sizeof(bytes));
-        read_headers(bytes, packet);
+        const struct nlattr *payload = parts[NFQA_PAYLOAD];
+        if (payload)
+            with_queue_parse_headers(nla_data(payload), (size_t)nla_len(payload), packet);
         return true;
     }
     return false;
