@@ -108,6 +108,8 @@ def faults(cell):
 
 def processes(cell, server):
     """Returns the keys of the cluster that say what runs on its nodes."""
+    if cell.behaviour == 'exits-once':
+        server = [f'{HERE}/launch.sh', '{name}', '{dir}', *server]
     keys = {'nodes': nodes(cell), 'command': server}
     if cell.fault in ON_ONE_PROCESS:
         keys |= {'command': ['sleep', 'infinity'], 'also': {'server': server}}

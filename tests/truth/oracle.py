@@ -275,8 +275,8 @@ def worst(verdicts):
 def of_run(run):
     """Returns the right verdicts of one run."""
     cell = run.cell
-    if run.as_planned and not run.find('restart') and any(each.at < run.end - 0.5
-                                                          for each in run.find('exit')):
+    if run.as_planned and any(last.event == 'exit' and last.at < run.end - 0.5
+                              for last in run.find('launch', 'exit')[-1:]):
         return set()  # Sever has ignored the restart policy.
     if run.as_planned and cell.behaviour == 'never-starts-again' and run.find('stuck'):
         return VIOLATED if cell.expectation in ('serves-again', 'recovers') else {CANNOT_RUN}
