@@ -53,25 +53,28 @@ int handover_accept(int listener, int *server)
     return -EPROTO;
 }
 
-int handover_send(const char *name, int client, int server)
+int handover_connect(const char *name)
 {
-    const int fds[2] = {client, server};
     const struct timeval timeout = {.tv_sec = 1};
     struct sockaddr_un address;
+    socklen_t length = make_address(name, &address);
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (fd >= 0 && setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout)) == 0 &&
+        connect(fd, (struct sockaddr *)&address, length) == 0)
+        return fd;
+    int code = -errno;
+    kernel_close(&fd);
+    return code;
+}
+
+int handover_send(int fd, int client, int server)
+{
+    const int fds[2] = {client, server};
     _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(fds))] = {0};
-    struct msghdr message = {.msg_name = &address,
-                             .msg_namelen = make_address(name, &address),
-                             .msg_control = control,
-                             .msg_controllen = sizeof(control)};
+    struct msghdr message = {.msg_control = control, .msg_controllen = sizeof(control)};
     struct cmsghdr *part = (struct cmsghdr *)(void *)control;
     *part = (struct cmsghdr){
         .cmsg_len = CMSG_LEN(sizeof(fds)), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
     memcpy(CMSG_DATA(part), fds, sizeof(fds));
-    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    if (fd < 0)
-        return -errno;
-    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-    int code = TEMP_FAILURE_RETRY(sendmsg(fd, &message, MSG_NOSIGNAL)) < 0 ? -errno : 0;
-    close(fd);
-    return code;
+    return TEMP_FAILURE_RETRY(sendmsg(fd, &message, MSG_NOSIGNAL)) < 0 ? -errno : 0;
 }

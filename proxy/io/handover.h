@@ -10,8 +10,11 @@ int handover_listen(const char *name, struct error *error);
 /* Returns the next client's socket, and stores its server's. Returns -EAGAIN if no connection is
  * waiting, and -EPROTO after it has discarded an invalid message. */
 int handover_accept(int listener, int *server);
+/* Returns a socket for handover_send, or -errno. Any user can take the name while the route is
+ * closed, so the caller must confirm after this call that the route is open. */
+int handover_connect(const char *name);
 /* Sends copies of two non-blocking TCP sockets. It waits for up to a second if the route's queue is
  * full. Returns 0 or -errno. */
-int handover_send(const char *name, int client, int server);
+int handover_send(int fd, int client, int server);
 
 #endif

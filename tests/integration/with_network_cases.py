@@ -8,6 +8,7 @@ import contextlib
 import errno
 import http.client
 import os
+import select
 import socket
 import subprocess
 import sys
@@ -241,6 +242,18 @@ def test_an_open_connection_meets_later_faults_and_captures():
                    'call_api("DELETE", "faults")')
         inside('capture = call_api("GET", "capture"); echo(db, b"needle"); seen = b""',
                'while b"needle" not in seen: seen += capture.read1()')
+
+
+def test_a_disabled_routes_socket_name_receives_no_connections():
+    """Any process may bind the name while the end of a handshake is still on its way."""
+    listener = socket.create_server(('', 7000))
+    with sever_with('--port db=7000 --delay app->db,300ms') as inside:
+        name = shell('grep -Eo "sever-.{32}$" /proc/net/unix')
+        inside('db = dial(7000); shell("severctl routes disable db")')
+        successor = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+        successor.bind('\0' + name)
+        server = listener.accept()[0]
+        assert select.select([server, successor], [], [], TIMEOUT_S)[0] == [server]
 
 
 def test_the_last_data_arrives_after_the_command_has_ended():

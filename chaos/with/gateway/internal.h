@@ -149,8 +149,9 @@ bool gateway_stays_in_lab(const struct with_gateway *gateway, const struct addre
 
 /* services.c */
 
-/* Reads the services from severd, because the command may change them at any time. */
-void gateway_read_services(struct with_gateway *gateway);
+/* Reads the services from severd, because the command may change them at any time. Returns
+ * false if the request failed. */
+bool gateway_read_services(struct with_gateway *gateway);
 /* Sets the flow's service and targets, and then calls gateway_route_flow, possibly later. */
 void gateway_find_service(struct gateway_flow *flow);
 struct gateway_service *gateway_service_named(const struct with_gateway *gateway, const char *name);

@@ -84,14 +84,14 @@ static void update_service(struct with_gateway *gateway, const struct ruleset_ro
         end_sessions(gateway, service);
 }
 
-void gateway_read_services(struct with_gateway *gateway)
+bool gateway_read_services(struct with_gateway *gateway)
 {
     json_t *response = NULL;
-    if (wire_client_request(gateway->client, "GET", "/v1/routes", NULL, &response,
-                            &(struct error){0}) < 0 ||
-        json_equal(response, gateway->routes)) {
+    int code = wire_client_request(gateway->client, "GET", "/v1/routes", NULL, &response,
+                                   &(struct error){0});
+    if (code < 0 || json_equal(response, gateway->routes)) {
         json_decref(response);
-        return;
+        return code >= 0;
     }
     json_decref(gateway->routes);
     gateway->routes = response;
@@ -104,6 +104,7 @@ void gateway_read_services(struct with_gateway *gateway)
         if (wire_decode_route(json_array_get(routes, i), &route, NULL) == 0 && route.handover[0])
             update_service(gateway, &route);
     }
+    return true;
 }
 
 void gateway_free_services(struct with_gateway *gateway)
