@@ -1,6 +1,7 @@
 /* Converts the parameters of a fault between the command line and JSON. */
 #include "ctl/input/parameters.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 
@@ -11,8 +12,12 @@ json_t *parameter_parse(const struct ruleset_parameter *parameter, const char *t
                         struct error *error)
 {
     uint64_t value = 0;
-    if (ruleset_parameter_is_text(parameter))
-        return json_string(text);
+    if (ruleset_parameter_is_text(parameter)) {
+        json_t *string = json_string(text);
+        if (!string)
+            error_set(error, -EINVAL, "the value of %s is not valid UTF-8", parameter->key);
+        return string;
+    }
     if (ruleset_parameter_parse(parameter, text, &value, error))
         return NULL;
     switch (parameter->kind) {
