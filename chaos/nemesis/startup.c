@@ -78,7 +78,7 @@ static int check_progress(const struct nemesis *nemesis, struct error *error)
                          cluster->nodes[crash->node], crash->what);
     if (nemesis_now(nemesis) < find_calm_ns(nemesis) + cluster->ready_within_ns)
         return 0;
-    return error_set(error, -ETIME, "the cluster was not ready %s after the startup%s",
+    return error_set(error, -EHOSTUNREACH, "the cluster was not ready %s after the startup%s",
                      units_format_duration(cluster->ready_within_ns, within),
                      startup_owes_readiness(nemesis)
                          ? ""

@@ -326,7 +326,7 @@ static int start_under_faults(struct run *run, struct error *error)
     observed->startup_ns = startup_length_ns(run->nemesis);
     if (code == 0)
         return 0;
-    if (code == -ETIME && run->waiting[0])
+    if (code == -EHOSTUNREACH && run->waiting[0])
         error_append_details(error, ": %s", run->waiting);
     observed->end_ns = monotonic_now_ns();
     observed->history = &run->load.history;
@@ -334,7 +334,7 @@ static int start_under_faults(struct run *run, struct error *error)
     observed->logs = run->control.logs;
     observed->records = nemesis_records(run->nemesis, &observed->record_count);
     observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
-    observed->startup_failed = (code == -ECHILD || code == -ETIME || code == -ETIMEDOUT) &&
+    observed->startup_failed = (code == -ECHILD || code == -EHOSTUNREACH || code == -ETIMEDOUT) &&
                                cluster_check_severd(run->cluster, NULL) == 0 &&
                                startup_owes_readiness(run->nemesis);
     return code;

@@ -23,9 +23,9 @@ struct options {
     const char *ruleset;    /* the path of the ruleset file, or NULL */
     const char *config;     /* the path of a toxiproxy-server configuration, or NULL */
     const char *token_file; /* the path of the token file, or NULL */
-    bool no_token;          /* No token is required on any address. */
-    bool trust_user;
     const char *only_clock;
+    bool no_token; /* No token is required on any address. */
+    bool trust_user;
     bool proxy_metrics, runtime_metrics;
     bool is_toxiproxy;         /* started under the name of toxiproxy-server */
     const char *run_directory; /* NULL for a temporary directory */

@@ -80,7 +80,7 @@ struct experiment_step {
     uint64_t retry_ns;               /* A check that fails is repeated for this long. */
     bool is_final; /* The check runs after the audit. Its at_ns is the duration of the run. */
     bool wipes;    /* A restart empties the directory, and uses the joining command. */
-    struct ruleset_fault fault; /* type and parameters */
+    struct ruleset_fault fault;     /* type and parameters */
     char process[RULESET_NAME_MAX]; /* the only process that a signal goes to, or "" */
     struct clock_rule clock;
     struct disk_fault disk;
