@@ -13,6 +13,8 @@ struct experiment;
 
 struct nemesis_events { /* Each may be NULL. A record is valid only during the call. */
     void *context;
+    /* A step has been played. on_step follows when the nemesis has seen it take effect. */
+    void (*on_play)(void *context, const struct nemesis_record *record);
     void (*on_step)(void *context, const struct nemesis_record *record);
     void (*on_proof)(void *context, const struct nemesis_record *record);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);

@@ -155,14 +155,23 @@ static int bring_up(struct sim_world *world, struct error *error)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
+/* The clients learn of a step only at the instant at which it is played. A replay keeps that instant,
+ * but may see the step's confirmation at another time. */
+static void on_play(void *context, const struct nemesis_record *record)
+{
+    struct sim_world *world = context;
+    world->read_back.minority = nemesis_find_minority(world->result->nemesis);
+    if (read_back_follows(world->experiment, record->step))
+        read_back_note_fault(&world->read_back, record->nodes,
+                             step_starts_nodes(record->step->action), sim_now(world));
+}
+
 static void on_step(void *context, const struct nemesis_record *record)
 {
     struct sim_world *world = context;
     const struct sim_watch *watch = &world->setup->watch;
-    world->read_back.minority = nemesis_find_minority(world->result->nemesis);
-    if (record && read_back_follows(world->experiment, record->step))
-        read_back_note_fault(&world->read_back, record->nodes,
-                             step_starts_nodes(record->step->action), sim_now(world));
+    if (record && record->played_ns == sim_now(world))
+        world->read_back.minority = nemesis_find_minority(world->result->nemesis);
     if (watch->step)
         watch->step(watch->context, world);
 }
@@ -174,7 +183,7 @@ struct nemesis *sim_create_nemesis(struct sim_world *world)
         .cluster = {.operations = &sim_cluster_operations, .context = world},
         .seed = world->setup->seed,
         .start_ns = world->result->start_ns,
-        .events = {.context = world, .on_step = on_step},
+        .events = {.context = world, .on_play = on_play, .on_step = on_step},
     });
     return world->result->nemesis;
 }

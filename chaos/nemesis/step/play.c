@@ -135,5 +135,7 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     code = dispatch(&play, error);
     triggers_describe(nemesis, play.record, &play.description);
     play.record->description = play.description.data;
+    if (code == 0 && nemesis->setup.events.on_play)
+        nemesis->setup.events.on_play(nemesis->setup.events.context, play.record);
     return code;
 }

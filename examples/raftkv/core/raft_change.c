@@ -129,7 +129,7 @@ static enum raft_change_result check_remaining_voters(const struct raft *raft, u
 /* `absent` is a founder that need not be upgraded as long as it is silent, or RAFT_NONE. */
 static bool are_founders_upgraded(const struct raft *raft, uint8_t absent, uint64_t now_ns)
 {
-    bool is_silent = absent != RAFT_NONE && !raft_is_responsive(raft, absent, now_ns);
+    bool is_silent = absent < raft->config.node_count && !raft_is_responsive(raft, absent, now_ns);
     for (uint8_t i = 0; i < raft->config.node_count; i++)
         if (i != raft->config.self && !raft->progress[i].upgraded && !(is_silent && i == absent))
             return false;
