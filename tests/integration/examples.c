@@ -45,15 +45,19 @@ void expect_verdict(const char *out, const char *sentence, const char *verdict)
 {
     json_t *journal = read_journal(out), *item;
     size_t i, found = 0;
+    const char *actual = "";
     json_array_foreach(json_object_get(json_object_get(journal, "verdict"), "expectations"), i,
                        item)
     {
         const char *text = json_string_value(json_object_get(item, "expectation"));
         if (strncmp(text, sentence, strlen(sentence)) != 0)
             continue;
-        found++;
-        assert_string_equal(json_string_value(json_object_get(item, "verdict")), verdict);
+        found = strcmp(text, sentence) == 0 ? 1 : found + 1;
+        actual = json_string_value(json_object_get(item, "verdict"));
+        if (strcmp(text, sentence) == 0)
+            break; /* A whole sentence may also be the beginning of another one. */
     }
     assert_int_equal(found, 1);
+    assert_string_equal(actual, verdict);
     json_decref(journal);
 }
