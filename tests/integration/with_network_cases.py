@@ -167,6 +167,9 @@ def test_the_host_reaches_the_commands_servers():
         echo(dial(7000))
         echo(dial(7001, MACHINE))
         wait_until(lambda: not failure(echo, dial(7001, MACHINE, udp=True)))
+        clients = [dial(7001, MACHINE, udp=True) for _ in range(300)]  # This exceeds the limit.
+        for client in clients + clients[:1]:
+            echo(client)
         assert failure(dial, 7000, MACHINE) == 'ECONNREFUSED'
         inside('private.shutdown(socket.SHUT_RD); assert failure(dial, 7000) == "ECONNREFUSED"')
         assert failure(dial, 7000) == 'ECONNREFUSED'

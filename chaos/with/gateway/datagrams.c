@@ -70,6 +70,23 @@ int gateway_open_session(struct gateway_flow *flow, const struct address *target
     return loop_watch_add(flow->gateway->loop, &flow->server, fd, EPOLLIN, on_reply);
 }
 
+/* Any sender can open a session, so a new one replaces the longest idle one at the limit. */
+static void make_room_for_inbound(struct with_gateway *gateway)
+{
+    enum { INBOUND_SESSIONS_MAX = 256 };
+    struct gateway_flow *oldest = NULL;
+    size_t count = 0;
+    for (struct gateway_flow *flow = LIST_FIRST(&gateway->flows); flow;
+         flow = LIST_NEXT(flow, link)) {
+        if (!flow->is_inbound || flow->key.protocol != 0)
+            continue;
+        count++;
+        oldest = !oldest || flow->active_ns <= oldest->active_ns ? flow : oldest;
+    }
+    if (count >= INBOUND_SESSIONS_MAX)
+        gateway_end_flow(oldest);
+}
+
 static struct gateway_flow *find_inbound(const struct gateway_listener *listener,
                                          const struct address *peer, union local_address *local)
 {
@@ -82,6 +99,7 @@ static struct gateway_flow *find_inbound(const struct gateway_listener *listener
     struct gateway_flow *flow = gateway_find_flow(listener->gateway, &key);
     if (flow)
         return flow;
+    make_room_for_inbound(listener->gateway);
     flow = gateway_add_flow(listener->gateway, &key);
     flow->is_inbound = true;
     if (gateway_open_session(flow, &destination) == 0)
