@@ -199,6 +199,17 @@ def test_all_covers_every_destination_except_the_api():
                'shell("severctl isolate app && severctl heal")')
 
 
+def test_a_rejection_costs_one_request_of_a_client_with_two_addresses():
+    if '::1' not in shell('ip address show lo'):
+        return
+    with socket.create_server(('', 7000), family=socket.AF_INET6, dualstack_ipv6=True):
+        for hosts in ('127.0.0.1', '::1'), ('::1', '127.0.0.1'):
+            attempts = f'[failure(socket.create_connection, (host, 7000)) for host in {hosts}]'
+            with sever_with('--port db=7000 --reject first=1') as inside:
+                inside(f'assert {attempts} == ["ECONNREFUSED"] * 2',
+                       f'assert {attempts} == [None] * 2')
+
+
 @also_as_nobody
 def test_a_reset_costs_one_request_and_ends_idle_connections():
     listener = socket.create_server(('', 7000))

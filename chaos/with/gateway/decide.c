@@ -1,11 +1,14 @@
 /* Decides where each new connection and each new UDP session of the command goes. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "chaos/with/gateway/internal.h"
 #include "proxy/base/array.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/base/sock_diag.h"
 
+#define FALLBACK_NS (200 * NS_PER_MS) /* A client tries its next address within this time. */
 enum { BATCH_MAX = 256, DNS_PORT = 53 };
 
 /* `fd` selects the namespace. A TCP query has no client, so that it finds only a listener. */
@@ -52,11 +55,57 @@ static const char *choose_node(struct gateway_flow *flow)
     return other->route.to;
 }
 
+/* Finds an attempt to reach the same service over the other IP version, which has just ended
+ * without crossing the switch. */
+static struct gateway_flow *find_failed_attempt(const struct gateway_flow *flow)
+{
+    struct sock_diag_socket client;
+    for (struct gateway_flow *other = LIST_FIRST(&flow->gateway->flows); other;
+         other = LIST_NEXT(other, link))
+        if (other->service == flow->service && other->key.protocol == IPPROTO_TCP &&
+            other->key.address_size != flow->key.address_size && other->mark && !other->tried &&
+            other->active_ns + FALLBACK_NS > flow->active_ns &&
+            !sock_diag_find_in(flow->gateway->sockets, IPPROTO_TCP, &other->client,
+                               &other->destination, &client))
+            return other;
+    return NULL;
+}
+
+static json_int_t count_rejections(const struct gateway_flow *flow)
+{
+    char path[2 * RULESET_NAME_MAX];
+    json_t *response = NULL, *link;
+    json_int_t sum = 0;
+    size_t i;
+    snprintf(path, sizeof(path), "/v1/links?node=%s", flow->service->route.to);
+    wire_client_request(flow->gateway->client, "GET", path, NULL, &response, &(struct error){0});
+    json_array_foreach(json_object_get(response, "links"), i, link)
+    {
+        sum += json_integer_value(json_object_get(json_object_get(link, "dropped"), "reject"));
+    }
+    json_decref(response);
+    return sum;
+}
+
+/* A client that is rejected at 127.0.0.1 tries ::1, which would hide the fault from the
+ * application. Each rejection therefore also applies to one such fallback. */
+static bool repeat_rejection(const struct gateway_flow *flow)
+{
+    struct gateway_flow *failed =
+        flow->service && flow->key.protocol == IPPROTO_TCP ? find_failed_attempt(flow) : NULL;
+    if (!failed || count_rejections(flow) <= flow->service->repeated_rejections)
+        return false;
+    flow->service->repeated_rejections++;
+    gateway_end_flow(failed);
+    return true;
+}
+
 /* A local service without a server is refused before the switch, so that no fault counts the
  * attempt. TCP first tries to connect all the same, because the host may translate the port. */
 static int begin_flow(struct gateway_flow *flow)
 {
-    if (flow->target_count == 0 || (flow->service && !flow->service->route.enabled))
+    if (flow->target_count == 0 || (flow->service && !flow->service->route.enabled) ||
+        repeat_rejection(flow))
         return -ECONNREFUSED;
     const struct address *live = flow->service ? find_live_target(flow) : flow->targets;
     int code = gateway_listen(flow->node, flow->key.protocol, &flow->destination);

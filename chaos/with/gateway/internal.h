@@ -48,6 +48,7 @@ struct gateway_service {
     uint16_t upstream_port;
     struct address *known; /* These are all addresses that the upstream has had. */
     size_t known_count;
+    json_int_t repeated_rejections; /* See decide.c. */
     struct resolver_waiter waiter;
 };
 
