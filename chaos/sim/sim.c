@@ -155,8 +155,8 @@ static int bring_up(struct sim_world *world, struct error *error)
 
 /* ---- the run --------------------------------------------------------------------------------- */
 
-/* The clients learn of a step only at the instant at which it is played. A replay keeps that instant,
- * but may see the step's confirmation at another time. */
+/* The clients learn of a step only at the instant at which it is played. A replay keeps that
+ * instant, but may see the step's confirmation at another time. */
 static void on_play(void *context, const struct nemesis_record *record)
 {
     struct sim_world *world = context;

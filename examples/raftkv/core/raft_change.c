@@ -126,12 +126,11 @@ static enum raft_change_result check_remaining_voters(const struct raft *raft, u
     return running + undecided >= majority ? RAFT_CHANGE_BUSY : RAFT_CHANGE_NO_MAJORITY;
 }
 
-/* `absent` is a founder that need not be upgraded as long as it is silent, or RAFT_NONE. */
-static bool are_founders_upgraded(const struct raft *raft, uint8_t absent, uint64_t now_ns)
+/* `absent` is a founder that need not be upgraded, or RAFT_NONE. */
+static bool are_founders_upgraded(const struct raft *raft, uint8_t absent)
 {
-    bool is_silent = absent < raft->config.node_count && !raft_is_responsive(raft, absent, now_ns);
     for (uint8_t i = 0; i < raft->config.node_count; i++)
-        if (i != raft->config.self && !raft->progress[i].upgraded && !(is_silent && i == absent))
+        if (i != raft->config.self && !raft->progress[i].upgraded && i != absent)
             return false;
     return raft->config.upgraded;
 }
@@ -151,8 +150,8 @@ static enum raft_change_result remove_member(struct raft *raft, const char *name
         return RAFT_CHANGE_PENDING;
     if (!member)
         return raft_membership_is_committed(raft) ? RAFT_CHANGE_DONE : RAFT_CHANGE_PENDING;
-    if (!raft_is_upgraded(raft) &&
-        (next.index || !are_founders_upgraded(raft, member->node, now_ns)))
+    uint8_t absent = raft_is_responsive(raft, member->node, now_ns) ? RAFT_NONE : member->node;
+    if (!raft_is_upgraded(raft) && (next.index || !are_founders_upgraded(raft, absent)))
         return RAFT_CHANGE_NOT_UPGRADED;
     if (member->voter && raft->voter_count == 1)
         return RAFT_CHANGE_LAST_VOTER;
@@ -249,7 +248,7 @@ bool raft_advance_membership(struct raft *raft, uint64_t now_ns, struct raft_act
         append_membership(raft, &next, actions);
         return true;
     }
-    if (latest->index > 0 || !are_founders_upgraded(raft, RAFT_NONE, now_ns) || !may_change(raft))
+    if (latest->index > 0 || !are_founders_upgraded(raft, RAFT_NONE) || !may_change(raft))
         return false;
     struct raft_membership first = *latest;
     append_membership(raft, &first, actions);
