@@ -114,11 +114,13 @@ class Run:
         if self.cell.workload != 'probes':
             return len(self.work) / (experiment.rate(self.cell) * (self.end - self.begin))
         # Probes that Sever did not send are not the server's fault, so this measures time.
-        served_s = sum(later.at - earlier.at for node in self.nodes
+        # The audit sends one more probe, which comes much later if an earlier one hangs.
+        end = min(self.end, self.begin + experiment.duration_s(self.cell) + 1)
+        served_s = sum(min(later.at, end) - min(earlier.at, end) for node in self.nodes
                        for events in [self.find('operation', 'rejection', 'restart', node=node)]
                        for earlier, later in zip(events, events[1:])
                        if earlier.event == later.event == 'operation')
-        return served_s / (len(self.nodes) * (self.end - self.begin))
+        return served_s / (len(self.nodes) * (end - self.begin))
 
     def partition_noticed_on_time(self):
         """Says whether the nodes noticed the long partition promptly, and suspected no other."""
