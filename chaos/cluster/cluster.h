@@ -18,6 +18,9 @@
 #include "proxy/fault/ruleset.h"
 #include "proxy/wire/client.h"
 
+/* A run on Kubernetes leaves its last GET /v1/adopted in this file of its directory. */
+#define CLUSTER_PODS_FILE "pods.json"
+
 struct experiment;
 
 /* This is called every two seconds during a long wait, with its subject and its duration so far. */

@@ -18,6 +18,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/cluster.h"
 #include "chaos/cluster/process/process.h"
 #include "chaos/run/command.h"
 #include "chaos/run/request.h"
@@ -46,8 +47,9 @@ struct launch {
     int files;                  /* a descriptor of that directory */
     char *program, name[32];
     json_t *job, *pod;
-    json_t *services; /* the "definition" and "slices" of each Service to check after the run */
-    bool is_refused;  /* The Job certainly does not exist. */
+    json_t *groups;  /* the Ruleset's spec.groups */
+    json_t *slices;  /* This maps each Service among them to its EndpointSlices at the start. */
+    bool is_refused; /* The Job certainly does not exist. */
     struct kubectl kubectl;
     FILE *stream; /* This reads kubectl's output until the deadline or an interruption. */
     uint64_t deadline_ns, heartbeat_ns; /* No heartbeat is sent while heartbeat_ns is 0. */
@@ -451,24 +453,20 @@ static int declare_groups(struct launch *launch, json_t *objects, struct error *
     const struct experiment_named_groups *groups = &launch->context->experiment.cluster.groups;
     const struct kube_lookup lookup = {get_object, get_events, launch,
                                        kube_text(launch->job, "metadata.namespace")};
-    json_t *definitions = json_array();
     int code = 0;
-    launch->services = json_array();
+    launch->groups = json_array();
+    launch->slices = json_object();
     for (size_t i = 0; code == 0 && i < groups->count; i++) {
         json_t *definition = NULL, *slices = NULL;
         if (ruleset_group_kind_of(groups->names[i]) == RULESET_GROUP_SERVICE)
             code = kube_service_resolve(&lookup, groups->names[i], &definition, &slices, error);
-        if (definition && !kube_service_follows_pods(definition)) /* The run watches those pods. */
-            json_array_append_new(launch->services, json_pack("{s:O, s:O}", "definition",
-                                                              definition, "slices", slices));
-        json_decref(slices);
-        json_array_append_new(definitions,
+        json_object_set_new(launch->slices, groups->names[i], slices);
+        json_array_append_new(launch->groups,
                               definition ?: json_pack("{s:s}", "name", groups->names[i]));
     }
     for (size_t i = 0; groups->count && i < json_array_size(objects); i++)
         if (strcmp(kube_text(json_array_get(objects, i), "kind"), "Ruleset") == 0)
-            json_object_set(kube_at(json_array_get(objects, i), "spec"), "groups", definitions);
-    json_decref(definitions);
+            json_object_set(kube_at(json_array_get(objects, i), "spec"), "groups", launch->groups);
     return code;
 }
 
@@ -476,12 +474,22 @@ static int check_services(struct launch *launch, struct error *error)
 {
     const struct kube_lookup lookup = {get_object, get_events, launch,
                                        kube_text(launch->job, "metadata.namespace")};
+    int fd = openat(launch->context->directory_fd, CLUSTER_PODS_FILE, O_RDONLY | O_CLOEXEC);
+    json_t *reports = json_loadfd(fd, 0, NULL);
     int code = 0;
-    for (size_t i = 0; code == 0 && i < json_array_size(launch->services); i++) {
-        json_t *service = json_array_get(launch->services, i);
-        code = kube_service_verify(&lookup, kube_at(service, "definition"), NULL,
-                                   kube_at(service, "slices"), error);
+    kernel_close(&fd);
+    if (!reports)
+        return error_set(error, -ENOENT, "the run has not written a valid " CLUSTER_PODS_FILE);
+    /* The run's own pod is a contact of the nodes, but it is no endpoint of a Service. */
+    json_array_append_new(kube_at(reports, "nodes"), kube_pod_summary(launch->pod, true));
+    for (size_t i = 0; code == 0 && i < json_array_size(launch->groups); i++) {
+        json_t *group = json_array_get(launch->groups, i);
+        json_t *slices = json_object_get(launch->slices, kube_text(group, "name"));
+        if (slices)
+            code = kube_service_verify(&lookup, group, reports, slices, error);
     }
+    code = code ?: kube_check_detours(&lookup, launch->groups, reports, error);
+    json_decref(reports);
     return code;
 }
 
@@ -548,7 +556,8 @@ enum report_outcome run_on_kubernetes(struct run_context *context, const char *f
                            remains.message);
     kernel_close(&launch.files);
     json_decref(launch.job);
-    json_decref(launch.services);
+    json_decref(launch.groups);
+    json_decref(launch.slices);
     json_decref(launch.pod);
     text_free(&launch.verdict);
     free(launch.program);

@@ -11,8 +11,8 @@
 #include "proxy/base/version.h"
 
 #define KUBERNETES_POD_COMMAND "--in-pod"
-/* Both sides must agree on this. Raise the number whenever the request changes. */
-#define KUBERNETES_VERSION SEVER_VERSION " (run protocol 2)"
+/* Both sides must agree on this. Raise the number whenever the request or its results change. */
+#define KUBERNETES_VERSION SEVER_VERSION " (run protocol 3)"
 enum { KUBERNETES_REFUSED = 127 }; /* The pod has printed why it cannot do the run. */
 enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
 

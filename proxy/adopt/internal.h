@@ -9,6 +9,7 @@
 #include "proxy/adopt/adoption.h"
 #include "proxy/adopt/cable.h"
 #include "proxy/adopt/target.h"
+#include "proxy/packet/contacts.h"
 
 /* The lock protects a device once it is in its node's list. */
 struct adopted_device {
@@ -82,6 +83,7 @@ struct adoption {
     const struct packet_cables *cables; /* These belong to the active publication. */
     struct adoption_request request;
     json_t *notes; /* messages about targets that the last request skipped or adopted with limits */
+    struct contacts contacts[CONTACT_KINDS];
 
     pthread_mutex_t lock;
     pthread_cond_t changed;

@@ -31,21 +31,41 @@ static json_t *plain_text(const char *text)
     return json;
 }
 
+/* Writes the address as text, and returns false if it is link-local. */
+static bool format_key(const struct packet_key *key, char text[INET6_ADDRSTRLEN])
+{
+    struct in6_addr address;
+    memcpy(&address, key, sizeof(address));
+    if (IN6_IS_ADDR_V4MAPPED(&address))
+        inet_ntop(AF_INET, &address.s6_addr[12], text, INET6_ADDRSTRLEN);
+    else
+        inet_ntop(AF_INET6, &address, text, INET6_ADDRSTRLEN);
+    return !IN6_IS_ADDR_LINKLOCAL(&address);
+}
+
 static json_t *describe_addresses(const struct survey_device *device)
 {
+    char text[INET6_ADDRSTRLEN];
     json_t *addresses = json_array();
-    for (size_t i = 0; i < device->address_count; i++) {
-        char text[INET6_ADDRSTRLEN];
-        struct in6_addr address;
-        memcpy(&address, &device->addresses[i].address, sizeof(address));
-        if (IN6_IS_ADDR_V4MAPPED(&address))
-            inet_ntop(AF_INET, &address.s6_addr[12], text, sizeof(text));
-        else
-            inet_ntop(AF_INET6, &address, text, sizeof(text));
-        if (!IN6_IS_ADDR_LINKLOCAL(&address))
+    for (size_t i = 0; i < device->address_count; i++)
+        if (format_key(&device->addresses[i].address, text))
             json_array_append_new(addresses, json_string(text));
-    }
     return addresses;
+}
+
+/* Maps each address to the time of its last packet. "*" stands for those that did not fit. */
+static json_t *describe_contacts(const struct contacts *contacts)
+{
+    char text[INET6_ADDRSTRLEN];
+    json_t *times = json_object();
+    for (size_t i = 0; i < CONTACT_SLOTS; i++) {
+        const struct contact *slot = &contacts->slots[i];
+        if (slot->seen_ns && format_key(&slot->address, text) && !json_object_get(times, text))
+            json_object_set_new(times, text, json_integer((json_int_t)slot->seen_ns));
+    }
+    if (contacts->overflow_ns)
+        json_object_set_new(times, "*", json_integer((json_int_t)contacts->overflow_ns));
+    return times;
 }
 
 static json_t *describe_device(const struct adopted_device *device)
@@ -118,8 +138,16 @@ json_t *adoption_describe(struct adoption *adoption)
                 nodes, describe_bypass(describe_node(adoption->nodes[i]), adoption->nodes[i]));
     json_int_t fail_opens = (json_int_t)adoption->fail_opens;
     pthread_mutex_unlock(&adoption->lock);
-    return json_pack("{s:s, s:I, s:o, s:o}", "way", method, "lapses", fail_opens, "nodes", nodes,
-                     "notes", json_copy(adoption->notes));
+    json_t *described = json_pack("{s:s, s:I, s:o, s:o}", "way", method, "lapses", fail_opens,
+                                  "nodes", nodes, "notes", json_copy(adoption->notes));
+    if (adoption->options.clustered)
+        json_object_set_new(
+            described, "contacts",
+            json_pack("{s:o, s:o, s:o}", "direct",
+                      describe_contacts(&adoption->contacts[CONTACT_DIRECT]), "untracked",
+                      describe_contacts(&adoption->contacts[CONTACT_UNTRACKED]), "unverified",
+                      describe_contacts(&adoption->contacts[CONTACT_UNVERIFIED])));
+    return described;
 }
 
 int adoption_open_sock_diag(struct adoption *adoption, const char *name)

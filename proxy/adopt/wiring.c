@@ -138,6 +138,7 @@ struct packet_cables *adoption_cables(struct adoption *adoption, const struct fa
         if (adoption->nodes[i]->member)
             cables->adopted[fault_plan_node_slot(plan, adoption->nodes[i]->target.node)] = true;
     cables->clustered = adoption->options.clustered;
+    cables->contacts = adoption->contacts;
     for (size_t i = 0; i < count; i++) {
         uint16_t slot = fault_plan_node_slot(plan, remote[i]->name);
         cables->remote[slot] = !cables->adopted[slot] && !packet_cables_is_beyond(cables, slot);

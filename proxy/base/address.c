@@ -269,7 +269,12 @@ int address_parse_range(const char *text, struct address_range *range, struct er
     char host[ADDRESS_HOST_MAX];
     struct address address;
     size_t length = strcspn(text, "/");
-    int64_t most = strchr(text, ':') ? 128 : 32, bits = most;
+    int64_t most = strchr(text, ':') ? 128 : 32, bits = most, port;
+    *range = (struct address_range){0};
+    if (text[0] == ':' && units_parse_integer(text + 1, 1, UINT16_MAX, "", &port, NULL) == 0) {
+        range->port = (uint16_t)port;
+        return 0;
+    }
     snprintf(host, sizeof(host), "%.*s", (int)length, text);
     if (length >= sizeof(host) || strlen(text + length) > strlen("/128") ||
         address_parse_host(host, &address, NULL) || !address_get_ipv6(&address, range->bytes) ||
@@ -284,6 +289,8 @@ bool address_range_contains(const struct address_range *outer, const struct addr
 {
     static const uint8_t ipv4[12] = {[10] = 0xff, [11] = 0xff};
     unsigned whole = outer->bits / 8, rest = outer->bits % 8;
+    if (outer->port || inner->port)
+        return outer->port == inner->port;
     if (whole < sizeof(ipv4) && inner->bits >= 8 * sizeof(ipv4) &&
         memcmp(inner->bytes, ipv4, sizeof(ipv4)) == 0)
         return false;

@@ -62,10 +62,11 @@ bool address_is_loopback(const struct address *address);
 struct address_range {
     uint8_t bytes[16];
     unsigned bits; /* the length of the prefix within those 128 bits */
+    uint16_t port; /* Unless this is 0, the range is this port of every address. */
 };
-/* Parses a CIDR such as "10.0.0.0/8", or a single address. Returns 0 or -EINVAL. */
+/* Parses an address, a CIDR such as "10.0.0.0/8", or ":PORT". Returns 0 or -EINVAL. */
 int address_parse_range(const char *text, struct address_range *range, struct error *error);
-/* An IPv6 range, even ::/0, contains no IPv4 address. */
+/* An IPv6 range, even ::/0, contains no IPv4 address. A port is contained only in itself. */
 bool address_range_contains(const struct address_range *outer, const struct address_range *inner);
 
 #endif

@@ -64,12 +64,29 @@ static bool is_in_group(json_t *pod, const char *group)
     }
 }
 
+/* A Service without a selector, such as Patroni's, has the pods that its endpoints point to. */
+static bool is_manual_endpoint(json_t *pod, json_t *definition)
+{
+    const char *name = kube_text(definition, "name"), *dot = strchr(name, '.');
+    json_t *addresses = kube_at(pod, "addresses");
+    if (ruleset_group_kind_of(name) != RULESET_GROUP_SERVICE ||
+        (dot && strcmp(dot + 1, kube_text(pod, "pod.metadata.namespace")) != 0))
+        return false;
+    for (size_t i = 0; i < json_array_size(addresses); i++)
+        if (kube_lists(kube_at(definition, "addresses"), json_text(json_array_get(addresses, i))))
+            return true;
+    return false;
+}
+
 static void add_pods(struct ruleset_members *group, json_t *definition, json_t *pods)
 {
     const char *selector = kube_text(definition, "selector");
     for (size_t i = 0; i < json_array_size(pods); i++) {
         json_t *pod = json_array_get(pods, i);
-        if (!kube_text(pod, "problem")[0] && is_in_group(pod, selector[0] ? selector : group->name))
+        bool is_member = selector[0]
+                             ? is_in_group(pod, selector)
+                             : is_in_group(pod, group->name) || is_manual_endpoint(pod, definition);
+        if (is_member && !kube_text(pod, "problem")[0])
             ruleset_words_add(&group->nodes, kube_text(pod, "name"));
     }
 }

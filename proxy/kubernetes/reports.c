@@ -108,6 +108,41 @@ static void add_all(json_t *sums, json_t *items, const char *key)
         add_counters(sums, kube_text(json_array_get(items, i), key), json_array_get(items, i));
 }
 
+void kube_add_contact(json_t *contacts, const char *kind, const char *address)
+{
+    if (!json_object_get(contacts, kind))
+        json_object_set_new(contacts, kind, json_array());
+    if (!kube_lists(json_object_get(contacts, kind), address))
+        json_array_append_new(json_object_get(contacts, kind), json_string(address));
+}
+
+void kube_merge_contacts(json_t *contacts, json_t *report)
+{
+    const char *kind;
+    json_t *addresses;
+    json_object_foreach(kube_at(report, "contacts"), kind, addresses)
+    {
+        for (size_t i = 0; i < json_array_size(addresses); i++)
+            kube_add_contact(contacts, kind, json_text(json_array_get(addresses, i)));
+    }
+}
+
+bool kube_has_contact(json_t *reports, const char *kind, const char *address)
+{
+    json_t *addresses = kube_at(kube_at(reports, "contacts"), kind);
+    return address ? kube_lists(addresses, address) || kube_lists(addresses, "*")
+                   : json_array_size(addresses) > 0;
+}
+
+bool kube_selects_address(json_t *reports, const char *address)
+{
+    json_t *nodes = kube_at(reports, "nodes");
+    for (size_t i = 0; i < json_array_size(nodes); i++)
+        if (kube_lists(kube_at(json_array_get(nodes, i), "addresses"), address))
+            return true;
+    return false;
+}
+
 static json_t *describe_node(json_t *resource, json_t *pod)
 {
     json_t *reported = reported_pod(resource, pod);
@@ -134,14 +169,15 @@ static json_t *describe_host(json_t *resource, const char *host)
 /* The sums include the counters of hosts that no longer have a selected pod. */
 json_t *kube_merge_reports(json_t *resource, json_t *pods)
 {
-    json_t *merged = json_pack("{s:i, s:[], s:[], s:[], s:{}, s:{}}", "lapses", 0, "notes", "nodes",
-                               "hosts", "links", "faults");
+    json_t *merged = json_pack("{s:i, s:[], s:[], s:[], s:{}, s:{}, s:{}}", "lapses", 0, "notes",
+                               "nodes", "hosts", "links", "faults", "contacts");
     json_t *hosts = hosts_concerned(pods), *report;
     const char *host;
     json_object_foreach(kube_at(resource, "status.hosts"), host, report)
     {
         json_t *notes = kube_at(report, "notes");
         add_counters(merged, "lapses", kube_at(report, "lapses"));
+        kube_merge_contacts(kube_at(merged, "contacts"), report);
         add_all(kube_at(merged, "links"), kube_at(report, "links"), "link");
         add_all(kube_at(merged, "faults"), kube_at(report, "faults"), "name");
         for (size_t i = 0; i < json_array_size(notes); i++)

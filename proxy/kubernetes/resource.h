@@ -77,9 +77,19 @@ void kube_assign_zones(json_t *resource, json_t *pods);
  * Otherwise it names the hosts, with -EINPROGRESS if waiting may help, and -EIO if it will not. */
 int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struct error *error);
 
-/* Merges the reports into {"lapses", "notes", "nodes", "hosts", "links", "faults"}. The first three
- * are as in GET /v1/adopted, where a node also has "host", "uid", "process" and "addresses". A host
- * is {"name", "generation", "problem"}. "links" and "faults" map names to summed counters. */
+/* Merges the reports into {"lapses", "notes", "nodes", "hosts", "links", "faults", "contacts"}. The
+ * first three are as in GET /v1/adopted, where a node also has "host", "uid", "process" and
+ * "addresses". A host is {"name", "generation", "problem"}. "links" and "faults" map names to
+ * summed counters. */
 json_t *kube_merge_reports(json_t *resource, json_t *pods);
+/* Returns whether a pod of these merged reports has the address. */
+bool kube_selects_address(json_t *reports, const char *address);
+
+/* The "contacts" of a report, merged or not, map "direct", "untracked" and "unverified" to arrays
+ * of addresses (packet/contacts.h). "*" stands for any address. */
+void kube_add_contact(json_t *contacts, const char *kind, const char *address);
+void kube_merge_contacts(json_t *contacts, json_t *report);
+/* If `address` is NULL, returns whether there is any contact of this kind. */
+bool kube_has_contact(json_t *reports, const char *kind, const char *address);
 
 #endif

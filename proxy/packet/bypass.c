@@ -5,12 +5,12 @@
 /* This is Kubernetes' default range of NodePorts, which ends below the ephemeral ports. */
 enum { NODE_PORT_FIRST = 30000, NODE_PORT_LAST = 32767, DNS_PORT = 53 };
 
-static bool is_node_port(uint16_t port)
+bool bypass_is_node_port(uint16_t port)
 {
     return port >= NODE_PORT_FIRST && port <= NODE_PORT_LAST;
 }
 
-static uint32_t unless_listed(const struct ruleset_ports *ports, enum bypass_kind kind,
+uint32_t bypass_unless_listed(const struct ruleset_ports *ports, enum bypass_kind kind,
                               uint16_t port)
 {
     for (size_t i = 0; i < ports->count; i++)
@@ -33,20 +33,21 @@ uint32_t bypass_find(const struct packet_cables *cables, const struct packet_cab
     if (self->opened && packet_key_equals(&peer->seen, &peer->real)) {
         /* The host may still translate a flow that it has not seen. If it does not track a flow to
          * a NodePort, only the reply shows where that leads. */
-        bool known = self->port || !peer->assumed || (peer->was_sent && !is_node_port(peer->port));
+        bool known =
+            self->port || !peer->assumed || (peer->was_sent && !bypass_is_node_port(peer->port));
         if (real.node == host && known && peer->port != DNS_PORT && !peer->stamp.mask)
-            return unless_listed(&cables->host_ports, BYPASS_HOST_RELAY, peer->port);
+            return bypass_unless_listed(&cables->host_ports, BYPASS_HOST_RELAY, peer->port);
         /* Traffic to a pod's own port is not masqueraded. If that to a NodePort is not either,
          * the NodePort's host knows the sender. */
-        if (!stamped && self->hidden && real.node == world && is_node_port(peer->port))
-            return unless_listed(&cables->host_ports, BYPASS_NODE_PORT, peer->port);
+        if (!stamped && self->hidden && real.node == world && bypass_is_node_port(peer->port))
+            return bypass_unless_listed(&cables->host_ports, BYPASS_NODE_PORT, peer->port);
     }
     /* If a node uses a NodePort, its own host reports that, so incoming NodePort flows are
      * ignored. */
     if (!stamped && !self->opened && self->hidden && real.node == world &&
-        !is_node_port(self->port) &&
+        !bypass_is_node_port(self->port) &&
         packet_cables_owner(cables, cable, &self->address).node == host)
-        return unless_listed(&cables->host_ports, BYPASS_HOST_PORT, self->port);
+        return bypass_unless_listed(&cables->host_ports, BYPASS_HOST_PORT, self->port);
     return 0;
 }
 
@@ -67,8 +68,8 @@ const char *bypass_describe(uint32_t bypass, char text[BYPASS_TEXT_MAX])
         [BYPASS_FORWARDED] = "comes from a program of the host inside the pod, as with kubectl "
                              "port-forward: run the client in a pod",
         [BYPASS_UNSTAMPED] =
-            "the sender of packets from another host cannot be verified: check that severd runs "
-            "there, and that no proxy or firewall replaces their IP headers",
+            "the sender of packets between pods cannot be verified: check that severd runs on "
+            "both hosts, and that no proxy or firewall replaces their IP headers",
         [BYPASS_AMBIGUOUS] = "the sender of a translated packet may be one of several pods: use "
                              "pod addresses, or replace the pods to give them other addresses",
         [BYPASS_UNHOOKED] = "the network plugin delivers packets without passing nftables: use "

@@ -15,7 +15,7 @@ enum bypass_kind {
     BYPASS_HOST_RELAY,      /* The node has connected to a program on its own host. */
     BYPASS_HOST_PORT,       /* An unknown peer has reached the node through a port of its host. */
     BYPASS_FORWARDED,       /* A program of the host has connected from inside the node. */
-    BYPASS_UNSTAMPED,       /* The packets of a node on another host arrive without its stamp. */
+    BYPASS_UNSTAMPED,       /* A node's packets arrive without its stamp. */
     BYPASS_AMBIGUOUS,       /* The stamp of a translated packet fits several nodes. */
     BYPASS_UNHOOKED,        /* Packets have entered the node without passing its hook. */
     BYPASS_TWO_LINKS,       /* A group's address and the node behind it have different faults. */
@@ -28,6 +28,12 @@ static inline uint32_t bypass_of(enum bypass_kind kind, uint16_t port)
 {
     return (uint32_t)kind << 16 | port;
 }
+
+/* Returns that number, or 0 if the user has listed the port as harmless. */
+uint32_t bypass_unless_listed(const struct ruleset_ports *ports, enum bypass_kind kind,
+                              uint16_t port);
+/* Returns whether the port is in Kubernetes' default range of NodePorts. */
+bool bypass_is_node_port(uint16_t port);
 
 /* Returns an encoded reason why this flow may bypass the faults, or 0 if there is none.
  * `stamped` says whether the current packet has a valid stamp. */

@@ -71,6 +71,7 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
         stamps && !out ? stamp_remove(frame->bytes, frame->length) : (struct stamp){0};
     bool own_reply =
         stamps && !out && !stamp.mask && respond_is_marked(frame->bytes, frame->length);
+    stamp.expected &= !own_reply;
     struct far_end far = far_end_find(tap, frame, stamp, plane->taken_ns);
     if (stamps && out)
         stamp = verify_stamp(tap, frame, &far);
@@ -236,6 +237,7 @@ static void open_cable(struct packet_plane *plane, const struct packet_cable_spe
     struct packet_cable *cable = old ? old : find_cable(plane, 0);
     assert(cable);
     cable->serial = spec->serial;
+    memset(cable->gaps, 0, sizeof(cable->gaps));
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         cable->taps[i].spec = spec;
         cable->taps[i].cable = cable;
@@ -250,8 +252,11 @@ static void open_links(struct packet_plane *plane, uint16_t slot)
 {
     for (uint16_t other = 0; other < (uint16_t)RULESET_NODES_MAX; other++) {
         bool outside = packet_cables_is_outside(plane->cables, other);
-        if (outside || (plane->cables->adopted[other] && other != slot))
+        if (outside || (plane->cables->adopted[other] && other != slot)) {
             packet_link_open(plane, other, slot);
+            if (plane->cables->clustered)
+                verify_open_link(packet_link_at(plane, other, slot));
+        }
         if (outside)
             packet_link_open(plane, slot, other);
         if (plane->cables->named[other]) {

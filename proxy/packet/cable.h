@@ -98,6 +98,7 @@ struct packet_cables {
     bool named[RULESET_NODES_MAX]; /* These remote nodes are groups, which no host adopts. */
     struct packet_range *ranges;   /* The longest prefix comes first. */
     size_t range_count;
+    struct contacts *contacts; /* In a cluster, this has one set of each kind (contacts.h). */
     struct packet_published *published; /* packet_cables_free frees this array. */
     size_t published_count;
 };
@@ -147,6 +148,8 @@ const struct packet_owner *packet_cables_find_owner(const struct packet_cables *
 struct packet_owner packet_cables_owner(const struct packet_cables *cables,
                                         const struct packet_cable_spec *cable,
                                         const struct packet_key *key);
+/* Returns the node of the group that has this port of every address, or FAULT_NO_NODE. */
+uint16_t packet_cables_find_port(const struct packet_cables *cables, uint16_t port);
 /* Returns the destination of an outgoing frame, or the source of an incoming one. */
 struct packet_owner packet_cables_far_end(const struct packet_cables *cables,
                                           const struct packet_cable_spec *cable,

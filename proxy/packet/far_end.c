@@ -65,6 +65,40 @@ bool far_end_has_all_faults(const struct packet_link *link)
     return own.count > 0 && !link->cut;
 }
 
+static bool is_cut_at(const struct packet_tap *tap, uint16_t far)
+{
+    bool out = tap->direction == PACKET_OUT;
+    uint16_t near = tap->spec->node;
+    return fault_plan_is_cut(tap->reader.plane->plan, out ? near : far, out ? far : near);
+}
+
+/* Returns whether a packet would miss a rule of `node` if it used the link with `used`. */
+static bool has_more_rules(const struct packet_tap *tap, uint16_t node, uint16_t used)
+{
+    return !is_cut_at(tap, used) && (is_cut_at(tap, node) || far_end_count_faults(tap, node, used));
+}
+
+struct packet_gaps far_end_find_gaps(struct packet_cable *cable, uint16_t far)
+{
+    const struct packet_tap *out = &cable->taps[PACKET_OUT], *in = &cable->taps[PACKET_IN];
+    const struct packet_cables *cables = out->reader.plane->cables;
+    struct packet_gaps *gaps = &cable->gaps[far];
+    if (gaps->is_known)
+        return *gaps;
+    bool has_addresses[RULESET_NODES_MAX] = {0};
+    for (size_t i = 0; i < cables->range_count; i++)
+        has_addresses[cables->ranges[i].node] = true;
+    for (uint16_t node = 0; node < (uint16_t)RULESET_NODES_MAX; node++) {
+        bool *gap = has_addresses[node] ? &gaps->of_addresses : &gaps->of_nodes;
+        bool may_hide =
+            is_selected(cables, node) && !is_selected(cables, far) && node != out->spec->node;
+        if (!*gap && (has_addresses[node] || may_hide))
+            *gap = has_more_rules(out, node, far) || has_more_rules(in, node, far);
+    }
+    gaps->is_known = true;
+    return *gaps;
+}
+
 /* --- choosing the link --- */
 
 static uint16_t find_publisher(const struct packet_cables *cables, const struct nat_peer *peer)
@@ -80,18 +114,31 @@ static uint16_t find_publisher(const struct packet_cables *cables, const struct 
     return cables->beyond[BEYOND_HOST];
 }
 
-static bool is_cut_at(const struct packet_tap *tap, uint16_t far)
-{
-    bool out = tap->direction == PACKET_OUT;
-    uint16_t near = tap->spec->node;
-    return fault_plan_is_cut(tap->reader.plane->plan, out ? near : far, out ? far : near);
-}
-
 static void set_owner(struct far_end *far, struct packet_owner owner, bool assumed)
 {
     far->owner = owner;
     far->publisher = owner.node;
     far->assumed = assumed;
+}
+
+/* Treats a group's NodePort like its ClusterIP. Any unknown address outside the node's subnets may
+ * be a host's. A port outside the default range, such as 443, can have other uses there, so it is
+ * only reported. */
+static void follow_node_port(const struct packet_tap *tap, struct far_end *far)
+{
+    const struct packet_cables *cables = tap->reader.plane->cables;
+    const struct nat_peer *peer = &far->peer;
+    uint16_t seen = far->owner.node, group = packet_cables_find_port(cables, peer->port);
+    if (group == FAULT_NO_NODE || is_selected(cables, seen) ||
+        (peer->self.port && !peer->self.opened))
+        return;
+    bool is_certain = seen == cables->beyond[BEYOND_HOST] ||
+                      (seen != cables->beyond[BEYOND_PEERS] && bypass_is_node_port(peer->port));
+    far->is_node_port = is_certain && !has_more_rules(tap, seen, group);
+    if (far->is_node_port)
+        set_owner(far, (struct packet_owner){.node = group}, false);
+    else if (has_more_rules(tap, group, seen))
+        far->bypass = bypass_unless_listed(&cables->host_ports, BYPASS_NODE_PORT, peer->port);
 }
 
 static void follow_translation(const struct packet_tap *tap, struct far_end *far)
@@ -177,6 +224,9 @@ struct far_end far_end_find(const struct packet_tap *tap, const struct packet_fr
         set_owner(&far, seen, false);
     }
     far.has_flow = has_flow;
+    if (has_flow)
+        follow_node_port(tap, &far);
+    seen = far.owner;
     /* A cut from a named ClusterIP holds wherever that leads. */
     if (cables->named[seen.node] && is_cut_at(tap, seen.node) &&
         !is_cut_at(tap, cables->beyond[BEYOND_WORLD]))

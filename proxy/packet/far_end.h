@@ -12,6 +12,7 @@ struct far_end {
     bool selected;             /* Some host has adopted the other end, whichever link is used. */
     bool verified;             /* A stamp has confirmed the other end. */
     bool has_flow;             /* The packet is TCP or UDP, and all of `peer` is valid. */
+    bool is_node_port;         /* The flow goes to a port that belongs to a group. */
     struct nat_peer peer;
     uint32_t bypass; /* This says why the link may be wrong (bypass.h), or is 0. */
 };
@@ -27,9 +28,13 @@ size_t far_end_count_faults(const struct packet_tap *tap, uint16_t far, uint16_t
 /* Returns whether the link to a group's addresses has every packet fault that the receiver's severd
  * might apply, whichever node the network chooses. */
 bool far_end_has_all_faults(const struct packet_link *link);
+/* Compares the cable's links to and from `far` with its other links. */
+struct packet_gaps far_end_find_gaps(struct packet_cable *cable, uint16_t far);
 
 /* verify.c; only a cluster uses these. */
 
+/* Prepares a link that leads to an adopted node for a new plan. */
+void verify_open_link(struct packet_link *link);
 /* Stamps an outgoing frame if that does no harm, and returns its stamp. */
 struct stamp verify_stamp(const struct packet_tap *tap, const struct packet_frame *frame,
                           const struct far_end *far);

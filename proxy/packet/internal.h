@@ -82,7 +82,8 @@ struct packet_link {
     uint64_t healed_ns; /* Packets that arrived before this time are dropped as cut. */
     /* These are the times of the first and last packets of a series without valid stamps, or 0. */
     uint64_t unstamped_ns, last_unstamped_ns;
-    uint64_t stamped_ns; /* the time of the last valid stamp */
+    uint64_t stamped_ns;    /* the time of the last valid stamp */
+    uint64_t stamps_due_ns; /* The sender's host should have adopted it by this time. */
     struct packet_recent recent;
     uint16_t from, to;
     bool pipeline_ready, piped, cut;
@@ -138,6 +139,13 @@ struct packet_cable {
     struct loop_timer doubt_timer;
     uint32_t doubt;
     _Atomic uint32_t *doubt_to;
+    /* This says which rules of the node its links with each other node lack. far_end_find_gaps
+     * fills it on demand, and each new plan clears it. */
+    struct packet_gaps {
+        bool is_known;
+        bool of_addresses; /* They lack a rule on a group's addresses. */
+        bool of_nodes;     /* They lack a rule on a selected node, and do not lead to one. */
+    } gaps[RULESET_NODES_MAX];
 };
 
 /* Describes output that is queued for sending: a frame from the port, a unit, or several units that

@@ -20,7 +20,7 @@ enum { SYN = 2, RST = 4, ACK = 16 };
 /* All tuples are in the direction in which the node sends. */
 struct flow {
     struct conntrack_tuple tuple;
-    bool assumed, has_received;
+    bool assumed, has_received, has_sent;
     bool sent_first; /* The first packet that severd saw was outgoing. */
     struct packet_key real;
     struct nat_self self;
@@ -195,6 +195,8 @@ bool nat_find_peer(struct nat *nat, enum packet_direction direction, const unsig
             flow->stamp = stamp_merge(flow->stamp, stamp);
             flow->has_received = true;
         }
+        flow->has_sent |= direction == PACKET_OUT;
+        peer->has_sent = flow->has_sent;
         peer->has_received = flow->has_received;
         peer->stamp = flow->stamp;
         peer->real = flow->real;

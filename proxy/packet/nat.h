@@ -35,6 +35,7 @@ struct nat_peer {
     bool assumed;      /* The host has not chosen the peer yet, so `real` is a prediction. */
     bool connects;     /* The packet is the first SYN of a connection that the node opens. */
     bool has_received; /* The node has received a packet of this flow. */
+    bool has_sent;     /* The node has sent one. */
     bool was_sent;     /* The caller sets this if it has already passed the packet to the host. */
     struct nat_self self;
     struct stamp stamp; /* the stamp of the latest packet that the node received on this flow */

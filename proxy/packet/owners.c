@@ -66,6 +66,15 @@ static size_t find_range(const struct packet_cables *cables, const struct packet
     return at;
 }
 
+/* A port has no prefix, so all ports are at the end of the ranges. */
+uint16_t packet_cables_find_port(const struct packet_cables *cables, uint16_t port)
+{
+    for (size_t at = cables->range_count; port && at-- > 0 && !cables->ranges[at].addresses.bits;)
+        if (cables->ranges[at].addresses.port == port)
+            return cables->ranges[at].node;
+    return FAULT_NO_NODE;
+}
+
 void packet_cables_free(struct packet_cables *cables)
 {
     if (!cables)

@@ -13,10 +13,11 @@ enum { LOW_TTL = 32, TRACEROUTE_TTL = 8, UNFRAGMENTED_BYTES = 576 };
 static const struct kind {
     uint8_t ttl, original_ttl;
     uint16_t mask;
-    bool faulted;
-} kinds[] = {{144, UINT8_MAX, HALF, false},  {160, DEFAULT_TTL, HALF, false},
-             {176, UINT8_MAX, FULL, false},  {192, DEFAULT_TTL, FULL, false},
-             {200, DEFAULT_TTL, FULL, true}, {STAMP_TTL_MAX, DEFAULT_TTL, HALF, true}};
+    bool faulted, unrecognized;
+} kinds[] = {{144, UINT8_MAX, HALF, false, false},           {160, DEFAULT_TTL, HALF, false, false},
+             {176, UINT8_MAX, FULL, false, false},           {192, DEFAULT_TTL, FULL, false, false},
+             {200, DEFAULT_TTL, FULL, true, false},          {208, DEFAULT_TTL, HALF, true, false},
+             {STAMP_TTL_MAX, DEFAULT_TTL, FULL, false, true}};
 
 /* Holds the offsets of an IP header's fields. */
 struct layout {
@@ -63,11 +64,17 @@ static struct stamp read_header(const struct layout *layout, const unsigned char
 {
     if (!layout)
         return (struct stamp){0};
-    const struct kind *kind = kind_of(ip[layout->ttl]);
-    if (!kind)
-        return (struct stamp){.expected = ip[layout->ttl] > TRACEROUTE_TTL};
-    return (struct stamp){bytes_get16(ip + layout->hash) & kind->mask, kind->mask, true,
-                          kind->faulted};
+    unsigned ttl = ip[layout->ttl];
+    const struct kind *kind = kind_of(ttl);
+    struct stamp stamp = {.expected = ttl > TRACEROUTE_TTL,
+                          .required = ttl > LOW_TTL && ttl <= STAMP_TTL_MAX};
+    if (kind) {
+        stamp.hash = bytes_get16(ip + layout->hash) & kind->mask;
+        stamp.mask = kind->mask;
+        stamp.faulted = kind->faulted;
+        stamp.unrecognized = kind->unrecognized;
+    }
+    return stamp;
 }
 
 static bool may_stamp(const struct stamp_request *request, const struct packet_key *source,
@@ -111,9 +118,10 @@ struct stamp stamp_write(unsigned char *bytes, uint32_t length, const struct sta
                                            frame.network_end - frame.network > UNFRAGMENTED_BYTES);
     bool half = layout == &ipv4 && (request->is_gso || may_fragment);
     bool is_max = ip[layout->ttl] == UINT8_MAX;
+    bool unrecognized = request->unrecognized && !half && !is_max && !request->faulted;
     const struct kind *kind = kinds;
     while ((kind->mask == HALF) != half || (kind->original_ttl == UINT8_MAX) != is_max ||
-           kind->faulted != (request->faulted && !is_max))
+           kind->faulted != (request->faulted && !is_max) || kind->unrecognized != unrecognized)
         kind++;
     unsigned hash = hash_of(&source), low = hash;
     if (half && request->is_gso)

@@ -19,13 +19,15 @@
 
 #include "proxy/packet/cable.h"
 
-enum { STAMP_TTL_MIN = 129, STAMP_TTL_MAX = 208 };
+enum { STAMP_TTL_MIN = 129, STAMP_TTL_MAX = 216 };
 
 struct stamp {
     uint16_t hash;
-    uint16_t mask; /* This selects the valid bits of the hash. It is 0 if there is no stamp. */
-    bool expected; /* The TTL shows that the sender's severd, if any, has stamped the packet. */
-    bool faulted;  /* The sender's severd has already applied the packet faults. */
+    uint16_t mask;     /* This selects the valid bits of the hash. It is 0 if there is no stamp. */
+    bool expected;     /* The TTL shows that the sender's severd, if any, has stamped the packet. */
+    bool faulted;      /* The sender's severd has already applied the packet faults. */
+    bool required;     /* In addition to `expected`, that does not depend on the packet's flow. */
+    bool unrecognized; /* The sender's severd cannot tell who replies on this flow. */
 };
 
 /* Renumbers the datagrams that may be fragmented. It starts as all zeros. */
@@ -41,9 +43,9 @@ struct stamp_request {
     const struct packet_cable_spec *cable; /* Only packets from its addresses get a stamp. */
     struct stamp_numbers *numbers;
     bool is_gso;
-    bool to_node; /* A severd is expected to remove the stamp. */
-    bool two_way; /* The node has received a packet of this flow. */
-    bool faulted; /* as in struct stamp */
+    bool to_node;               /* A severd is expected to remove the stamp. */
+    bool two_way;               /* The node has received a packet of this flow. */
+    bool faulted, unrecognized; /* as in struct stamp */
 };
 
 /* These accept any frame, and ignore those that are not IP. */

@@ -203,6 +203,10 @@ int count_copies(struct pair pair)
     while (byte != '2' && is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS) &&
            read(pair.receiver, &byte, 1) == 1)
         copies++;
+    /* A late copy would otherwise reach the next socket that has this port. */
+    for (int i = 1; byte == '2' && i < copies && is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS);
+         i++)
+        assert_int_equal(read(pair.receiver, &(char){0}, 1), 1);
     close_pair(pair);
     return byte == '2' ? copies : -1;
 }
@@ -253,4 +257,23 @@ void expect_copies(enum place from, enum place to, int net, int copies)
 void expect_whole(enum place from, enum place to, int net)
 {
     expect_copies(from, to, net, 1);
+}
+
+struct pair greet(struct pair pair)
+{
+    char byte;
+    struct address client = {.length = sizeof(client.storage)};
+    send_byte(pair.sender, 'x');
+    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
+    recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
+    assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
+    send_byte(pair.receiver, 'x');
+    assert_true(is_ready(pair.sender, POLLIN, WAIT_LIMIT_MS));
+    assert_int_equal(read(pair.sender, &byte, 1), 1);
+    return pair;
+}
+
+struct pair way_back(struct pair pair)
+{
+    return (struct pair){dup(pair.receiver), dup(pair.sender)};
 }

@@ -74,6 +74,10 @@ struct pair open_pair_on(enum place from, enum place to, const char *host, int t
 /* Each pair gets a new port, so that it receives no packets of an earlier pair. */
 struct pair open_pair(enum place from, enum place to, const char *host, int type);
 
+/* Completes a UDP flow, so that both ends have sent a datagram. */
+struct pair greet(struct pair pair);
+struct pair way_back(struct pair pair); /* Returns copies of the sockets in reverse roles. */
+
 /* Closes with a reset, because a closing connection would keep its namespace alive. */
 void close_pair(struct pair pair);
 

@@ -406,27 +406,7 @@ enum { SERVICES = sizeof(services) / sizeof(services[0]) };
 /* A UDP flow from a to the service, in which both ends have sent a datagram. */
 static struct pair open_flow(const struct service *service, uint16_t port)
 {
-    char byte;
-    struct address client = {.length = sizeof(client.storage)};
-    struct pair pair = open_pair_on(A, service->place, service->address, SOCK_DGRAM, port);
-    send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
-    recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
-    assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
-    send_byte(pair.receiver, 'x');
-    assert_true(is_ready(pair.sender, POLLIN, WAIT_LIMIT_MS));
-    assert_int_equal(read(pair.sender, &byte, 1), 1);
-    return pair;
-}
-
-static struct pair way_back(struct pair pair)
-{
-    return (struct pair){pair.receiver, pair.sender};
-}
-
-static struct pair copy_of(struct pair pair)
-{
-    return (struct pair){dup(pair.sender), dup(pair.receiver)};
+    return greet(open_pair_on(A, service->place, service->address, SOCK_DGRAM, port));
 }
 
 static bool is_translated_flow_evaluated_once(const struct service *service)
@@ -434,8 +414,8 @@ static bool is_translated_flow_evaluated_once(const struct service *service)
     static uint16_t port = 20000;
     struct pair flow = open_flow(service, ++port);
     must("severctl duplicate '*->*' 100%");
-    bool once = count_copies(copy_of(flow)) == 2;
-    once &= count_copies(way_back(flow)) == 2;
+    bool once = count_copies(way_back(flow)) == 2;
+    once &= count_copies(flow) == 2;
     /* The host has no entry yet for the first packet of the next flow to that service. */
     once &= count_copies(open_pair_on(A, service->place, service->address, SOCK_DGRAM, port)) == 2;
     severd_send(&severd, "DELETE", "/v1/faults", NULL);
@@ -443,8 +423,8 @@ static bool is_translated_flow_evaluated_once(const struct service *service)
     severd_send(&severd, "POST", "/v1/partitions",
                 json_pack("{s:[ss]}", "links", "a->world", "world->a"));
     must(words("severctl duplicate '%s' 100%%", link_of(service->place, A)));
-    once &= count_copies(copy_of(flow)) == 1;
     once &= count_copies(way_back(flow)) == 2;
+    once &= count_copies(flow) == 1;
     severd_send(&severd, "DELETE", "/v1/faults", NULL);
     heal();
     return once;

@@ -160,21 +160,6 @@ static const struct path {
     path < paths + sizeof(paths) / sizeof(paths[0]);                                               \
     path++
 
-/* Completes a UDP flow, so that both ends have sent a datagram. */
-static struct pair greet(struct pair pair)
-{
-    char byte;
-    struct address client = {.length = sizeof(client.storage)};
-    send_byte(pair.sender, 'x');
-    assert_true(is_ready(pair.receiver, POLLIN, WAIT_LIMIT_MS));
-    recvfrom(pair.receiver, &byte, 1, 0, (struct sockaddr *)&client.storage, &client.length);
-    assert_int_equal(connect(pair.receiver, (struct sockaddr *)&client.storage, client.length), 0);
-    send_byte(pair.receiver, 'x');
-    assert_true(is_ready(pair.sender, POLLIN, WAIT_LIMIT_MS));
-    assert_int_equal(read(pair.sender, &byte, 1), 1);
-    return pair;
-}
-
 static struct pair open_sockets(const struct path *path, int type)
 {
     static unsigned flows;
@@ -186,11 +171,6 @@ static struct pair open_sockets(const struct path *path, int type)
 static struct pair open_path(const struct path *path)
 {
     return open_sockets(path, SOCK_DGRAM);
-}
-
-static struct pair way_back(struct pair pair)
-{
-    return (struct pair){dup(pair.receiver), dup(pair.sender)};
 }
 
 /* Each datagram must be counted once, by whichever host drops it. */
@@ -624,6 +604,102 @@ static void a_fault_on_one_address_of_a_service_acts_or_is_reported(void **state
     expect_bypass(B, open_pair(B, STRANGER, "10.96.0.7", SOCK_DGRAM), "rules of its endpoint");
 }
 
+static json_int_t count_cuts_of(const char *link)
+{
+    json_t *dropped = json_object_get(find(get("/v1/links", "links"), "link", link), "dropped");
+    return json_integer_value(json_object_get(dropped, "cut"));
+}
+
+/* Each flow gets a new port, because the hosts remember where the old ones have led. */
+static bool is_node_port_covered(const char *host, const char *member)
+{
+    static uint16_t port = NODE_PORT;
+    put_group(words(":%u", ++port), member);
+    struct pair flow = greet(open_pair_on(A, C, host, SOCK_DGRAM, port));
+    add_fault("duplicate", "a<->g");
+    bool covered = count_copies(way_back(flow)) == 2;
+    covered &= count_copies(flow) == 2;
+    covered &= count_copies(open_pair_on(A, C, host, SOCK_DGRAM, port)) == 2;
+    cut_all("a->g");
+    severd = hosts[0];
+    json_int_t before = count_cuts_of("a->g");
+    flow = open_pair_on(A, C, host, SOCK_DGRAM, port);
+    send_byte(flow.sender, 'x');
+    await(count_cuts_of("a->g") > before || is_ready(flow.receiver, POLLIN, 0));
+    covered &= !is_ready(flow.receiver, POLLIN, 0);
+    close_pair(flow);
+    return covered;
+}
+
+static void a_rule_on_a_service_covers_its_node_port_on_every_host(void **state)
+{
+    (void)state;
+    expect(is_node_port_covered("10.9.0.6", NULL) && is_node_port_covered("10.9.0.1", NULL));
+    expect(is_node_port_covered("10.9.0.6", "c") && is_node_port_covered("10.9.0.1", "c"));
+    expect_no_bypass();
+    put_group(":8443", NULL);
+    cut_all("a->g");
+    expect_bypass(A, open_pair_on(A, STRANGER, "10.2.0.7", SOCK_DGRAM, 8443), "8443 may reach");
+}
+
+/* Returns the kinds of contact that one exchange has added or renewed on the first host. */
+static const char *contacts_of(enum place to, const char *address)
+{
+    const char *kind, *kinds = "";
+    json_t *times;
+    severd = hosts[0];
+    json_t *before = json_incref(get("/v1/adopted", "contacts"));
+    close_pair(greet(open_pair(A, to, address, SOCK_DGRAM)));
+    json_t *after = get("/v1/adopted", "contacts");
+    json_object_foreach(after, kind, times)
+    {
+        if (json_integer_value(json_object_get(times, address)) >
+            json_integer_value(json_object_get(json_object_get(before, kind), address)))
+            kinds = words("%s%s ", kinds, kind);
+    }
+    json_decref(before);
+    return kinds;
+}
+
+static void addresses_that_may_hide_a_rule_are_listed(void **state)
+{
+    (void)state;
+    put_group("10.3.0.1", NULL);
+    cut_all("a<->g");
+    expect(strcmp(contacts_of(STRANGER, "10.2.0.7"), "direct ") == 0);
+    assert_string_equal(contacts_of(STRANGER, "10.96.0.7"), "");
+    add_raw_rules("notrack");
+    expect(strcmp(contacts_of(STRANGER, "10.2.0.7"), "direct untracked ") == 0);
+    put_ruleset(D, "a<->b");
+    expect(strcmp(contacts_of(STRANGER, "10.2.0.7"), "unverified ") == 0);
+    hide_c();
+    expect(strcmp(contacts_of(C, "10.98.0.1"), "") == 0);
+}
+
+static void expect_report_of_one_connection(enum place to, const char *rules)
+{
+    add_raw_rules(words("notrack\nip daddr 10.98.0.1 ip daddr set %s\n"
+                        "ip saddr %s ip saddr set 10.98.0.1\n%s",
+                        pod_address(to, 4), pod_address(to, 4), rules));
+    release(to);
+    adopt(to);
+    add_fault("loss", link_of(to, A));
+    struct pair pair = open_pair(A, to, "10.98.0.1", SOCK_STREAM);
+    await(strstr(bypass_of(to), "cannot be verified"));
+    close_pair(pair);
+    restore(NULL);
+}
+
+static void a_service_that_hides_the_server_and_erases_stamps_is_reported(void **state)
+{
+    (void)state;
+    for (enum place to = routed ? B : C; to <= C; to++) {
+        expect_report_of_one_connection(to, "ip ttl set 64");
+        expect_report_of_one_connection(to, "ip id set 0");
+        expect_report_of_one_connection(to, "ip saddr 10.98.0.1 ip ttl set 64");
+    }
+}
+
 /* Sends a message in one call, and returns whether all of it arrives. */
 static bool carries(int from, int to, size_t size)
 {
@@ -790,6 +866,9 @@ static int run(const char *chosen, bool is_routed)
         RESTORING(an_untracked_datagram_to_the_host_is_reported),
         RESTORING(a_fault_on_a_service_acts_once),
         RESTORING(a_fault_on_one_address_of_a_service_acts_or_is_reported),
+        RESTORING(a_rule_on_a_service_covers_its_node_port_on_every_host),
+        RESTORING(addresses_that_may_hide_a_rule_are_listed),
+        RESTORING(a_service_that_hides_the_server_and_erases_stamps_is_reported),
         RESTORING(stamps_survive_an_overlay_with_fragments_and_segmentation),
         RESTORING(the_stamp_of_an_unknown_pod_is_not_taken_for_a_node),
         RESTORING(a_port_of_the_host_is_reported_unless_it_is_listed),

@@ -280,3 +280,19 @@ def masquerading(*addresses):
         yield
     finally:
         change('-D')
+
+
+@contextlib.contextmanager
+def untracked_translation(host, address, server, more_rules=''):
+    """Translates an address on a host as an eBPF load balancer does, and yields it with a port."""
+    cluster_sh('on', host, 'nft', '-f', '-', input=f"""
+table ip balancer {{ chain translate {{ type filter hook prerouting priority raw
+  ip daddr {address} notrack ip daddr set {server.address}
+  ip saddr {server.address} th sport {SERVER_PORT} notrack ip saddr set {address}
+  {more_rules}
+}}; }}
+""")
+    try:
+        yield address, SERVER_PORT
+    finally:
+        cluster_sh('on', host, 'nft', 'delete table ip balancer')

@@ -6,7 +6,8 @@ import subprocess
 import pytest
 
 import traffic
-from cluster import BUILD, CHATTER_PORT, SERVICE_PORT, Namespace, run, until
+from cluster import (BUILD, CHATTER_PORT, HOSTS, SERVER_PORT, SERVICE_PORT, Namespace, run, until,
+                     untracked_translation)
 from traffic import COUNT, arrivals, direct, is_connected, is_cut
 
 
@@ -18,7 +19,9 @@ class Shop(Namespace):
         self.create_pod('db', 'h1')
         self.create_pod('cache', 'h2')
         data.create_pod('far', 'h1', app='store')
-        self.far_ip = data.create_service('far')['clusterIP']
+        far = data.create_service('far', kind='NodePort')
+        self.far_ip, self.far_port = far['clusterIP'], far['ports'][0]['nodePort']
+        self.db_ip = self.create_service('db')['clusterIP']
         self.db, self.cache, self.far = self.pod('db'), self.pod('cache'), data.pod('far')
         self.data = data
         self.create_pod('near', 'h1', app='store')
@@ -26,6 +29,8 @@ class Shop(Namespace):
         for namespace in self, data:
             api('POST', f'{namespace.path}/services', {'metadata': {'name': 'store'}, 'spec': {
                 'clusterIP': 'None', 'selector': {'app': 'store'}}})
+            api('POST', f'{namespace.path}/services', {'metadata': {'name': 'pool'}, 'spec': {
+                'ports': [{'port': SERVICE_PORT}], 'selector': {'app': 'store'}}})
         self.deployments = '/apis/apps/v1/namespaces/shop/deployments'
         # This is BusyBox. Each pod logs whether its connections to db succeed.
         script = (f'echo >/tmp/index.html; httpd -h /tmp -p {CHATTER_PORT}; while :; do '
@@ -98,15 +103,17 @@ def test_a_user_of_one_namespace_can_name_zones_but_no_foreign_service(shop, tmp
 
 def test_faults_act_once_on_a_foreign_service_and_on_nothing_else(shop):
     paths = [direct(shop.cache, shop.far),
-             traffic.Path(shop.cache, shop.far, (shop.far_ip, SERVICE_PORT))]
+             traffic.Path(shop.cache, shop.far, (shop.far_ip, SERVICE_PORT)),
+             *(traffic.Path(shop.cache, shop.far, (ip, shop.far_port)) for ip in HOSTS.values())]
     shop.ctl('adopt app=test')
     shop.ctl('duplicate pod=cache service/far.data 100%')
-    assert [arrivals(path, 4 * COUNT, seconds=5) for path in paths] == [(2 * COUNT, 4 * COUNT)] * 2
+    assert [arrivals(path, 4 * COUNT, seconds=5) for path in paths] == [(2 * COUNT, 4 * COUNT)] * 4
     shop.ctl(f'cut cache {shop.far_ip}/32')
     assert is_cut(paths[1]) and arrivals(paths[0], 4 * COUNT) == (2 * COUNT, 4 * COUNT)
     shop.ctl('cut host/h2 service/far.data')
     assert all(map(is_cut, paths))
     assert is_connected(direct(shop.db, shop.far)) and traffic.resolves_names(shop.cache)
+    assert not any(report['lapses'] for report in shop.reports('severctl'))
 
 
 def test_a_zone_covers_the_first_pod_on_a_host(shop):
@@ -132,6 +139,28 @@ def test_the_status_warns_about_a_new_endpoint_of_a_headless_service(shop):
     assert f'has gained the address {late.address}' in shop.ctl('status', status=None)
     shop.ctl('cut cache service/store.data')
     assert is_cut(direct(shop.cache, late)) and 'has gained' not in shop.ctl('status')
+
+
+def test_the_status_warns_once_a_pod_uses_a_new_endpoint_directly(shop):
+    shop.ctl('adopt app=test')
+    shop.ctl('cut cache service/pool.data')
+    path = direct(shop.cache, add_endpoint(shop.data))
+    assert 'has gained' not in shop.ctl('status')
+    assert is_connected(path)
+    assert f'has gained the address {path.server.address}' in shop.ctl('status', status=None)
+    shop.ctl('cut cache service/pool.data')
+    assert is_cut(path) and 'has gained' not in shop.ctl('status')
+
+
+def test_the_status_warns_about_an_untracked_service_that_leads_into_a_group(shop):
+    shop.ctl('adopt app=test')
+    with untracked_translation('h2', shop.far_ip, shop.far) as target:
+        for group in shop.far.address, 'service/store.data':
+            shop.ctl(f'cut cache {group}')
+            assert is_connected(traffic.Path(shop.cache, shop.far, target))
+            assert (f'service/far.data may have reached {shop.far.address} without the rules of '
+                    f'{group}') in ' '.join(shop.ctl('status', status=None).split())
+            shop.ctl('heal')
 
 
 def write_experiment(directory, timeline, duration, others='pod/db'):
@@ -172,6 +201,32 @@ def test_a_run_passes_only_if_it_covers_a_temporary_endpoint(shop, tmp_path, nam
         add_endpoint(owner)
         owner.delete_pod('late')
     assert ('has gained' in (tmp_path / 'out/junit.xml').read_text()) == bool(status)
+
+
+@pytest.mark.parametrize('namespace, is_used', [('data', False), ('data', True), ('shop', True)])
+def test_a_new_endpoint_behind_a_cluster_ip_prevents_a_pass_if_it_is_used(shop, tmp_path, namespace,
+                                                                          is_used):
+    timeline = f'[{{at: 1s, cut: "app=web<->service/pool.{namespace}", for: 12s}}]'
+    owner = shop.data if namespace == 'data' else shop
+    with during_partition(shop, write_experiment(tmp_path, timeline, '14s'), 2 * is_used,
+                          'has gained' * is_used):
+        late = add_endpoint(owner)
+        if is_used:
+            assert is_connected(direct(shop.pod(*shop.webs()), late))
+        owner.delete_pod('late')
+
+
+def test_a_run_does_not_pass_if_a_service_hides_both_pods(shop, tmp_path):
+    """The host replaces both addresses and the stamps, as a transparent proxy does."""
+    web = shop.pod(*shop.webs())
+    alias = web.address.rpartition('.')[0] + '.250'
+    rules = (f'udp dport {SERVER_PORT} ip saddr set {alias} ip ttl set 64; '
+             f'ip daddr {alias} ip daddr set {web.address} ip ttl set 64')
+    command = write_experiment(tmp_path, '[{at: 1s, cut: "app=web<->db", for: 5s}]', '7s')
+    with untracked_translation('h2', shop.db_ip, shop.db, rules) as target, \
+            during_partition(shop, command, 2, 'traffic through service/db.shop may have bypassed'):
+        until(lambda: is_cut(direct(web, shop.db)), 'the cut is in force')
+        assert is_connected(traffic.Path(web, shop.db, target))
 
 
 def test_an_experiment_names_groups_and_survives_a_scale_up(shop, tmp_path):

@@ -1,5 +1,4 @@
 """Faults act on paths that connection tracking does not explain, and no bypass is invented."""
-import contextlib
 import json
 import socket
 
@@ -7,32 +6,19 @@ import pytest
 
 import traffic
 from cluster import (BUILD, CHATTER_PORT, HOSTS, SERVER_PORT, Namespace, cluster_sh, in_network_of,
-                     install_sever, run, until)
+                     install_sever, run, until, untracked_translation)
 
 DELAY_S = 0.15
 SERVICE = '10.96.250.1'
-
-
-@contextlib.contextmanager
-def untracked_service(client, server):
-    """Translates an address on the client's host, as an eBPF load balancer does."""
-    cluster_sh('on', client.host, 'nft', '-f', '-', input=f"""
-table ip balancer {{ chain translate {{ type filter hook prerouting priority raw
-  ip daddr {SERVICE} notrack ip daddr set {server.address}
-  ip saddr {server.address} th sport {SERVER_PORT} notrack ip saddr set {SERVICE}
-}}; }}
-""")
-    try:
-        yield traffic.Path(client, server, (SERVICE, SERVER_PORT))
-    finally:
-        cluster_sh('on', client.host, 'nft', 'delete table ip balancer')
 
 
 @pytest.mark.parametrize('server', 'bc')
 def test_a_delay_acts_once_through_an_untracked_service(each_trio, server):
     each_trio.set_rules(faults=[{'name': 'slow', 'type': 'latency', 'link': '*<->*',
                                  'delay_ns': round(DELAY_S * 1e9)}])
-    with untracked_service(each_trio.a, getattr(each_trio, server)) as path:
+    server = getattr(each_trio, server)
+    with untracked_translation('h1', SERVICE, server) as target:
+        path = traffic.Path(each_trio.a, server, target)
         for exchange in traffic.exchange_datagrams, traffic.exchange_segments:
             assert [int(min(seconds) / DELAY_S) for seconds in exchange(path)] == [1, 1]
         with path.client.socket() as client, path.server.socket(port=SERVER_PORT) as listener:

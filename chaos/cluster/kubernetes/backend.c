@@ -3,6 +3,7 @@
  * A change succeeds only when every host has reported it, and the run ends with a request for new
  * reports. A dead host or a fail-open interval is therefore noticed before the verdict. */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,6 +11,7 @@
 #include "chaos/cluster/kubernetes/pods.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
+#include "proxy/base/kernel.h"
 #include "proxy/wire/codec.h"
 
 #define LEASE_NS (8 * NS_PER_S)
@@ -141,6 +143,18 @@ static int check_interception(struct real_cluster *cluster, bool faulty, struct 
     return code;
 }
 
+/* The user's side compares the contacts with the Services, which this pod may not read. */
+static int save_reports(struct real_cluster *cluster, struct error *error)
+{
+    int fd = openat(cluster->directory_fd, CLUSTER_PODS_FILE,
+                    O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int code = 0;
+    if (fd < 0 || json_dumpfd(adopted_of(cluster)->status, fd, JSON_INDENT(1)) < 0)
+        code = error_set(error, -EIO, "cannot write " CLUSTER_PODS_FILE ": %s", strerror(errno));
+    kernel_close(&fd);
+    return code;
+}
+
 /* If the resource cannot be deleted, the faults end with its lease, and Kubernetes deletes it with
  * its owner. */
 static int leave(struct real_cluster *cluster, struct error *error)
@@ -150,6 +164,8 @@ static int leave(struct real_cluster *cluster, struct error *error)
         code = check_interception(cluster, true, error);
     for (size_t i = 0; pods_of(cluster)->is_sound && code == 0 && i < cluster->node_count; i++)
         code = pods_check_exit(cluster, i, error);
+    if (pods_of(cluster)->is_sound && code == 0)
+        code = save_reports(cluster, error);
     wire_client_request(cluster->client, "DELETE", "/v1/adopted", NULL, NULL, NULL);
     return code;
 }

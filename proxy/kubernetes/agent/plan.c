@@ -289,7 +289,8 @@ void plan_free(struct plan *plan)
                        plan->known,    plan->proposed,  plan->valid,    plan->ruleset,
                        plan->sent,     plan->applied,   plan->stamp,    plan->sampling,
                        plan->sample,   plan->totals,    plan->counters, plan->notes,
-                       plan->reported, plan->no_effect, plan->zone,     plan->missing_zone};
+                       plan->reported, plan->no_effect, plan->zone,     plan->missing_zone,
+                       plan->contacts};
     for (size_t i = 0; i < sizeof(owned) / sizeof(owned[0]); i++)
         json_decref(owned[i]);
     for (size_t i = 0; i < plan->pod_count; i++)

@@ -55,6 +55,8 @@ struct plan {
     json_t *ruleset, *sent, *applied; /* These are the same object when the child is up to date. */
     json_t *stamp, *sampling;         /* Each is {"generation", "refresh"}. */
     json_t *sample, *totals, *counters, *notes, *reported;
+    json_t *contacts;           /* This maps each kind of contact to an array of addresses. */
+    unsigned unsettled_samples; /* This many more samples discard the unverified contacts. */
     int64_t lapses, sent_generation, rejected_generation;
     bool listed, concerned, expired, has_rules, ended;
     bool unattended; /* The Ruleset is valid, but no host has a selected pod. */

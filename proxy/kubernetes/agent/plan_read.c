@@ -9,6 +9,9 @@
 #include "proxy/kubernetes/groups.h"
 #include "proxy/wire/codec.h"
 
+/* All hosts should have adopted newly selected pods after this many samples of the counters. */
+enum { UNSETTLED_SAMPLES = 3 };
+
 static json_t *report_of(json_t *resource, const char *host)
 {
     return json_object_get(kube_at(resource, "status.hosts"), host);
@@ -247,6 +250,8 @@ void plan_read(struct plan *plan, const struct plan_input *input)
     bool excused = pods && !json_equal(selectors, plan->selectors) && !plan->inherited;
     plan->has_rules = spec.ruleset.partition_count || spec.ruleset.fault_count ||
                       json_array_size(spec.paused) || json_array_size(spec.killed);
+    if (excused)
+        plan->unsettled_samples = plan->has_rules ? UNSETTLED_SAMPLES : 1;
     if (plan->expired && !spec.expired && plan->has_rules && plan->concerned)
         plan_note(plan, 1, plan_sentence("the Ruleset had expired before it was renewed"));
     if (plan->outdated[0] && !input->outdated[0] && plan->pod_count)

@@ -113,6 +113,27 @@ static void add_sample(struct plan *plan, json_t *sample)
                            "faults", list_by(kube_at(plan->totals, "faults"), "name")));
 }
 
+/* Adds the contacts that have had a packet since the previous sample. Newly selected pods have
+ * been without stamps, so a change of the selection discards the unverified contacts. */
+static void add_contacts(struct plan *plan, json_t *kinds)
+{
+    const char *kind, *address;
+    json_t *times, *time;
+    json_object_foreach(kinds, kind, times)
+    {
+        json_t *before = kube_at(kube_at(plan->sample, "contacts"), kind);
+        json_object_foreach(times, address, time)
+        {
+            if (!json_equal(time, json_object_get(before, address)))
+                kube_add_contact(plan->contacts, kind, address);
+        }
+    }
+    if (plan->unsettled_samples) {
+        plan->unsettled_samples--;
+        json_array_clear(kube_at(plan->contacts, "unverified"));
+    }
+}
+
 void plan_continue_report(struct plan *plan, json_t *report)
 {
     json_t *notes = kube_at(report, "notes");
@@ -121,6 +142,8 @@ void plan_continue_report(struct plan *plan, json_t *report)
     plan->notes = json_is_array(notes) ? json_copy(notes) : json_array();
     plan->lapses = lapses > 0 && lapses < INT32_MAX ? lapses : 0;
     plan->totals = json_object();
+    plan->contacts = json_object();
+    kube_merge_contacts(plan->contacts, report);
     add_sample(plan, index_counters(kube_at(report, "links"), kube_at(report, "faults")));
     plan_replace(&plan->sample, NULL);
 }
@@ -138,10 +161,12 @@ void plan_count(struct plan *plan, json_t *responses)
     }
     if (lapses > 0)
         plan_note(plan, lapses, plan_sentence("packets may have bypassed the rules: %s", why));
+    add_contacts(plan, kube_at(adopted, "contacts"));
     add_sample(plan, responses ? index_counters(kube_at(json_array_get(responses, 1), "links"),
                                                 kube_at(json_array_get(responses, 2), "faults"))
                                : NULL);
     json_object_set(plan->sample, "lapses", kube_at(adopted, "lapses"));
+    json_object_set(plan->sample, "contacts", kube_at(adopted, "contacts"));
 }
 
 json_t *plan_addresses(const struct plan_pod *pod)
@@ -217,6 +242,8 @@ json_t *plan_report(const struct plan *plan)
                                "known", json_incref(known) ?: json_array(), "lapses",
                                (json_int_t)plan->lapses, "notes", json_copy(plan->notes));
     json_object_set(report, "zone", plan->zone);
+    if (json_object_size(plan->contacts))
+        json_object_set_new(report, "contacts", json_deep_copy(plan->contacts));
     json_object_update(report, plan->stamp);
     json_object_update(report, plan->counters);
     json_object_set_new(report, "warning",

@@ -362,9 +362,9 @@ static void destroy(struct gateway *gateway)
     kube_watch_free(gateway->watch);
     kube_client_destroy(gateway->client);
     ruleset_free(&gateway->spec.ruleset);
-    json_t *const values[] = {gateway->resource, gateway->pods,     gateway->reports,
-                              gateway->status,   gateway->isolated, gateway->announced,
-                              gateway->uncovered};
+    json_t *const values[] = {gateway->resource,  gateway->pods,     gateway->reports,
+                              gateway->status,    gateway->isolated, gateway->announced,
+                              gateway->uncovered, gateway->strays};
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
         json_decref(values[i]);
     text_free(&gateway->collection);

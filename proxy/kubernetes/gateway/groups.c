@@ -74,7 +74,7 @@ int gateway_resolve_services(struct gateway *gateway, json_t *used, json_t *adde
         const char *name = kube_text(definition, "name");
         if (is_service(name) && (!kube_lists(used, name) || kube_lists(added, name)))
             continue;
-        if (kube_service_is_headless(definition)) /* A failure must not prevent other changes. */
+        if (kube_service_is_resolved(definition)) /* A failure must not prevent other changes. */
             kube_service_resolve(&lookup, name, &fresh, NULL, NULL);
         json_array_append_new(definitions, fresh ?: json_incref(definition));
     }

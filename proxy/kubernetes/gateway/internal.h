@@ -17,7 +17,8 @@ struct gateway {
     struct kube_client *client;
     struct kube_watch *watch;
     struct kube_selection selection;
-    struct kube_selection endpoints; /* These are the pods behind headless Services. */
+    struct kube_selection endpoints; /* These are the pods behind named Services. */
+    json_t *strays;    /* This maps the uncovered ones' addresses to {"definition", "pod"}. */
     json_t *uncovered; /* This says which of them has escaped the rules, or is NULL. */
     struct kube_call *renewal;
     uint64_t renew_ns;
@@ -65,16 +66,16 @@ void gateway_add_groups(struct ruleset *ruleset, json_t *names);
  * it also has are skipped. */
 json_t *gateway_list_groups(const struct ruleset *next, const struct ruleset *known);
 struct kube_lookup gateway_lookup(struct gateway *gateway);
-/* Looks up the Services in `added` and the headless ones in `used`, and removes the definitions of
- * those that are not in `used`. */
+/* Looks up the Services in `added`, repeats the earlier lookups of those in `used`, and removes the
+ * definitions of all others. */
 int gateway_resolve_services(struct gateway *gateway, json_t *used, json_t *added, json_t *spec,
                              struct error *error);
 /* Fails if one of these groups matches nothing. */
 int gateway_check_groups(const struct ruleset *ruleset, json_t *pods, json_t *names,
                          struct error *error);
-/* Sets `uncovered` for good if a pod that is not selected joins a headless Service. */
+/* Sets `uncovered` for good if a pod has joined a Service, and may have escaped its rules. */
 void gateway_watch_endpoints(struct gateway *gateway);
-/* Appends a warning for each headless Service that has gained an endpoint. */
+/* Appends a warning for each way in which traffic may have escaped through a Service. */
 void gateway_check_services(struct gateway *gateway, json_t *warnings);
 
 int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error);

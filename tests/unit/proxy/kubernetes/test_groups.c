@@ -138,6 +138,23 @@ static void an_address_has_the_rules_of_all_groups_that_contain_it(void **state)
                  "c|svc/s.x c|overlap_1 d>10.9.0.0/16 d>overlap_1");
 }
 
+static void a_node_port_is_in_no_cidr(void **state)
+{
+    (void)state;
+    assert_links("'groups': [{'name': 'svc/s.x', 'addresses': ['fd00::5', ':30080']}], " CUT(
+                     "c->svc/s.x") "," DELAY("d->::/0"),
+                 "c|svc/s.x c|overlap_1 d>svc/s.x d>::/0");
+}
+
+static void a_local_service_without_a_selector_has_the_pods_of_its_endpoints(void **state)
+{
+    (void)state;
+    assert_links("'groups': [{'name': 'svc/s', 'addresses': ['10.1.0.2']}], " CUT("c->svc/s"),
+                 "c|d c|svc/s");
+    assert_links("'groups': [{'name': 'svc/s.x', 'addresses': ['10.1.0.2']}], " CUT("c->svc/s.x"),
+                 "c|svc/s.x");
+}
+
 static void invalid_groups_are_refused(void **state)
 {
     static const char *const rows[][2] = {
@@ -229,6 +246,74 @@ static void an_endpoint_that_has_come_and_gone_is_noticed(void **state)
     }
 }
 
+/* The Service db of the namespace data has the ClusterIP 10.96.0.5 and the endpoint 10.9.0.5. */
+static int get_with_cluster_ip(void *context, const char *path, json_t **response,
+                               struct error *why)
+{
+    (void)context;
+    if (!strstr(path, "/namespaces/data/"))
+        return error_set(why, -EACCES, "forbidden");
+    *response =
+        parse(strstr(path, "/services/db")
+                  ? "{'spec': {'clusterIPs': ['10.96.0.5'], 'ports': [{'nodePort': 30080}]}}"
+                  : "{'items': [{'endpoints': [{'addresses': ['10.9.0.5']}], 'metadata': "
+                    "{'namespace': 'data', 'labels': {'kubernetes.io/service-name': 'db'}}}]}");
+    return 0;
+}
+
+#define CONTACT(kind, address) "'contacts': {'" kind "': ['" address "']}"
+#define SELECTED "'nodes': [{'addresses': ['10.9.0.5']}], "
+
+static void a_later_endpoint_behind_a_cluster_ip_matters_if_it_is_used_directly(void **state)
+{
+    static const char *const rows[][3] = {
+        {"['10.96.0.5', ':30080']", "{" CONTACT("direct", "10.9.0.6") "}", NULL},
+        {"['10.96.0.5', ':30080']", "{" CONTACT("direct", "10.9.0.5") "}", "address 10.9.0.5"},
+        {"['10.96.0.5', '10.9.0.5']", "{}", "address :30080"},
+        {"['10.96.0.5', ':30080']", "{" CONTACT("direct", "*") "}", "address 10.9.0.5"}};
+    const struct kube_lookup lookup = {.get = get_with_cluster_ip, .namespace = "shop"};
+    (void)state;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        json_t *definition, *reports = parse(rows[i][1]);
+        assert_int_equal(kube_service_resolve(&lookup, "svc/db.data", &definition, NULL, &error),
+                         0);
+        assert_int_equal(kube_service_verify(&lookup, definition, reports, NULL, &error), 0);
+        json_object_set_new(definition, "addresses", parse(rows[i][0]));
+        assert_int_equal(kube_service_verify(&lookup, definition, reports, NULL, &error),
+                         rows[i][2] ? -EREMOTE : 0);
+        assert_non_null(strstr(error.message, rows[i][2] ?: ""));
+        json_decref(definition);
+        json_decref(reports);
+    }
+}
+
+static void an_untracked_service_that_leads_around_a_rule_is_noticed(void **state)
+{
+    static const char *const rows[][3] = {
+        {"[{'name': '10.9.0.0/16'}]", "{" CONTACT("untracked", "10.96.0.5") "}",
+         "service/db.data may have reached 10.9.0.5 without the rules of 10.9.0.0/16"},
+        {"[{'name': 'svc/all', 'headless': true, 'addresses': ['10.9.0.5']}]",
+         "{" CONTACT("untracked", "10.96.0.5") "}", "without the rules of svc/all"},
+        {"[{'name': '10.9.0.0/16'}]", "{" CONTACT("untracked", "10.96.0.10") "}", NULL},
+        {"[{'name': '10.8.0.0/16'}]", "{" CONTACT("untracked", "10.96.0.5") "}", NULL},
+        {"[{'name': '10.0.0.0/8'}]", "{" CONTACT("untracked", "10.96.0.5") "}", NULL},
+        {"[{'name': '10.0.0.0/8'}]", "{" CONTACT("untracked", "*") "}", NULL},
+        {"[{'name': '10.9.0.0/16'}]", "{" SELECTED CONTACT("untracked", "10.96.0.5") "}", NULL},
+        {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.5") "}", "hides which pod replies"},
+        {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.10") "}", NULL},
+        {"[]", "{" CONTACT("unverified", "10.96.0.5") "}", NULL}};
+    const struct kube_lookup lookup = {.get = get_with_cluster_ip, .namespace = "data"};
+    (void)state;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        json_t *groups = parse(rows[i][0]), *reports = parse(rows[i][1]);
+        assert_int_equal(kube_check_detours(&lookup, groups, reports, &error),
+                         rows[i][2] ? -EREMOTE : 0);
+        assert_non_null(strstr(error.message, rows[i][2] ?: ""));
+        json_decref(groups);
+        json_decref(reports);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -236,9 +321,13 @@ int main(void)
         cmocka_unit_test(an_isolated_group_stays_connected),
         cmocka_unit_test(overlapping_ends_cover_each_link_once),
         cmocka_unit_test(an_address_has_the_rules_of_all_groups_that_contain_it),
+        cmocka_unit_test(a_node_port_is_in_no_cidr),
+        cmocka_unit_test(a_local_service_without_a_selector_has_the_pods_of_its_endpoints),
         cmocka_unit_test(invalid_groups_are_refused),
         cmocka_unit_test(a_service_selects_pods_only_in_its_own_namespace),
         cmocka_unit_test(an_endpoint_that_has_come_and_gone_is_noticed),
+        cmocka_unit_test(a_later_endpoint_behind_a_cluster_ip_matters_if_it_is_used_directly),
+        cmocka_unit_test(an_untracked_service_that_leads_around_a_rule_is_noticed),
     };
     return cmocka_run_group_tests_name("kubernetes groups", tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static const char *outdated;
 static struct pod_view processes; /* All local pods have these processes. */
 static int reports;
 static struct {
-    json_t *ruleset, *adopted, *links;
+    json_t *ruleset, *adopted, *links, *contacts;
     int lapses;
     struct error errors[PLAN_CHANNELS];
     bool slow[PLAN_CHANNELS]; /* The channel's call does not end. */
@@ -121,8 +121,8 @@ static json_t *serve(json_t *request)
                        strrchr(path, '/') + 1) == 0)
                 json_array_remove(child.adopted, i);
     }
-    return json_pack("{s:o, s:i, s:O}", "nodes", json_deep_copy(child.adopted), "lapses",
-                     child.lapses, "links", child.links);
+    return json_pack("{s:o, s:i, s:O, s:O*}", "nodes", json_deep_copy(child.adopted), "lapses",
+                     child.lapses, "links", child.links, "contacts", child.contacts);
 }
 
 static void end_child(const char *why)
@@ -265,7 +265,8 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     (void)state;
-    json_t *all[] = {resource, pods, owners, child.ruleset, child.adopted, child.links};
+    json_t *all[] = {resource,      pods,        owners,        child.ruleset,
+                     child.adopted, child.links, child.contacts};
     for (size_t i = 0; i < sizeof(all) / sizeof(all[0]); i++)
         json_decref(all[i]);
     for (int i = 0; i < PLAN_CHANNELS; i++)
@@ -441,6 +442,22 @@ static void a_restart_is_reported_and_keeps_counters_and_deadlines(void **state)
     assert_int_equal(cuts(), 1);
     pass_ms(100);
     assert_int_equal(cuts(), 0);
+}
+
+static void a_new_selection_discards_unverified_contacts_until_they_recur(void **state)
+{
+    (void)state;
+    start(CUT);
+    pass_ms(3000);
+    child.contacts = parse("{'direct': {'10.3.0.1': 1}, 'unverified': {'10.96.0.5': 1}}");
+    pass_ms(1000);
+    expect(report("contacts"), "{'direct': ['10.3.0.1'], 'unverified': ['10.96.0.5']}");
+    set_spec(CUT ", 'pods': [{'selector': 'app'}]");
+    pass_ms(5000);
+    expect(report("contacts"), "{'direct': ['10.3.0.1'], 'unverified': []}");
+    plan_replace(&child.contacts, parse("{'unverified': {'10.96.0.5': 2}}"));
+    pass_ms(1000);
+    expect(report("contacts.unverified"), "['10.96.0.5']");
 }
 
 static void a_restart_without_rules_is_not_reported(void **state)
@@ -741,6 +758,7 @@ int main(void)
         TEST(too_many_pods_are_refused),
         TEST(a_lease_expires_while_the_api_server_is_unreachable),
         TEST(a_restart_is_reported_and_keeps_counters_and_deadlines),
+        TEST(a_new_selection_discards_unverified_contacts_until_they_recur),
         TEST(a_restart_without_rules_is_not_reported),
         TEST(a_pod_that_started_while_severd_was_down_is_reported),
         TEST(a_failed_child_is_reported_and_replaced),
