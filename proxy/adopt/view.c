@@ -143,7 +143,8 @@ json_t *adoption_describe(struct adoption *adoption)
     if (adoption->options.clustered)
         json_object_set_new(
             described, "contacts",
-            json_pack("{s:o, s:o, s:o}", "direct",
+            json_pack("{s:o, s:o, s:o, s:o}", "matched",
+                      describe_contacts(&adoption->contacts[CONTACT_MATCHED]), "direct",
                       describe_contacts(&adoption->contacts[CONTACT_DIRECT]), "untracked",
                       describe_contacts(&adoption->contacts[CONTACT_UNTRACKED]), "unverified",
                       describe_contacts(&adoption->contacts[CONTACT_UNVERIFIED])));

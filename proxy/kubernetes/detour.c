@@ -50,25 +50,24 @@ static bool is_in_range(const char *address, const char *range)
            address_parse_range(range, &outer, NULL) == 0 && address_range_contains(&outer, &inner);
 }
 
-static bool is_in_group(const char *address, json_t *group)
+static bool is_in_ranges(const char *address, json_t *ranges)
 {
-    json_t *ranges = kube_at(group, "addresses");
     for (size_t i = 0; i < json_array_size(ranges); i++)
         if (is_in_range(address, json_text(json_array_get(ranges, i))))
             return true;
-    return is_in_range(address, kube_text(group, "name"));
+    return false;
 }
 
-/* Returns 1 if one of the Service's own addresses is a contact of this kind and not in the group,
+/* Returns 1 if one of the Service's own addresses is a contact of this kind and not in the ranges,
  * which may be NULL. Otherwise, it returns 0 or a negative errno. */
 static int was_used(const struct kube_lookup *lookup, const char *service, json_t *reports,
-                    const char *kind, json_t *group, struct error *error)
+                    const char *kind, json_t *ranges, struct error *error)
 {
     json_t *addresses = NULL;
     int code = kube_service_get_addresses(lookup, service, &addresses, error);
     for (size_t i = 0; !code && i < json_array_size(addresses); i++) {
         const char *address = json_text(json_array_get(addresses, i));
-        code = kube_has_contact(reports, kind, address) && !is_in_group(address, group);
+        code = kube_has_contact(reports, kind, address) && !is_in_ranges(address, ranges);
     }
     json_decref(addresses);
     return code;
@@ -98,41 +97,115 @@ static int check_selected(const struct kube_lookup *lookup, json_t *reports, str
     return code;
 }
 
-/* Stamps reveal the selected endpoints, so only the others can hide behind a Service. */
-static const char *find_hidden_member(json_t *endpoints, json_t *group, json_t *reports)
+/* --- groups of addresses --- */
+
+struct group {
+    const struct kube_lookup *lookup;
+    json_t *reports;
+    const char *name;
+    json_t *ranges;
+    json_t *unseen; /* No packet has had an address in these ranges. */
+};
+
+/* Fails if the group has an endpoint of the Service, but the packets showed only its ClusterIP.
+ * Stamps reveal the selected endpoints, so only the others can be hidden. */
+static int check_hidden_endpoint(const struct group *group, const char *service, json_t *endpoints,
+                                 struct error *error)
 {
     for (size_t i = 0; i < json_array_size(endpoints); i++) {
-        const char *address = json_text(json_array_get(endpoints, i));
-        if (is_in_group(address, group) && !kube_selects_address(reports, address))
-            return address;
+        const char *endpoint = json_text(json_array_get(endpoints, i));
+        if (!is_in_ranges(endpoint, group->ranges) ||
+            kube_selects_address(group->reports, endpoint))
+            continue;
+        int code =
+            was_used(group->lookup, service, group->reports, "untracked", group->ranges, error);
+        if (code <= 0)
+            return code;
+        return error_set(error, -EREMOTE,
+                         "traffic through %s may have reached %s without the rules of %s: give "
+                         "that Service the same rules",
+                         service, endpoint, group->name);
     }
-    return NULL;
+    return 0;
 }
 
-/* A Service shares its endpoints only with Services of its namespace, but an address can be behind
+/* Fails if the group has the Service's ClusterIP, but the packets showed only an endpoint. That
+ * happens if the network plugin translates the address when a socket connects. */
+static int check_hidden_cluster_ip(const struct group *group, const char *service,
+                                   json_t *endpoints, struct error *error)
+{
+    const char *used = NULL;
+    json_t *addresses = NULL;
+    for (size_t i = 0; i < json_array_size(endpoints); i++) {
+        const char *endpoint = json_text(json_array_get(endpoints, i));
+        if (kube_has_contact(group->reports, "direct", endpoint) &&
+            !is_in_ranges(endpoint, group->ranges))
+            used = endpoint;
+    }
+    int code = used ? kube_service_get_addresses(group->lookup, service, &addresses, error) : 0;
+    for (size_t i = 0; !code && i < json_array_size(addresses); i++)
+        if (is_in_ranges(json_text(json_array_get(addresses, i)), group->unseen))
+            code = error_set(error, -EREMOTE,
+                             "traffic has bypassed the rules of %s, because its packets go "
+                             "straight to the endpoint %s: name %s instead",
+                             group->name, used, service);
+    json_decref(addresses);
+    return code;
+}
+
+static json_t *list_unseen(json_t *ranges, json_t *matched)
+{
+    json_t *unseen = json_array();
+    for (size_t i = 0; i < json_array_size(ranges); i++) {
+        json_t *range = json_array_get(ranges, i);
+        bool is_seen = false;
+        for (size_t k = 0; k < json_array_size(matched); k++)
+            is_seen |= is_in_range(json_text(json_array_get(matched, k)), json_text(range));
+        if (!is_seen)
+            json_array_append(unseen, range);
+    }
+    return unseen;
+}
+
+/* A Service shares its endpoints only with Services of its namespace, but an address can belong to
  * any Service. A user who may not list all of those gets a check of the Ruleset's namespace. */
-static int check_group(const struct kube_lookup *lookup, json_t *group, json_t *reports,
+static int list_related(const struct kube_lookup *lookup, json_t *definition, json_t **services,
+                        struct error *error)
+{
+    if (kube_service_is_resolved(definition))
+        return list_services(lookup, kube_service_namespace(lookup, kube_text(definition, "name")),
+                             services, error);
+    if (list_services(lookup, "", services, NULL) == 0)
+        return 0;
+    return list_services(lookup, lookup->namespace, services, error);
+}
+
+static int check_group(const struct kube_lookup *lookup, json_t *definition, json_t *reports,
                        struct error *error)
 {
+    struct group group = {lookup, reports, kube_text(definition, "name"), json_array(), NULL};
     json_t *services = NULL, *endpoints;
-    const char *own = kube_text(group, "name"), *name;
-    enum ruleset_group_kind kind = ruleset_group_kind_of(own);
+    const char *service;
     int code = 0;
-    if (kube_service_is_resolved(group))
-        code = list_services(lookup, kube_service_namespace(lookup, own), &services, error);
-    else if ((kind == RULESET_GROUP_RANGE || kube_at(group, "addresses")) &&
-             list_services(lookup, "", &services, NULL))
-        code = list_services(lookup, lookup->namespace, &services, error);
-    json_object_foreach(services, name, endpoints)
+    json_array_extend(group.ranges, kube_at(definition, "addresses"));
+    if (ruleset_group_kind_of(group.name) == RULESET_GROUP_RANGE)
+        json_array_append(group.ranges, kube_at(definition, "name"));
+    if (!kube_service_is_resolved(definition) && kube_has_contact(reports, "direct", NULL))
+        group.unseen = list_unseen(group.ranges, kube_at(reports, "contacts.matched"));
+    bool has_untracked =
+        json_array_size(group.ranges) && kube_has_contact(reports, "untracked", NULL);
+    if (has_untracked || json_array_size(group.unseen))
+        code = list_related(lookup, definition, &services, error);
+    json_object_foreach(services, service, endpoints)
     {
-        const char *member = code ? NULL : find_hidden_member(endpoints, group, reports);
-        if (member && (code = was_used(lookup, name, reports, "untracked", group, error)) > 0)
-            code = error_set(error, -EREMOTE,
-                             "traffic through %s may have reached %s without the rules of %s: give "
-                             "that Service the same rules",
-                             name, member, own);
+        if (!code && has_untracked)
+            code = check_hidden_endpoint(&group, service, endpoints, error);
+        if (!code && json_array_size(group.unseen))
+            code = check_hidden_cluster_ip(&group, service, endpoints, error);
     }
     json_decref(services);
+    json_decref(group.ranges);
+    json_decref(group.unseen);
     return code;
 }
 
@@ -142,8 +215,7 @@ int kube_check_detours(const struct kube_lookup *lookup, json_t *groups, json_t 
     int code = 0;
     if (kube_has_contact(reports, "unverified", NULL))
         code = check_selected(lookup, reports, error);
-    if (kube_has_contact(reports, "untracked", NULL))
-        for (size_t i = 0; !code && i < json_array_size(groups); i++)
-            code = check_group(lookup, json_array_get(groups, i), reports, error);
+    for (size_t i = 0; !code && i < json_array_size(groups); i++)
+        code = check_group(lookup, json_array_get(groups, i), reports, error);
     return code;
 }

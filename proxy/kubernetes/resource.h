@@ -85,8 +85,8 @@ json_t *kube_merge_reports(json_t *resource, json_t *pods);
 /* Returns whether a pod of these merged reports has the address. */
 bool kube_selects_address(json_t *reports, const char *address);
 
-/* The "contacts" of a report, merged or not, map "direct", "untracked" and "unverified" to arrays
- * of addresses (packet/contacts.h). "*" stands for any address. */
+/* The "contacts" of a report, merged or not, map "direct", "untracked", "unverified" and "matched"
+ * to arrays of addresses (packet/contacts.h). "*" stands for any address. */
 void kube_add_contact(json_t *contacts, const char *kind, const char *address);
 void kube_merge_contacts(json_t *contacts, json_t *report);
 /* If `address` is NULL, returns whether there is any contact of this kind. */

@@ -48,8 +48,8 @@ bool kube_service_may_miss(json_t *definition, json_t *reports, const char *endp
  * that endpoints that have come and gone count too. It must watch pods with a selector itself. */
 int kube_service_verify(const struct kube_lookup *lookup, json_t *definition, json_t *reports,
                         json_t *slices, struct error *error);
-/* Fails if a pod has used a Service that the hosts cannot see through, and that leads to selected
- * pods or to an address of one of these groups. They have the form of spec.groups. */
+/* Fails if a pod has used a Service that the hosts cannot see through, and that has selected
+ * pods or an address in one of these groups. They have the form of spec.groups. */
 int kube_check_detours(const struct kube_lookup *lookup, json_t *groups, json_t *reports,
                        struct error *error);
 

@@ -6,6 +6,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "proxy/packet/contacts.h"
 #include "proxy/packet/far_end.h"
 #include "proxy/packet/neighbour.h"
 #include "proxy/packet/respond.h"
@@ -77,6 +78,8 @@ static bool apply_faults(const struct packet_tap *tap, const struct packet_frame
         stamp = verify_stamp(tap, frame, &far);
     else if (stamps && !own_reply)
         verify_arrival(tap, &far, stamp);
+    if (stamps && far.is_in_group)
+        contacts_add(&plane->cables->contacts[CONTACT_MATCHED], &far.peer.seen, plane->taken_ns);
     uint16_t near = tap->spec->node, other = far.owner.node;
     uint16_t from = out ? near : far.publisher, to = out ? far.publisher : near;
     if (may_try_service(plane, near, &far)) {

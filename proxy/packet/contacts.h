@@ -16,6 +16,7 @@ enum contact_kind {
     CONTACT_DIRECT,     /* The host showed no translation, and a group of addresses had a rule. */
     CONTACT_UNTRACKED,  /* In addition, the host did not track the flow, so it may hide one. */
     CONTACT_UNVERIFIED, /* An untracked packet had no node's stamp, and another node had a rule. */
+    CONTACT_MATCHED,    /* The address is in a group. This shows that its rules can see it. */
     CONTACT_KINDS
 };
 

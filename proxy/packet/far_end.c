@@ -224,6 +224,7 @@ struct far_end far_end_find(const struct packet_tap *tap, const struct packet_fr
         set_owner(&far, seen, false);
     }
     far.has_flow = has_flow;
+    far.is_in_group = cables->named[seen.node];
     if (has_flow)
         follow_node_port(tap, &far);
     seen = far.owner;

@@ -12,6 +12,7 @@ struct far_end {
     bool selected;             /* Some host has adopted the other end, whichever link is used. */
     bool verified;             /* A stamp has confirmed the other end. */
     bool has_flow;             /* The packet is TCP or UDP, and all of `peer` is valid. */
+    bool is_in_group;          /* The address in the packet belongs to a group. */
     bool is_node_port;         /* The flow goes to a port that belongs to a group. */
     struct nat_peer peer;
     uint32_t bypass; /* This says why the link may be wrong (bypass.h), or is 0. */

@@ -163,6 +163,16 @@ def test_the_status_warns_about_an_untracked_service_that_leads_into_a_group(sho
             shop.ctl('heal')
 
 
+def test_the_status_warns_if_packets_have_an_endpoint_instead_of_a_named_cluster_ip(shop):
+    """With Cilium's socket load balancing, no packet ever has the ClusterIP."""
+    shop.ctl('adopt app=test')
+    shop.ctl(f'cut cache {shop.far_ip}')
+    assert is_connected(direct(shop.cache, shop.far))
+    assert 'name service/far.data instead' in ' '.join(shop.ctl('status', status=None).split())
+    assert is_cut(traffic.Path(shop.cache, shop.far, (shop.far_ip, SERVICE_PORT)))
+    assert 'service/far.data' not in shop.ctl('status')
+
+
 def write_experiment(directory, timeline, duration, others='pod/db'):
     path = directory / 'groups.yaml'
     path.write_text(f"""

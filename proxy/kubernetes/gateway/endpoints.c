@@ -5,8 +5,12 @@
 #include <errno.h>
 
 #include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
 #include "proxy/kubernetes/gateway/internal.h"
 #include "proxy/kubernetes/service.h"
+
+/* A check may list all EndpointSlices, and `severctl watch` asks for the status for each frame. */
+#define CHECK_INTERVAL_NS (10 * NS_PER_S)
 
 /* Remembers the pods that are neither selected nor known by an address. A pod that is being deleted
  * may disappear from the selection first. */
@@ -78,7 +82,7 @@ void gateway_watch_endpoints(struct gateway *gateway)
     json_decref(definitions);
 }
 
-void gateway_check_services(struct gateway *gateway, json_t *warnings)
+static void check_services(struct gateway *gateway, json_t *warnings)
 {
     const struct kube_lookup lookup = gateway_lookup(gateway);
     const struct ruleset *ruleset = &gateway->spec.ruleset;
@@ -95,4 +99,15 @@ void gateway_check_services(struct gateway *gateway, json_t *warnings)
     if (kube_check_detours(&lookup, groups, gateway->reports, &error) < 0)
         json_array_append_new(warnings, json_string(error.message));
     json_decref(groups);
+}
+
+void gateway_check_services(struct gateway *gateway, json_t *warnings)
+{
+    if (monotonic_now_ns() >= gateway->service_check_ns) {
+        json_decref(gateway->service_warnings);
+        gateway->service_warnings = json_array();
+        check_services(gateway, gateway->service_warnings);
+        gateway->service_check_ns = monotonic_now_ns() + CHECK_INTERVAL_NS;
+    }
+    json_array_extend(warnings, gateway->service_warnings);
 }

@@ -364,7 +364,7 @@ static void destroy(struct gateway *gateway)
     ruleset_free(&gateway->spec.ruleset);
     json_t *const values[] = {gateway->resource,  gateway->pods,     gateway->reports,
                               gateway->status,    gateway->isolated, gateway->announced,
-                              gateway->uncovered, gateway->strays};
+                              gateway->uncovered, gateway->strays,   gateway->service_warnings};
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
         json_decref(values[i]);
     text_free(&gateway->collection);

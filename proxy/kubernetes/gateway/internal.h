@@ -20,6 +20,8 @@ struct gateway {
     struct kube_selection endpoints; /* These are the pods behind named Services. */
     json_t *strays;    /* This maps the uncovered ones' addresses to {"definition", "pod"}. */
     json_t *uncovered; /* This says which of them has escaped the rules, or is NULL. */
+    json_t *service_warnings;  /* These are the results of the last check of the Services. */
+    uint64_t service_check_ns; /* The next one is due at this time. */
     struct kube_call *renewal;
     uint64_t renew_ns;
     int64_t written;       /* This is the generation of this gateway's last write, or 0. */

@@ -299,6 +299,10 @@ static void an_untracked_service_that_leads_around_a_rule_is_noticed(void **stat
         {"[{'name': '10.0.0.0/8'}]", "{" CONTACT("untracked", "10.96.0.5") "}", NULL},
         {"[{'name': '10.0.0.0/8'}]", "{" CONTACT("untracked", "*") "}", NULL},
         {"[{'name': '10.9.0.0/16'}]", "{" SELECTED CONTACT("untracked", "10.96.0.5") "}", NULL},
+        {"[{'name': '10.96.0.5'}]", "{" CONTACT("direct", "10.9.0.5") "}", "name service/db.data"},
+        {"[{'name': '10.96.0.6'}]", "{" CONTACT("direct", "10.9.0.5") "}", NULL},
+        {"[{'name': '10.96.0.0/16'}]",
+         "{'contacts': {'direct': ['10.9.0.5'], 'matched': ['10.96.0.10']}}", NULL},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.5") "}", "hides which pod replies"},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.10") "}", NULL},
         {"[]", "{" CONTACT("unverified", "10.96.0.5") "}", NULL}};
