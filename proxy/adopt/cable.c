@@ -31,15 +31,9 @@ static int open_socket(const struct hook_place *place)
     return space_socket(place->space, AF_PACKET, SOCK_RAW | SOCK_NONBLOCK, 0);
 }
 
-/* Returns the index in hook->places at which frames of this direction are reinjected. */
-static enum packet_direction sent_at(const struct hook *hook, enum packet_direction direction)
-{
-    return hook->flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
-}
-
 static int open_sender(struct cable *cable, enum packet_direction direction)
 {
-    const struct hook_place *place = &cable->hook->places[sent_at(cable->hook, direction)];
+    const struct hook_place *place = &cable->hook->senders[direction];
     const struct sockaddr_ll address = {.sll_family = AF_PACKET, .sll_ifindex = place->taken_at};
     int fd = cable->senders[direction] = open_socket(place);
     if (fd < 0)
@@ -49,6 +43,10 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
     if (set_number(fd, SOL_SOCKET, SO_SNDBUFFORCE, SEND_BYTES))
         set_number(fd, SOL_SOCKET, SO_SNDBUF, SEND_BYTES);
     int result = set_number(fd, SOL_PACKET, PACKET_VNET_HDR, 1);
+    /* These frames have already passed the network plugin's policies and rate limits. */
+    if (result == 0 && cable->clustered && direction == PACKET_IN)
+        result = set_number(fd, SOL_PACKET, PACKET_QDISC_BYPASS,
+                            hook_is_flagged(cable->hook, direction));
     return result ? result
                   : set_number(fd, SOL_SOCKET, SO_MARK,
                                hook_mark(place->taken_at, direction, HOOK_PASSED));
@@ -96,7 +94,7 @@ static int no_socket(int result, struct error *error)
 int cable_open(struct cable *cable, const struct hook_method *method,
                const struct hook_request *request, struct error *error)
 {
-    *cable = (struct cable){.senders = {-1, -1}, .missed = -1};
+    *cable = (struct cable){.senders = {-1, -1}, .missed = -1, .clustered = request->clustered};
     int result = method->create(request, &cable->hook, error);
     if (result)
         return result;
@@ -104,7 +102,7 @@ int cable_open(struct cable *cable, const struct hook_method *method,
         return no_socket(result, error);
     if (request->at_once)
         cable_renew(cable);
-    if (request->stamped && cable->hook->places[PACKET_IN].space != request->space)
+    if (request->clustered && cable->hook->places[PACKET_IN].space != request->space)
         result = open_missed(cable, request);
     return result ? no_socket(result, error) : 0;
 }
@@ -119,7 +117,7 @@ static int add_port(struct cable *cable, enum packet_direction direction)
             fds, place->shown_on, hook_mark(place->taken_at, direction, HOOK_TAKEN), RING_BYTES);
     if (result == 0) /* A lease renewal must not wait in a qdisc. */
         result = set_number(fds[PACKET_RING_LARGE], SOL_PACKET, PACKET_QDISC_BYPASS,
-                            cable->hook->flagged);
+                            hook_flags_renewals(cable->hook));
     if (result == 0)
         result = packet_port_create(fds, RING_BYTES, &cable->ports[direction], NULL);
     if (result) {
@@ -129,7 +127,8 @@ static int add_port(struct cable *cable, enum packet_direction direction)
     }
     /* The kernel doubles this value. */
     socket_set_receive_bytes(fds[PACKET_RING_LARGE], QUEUE_BYTES / 2);
-    packet_port_send_by(cable->ports[direction], cable->senders[direction], cable->hook->flagged);
+    packet_port_send_by(cable->ports[direction], cable->senders[direction],
+                        hook_is_flagged(cable->hook, direction));
     return 0;
 }
 
@@ -137,9 +136,8 @@ static int add_port(struct cable *cable, enum packet_direction direction)
  * assumed to be in severd's own namespace. */
 static int open_conntrack(const struct hook *hook)
 {
-    int other = hook->places[hook->flagged ? PACKET_OUT : PACKET_IN].space;
-    if (hook->places[PACKET_OUT].space != hook->places[PACKET_IN].space)
-        return space_netlink_fd(other, NETLINK_NETFILTER, 0);
+    if (hook->senders[PACKET_OUT].space != hook->senders[PACKET_IN].space)
+        return space_netlink_fd(hook->senders[PACKET_IN].space, NETLINK_NETFILTER, 0);
     int fd = socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_NETFILTER);
     return fd < 0 ? -errno : fd;
 }
@@ -171,10 +169,13 @@ static int signal_hook(const struct cable *cable, enum packet_direction directio
                        enum hook_mark kind)
 {
     const struct hook *hook = cable->hook;
-    const struct packet_port *port = cable->ports[sent_at(hook, direction)];
-    int fd = port ? packet_port_fd(port, PACKET_RING_LARGE) : cable->senders[direction];
-    struct sockaddr_ll to = {.sll_family = AF_PACKET,
-                             .sll_ifindex = hook->places[sent_at(hook, direction)].taken_at};
+    bool flagged = hook_flags_renewals(hook);
+    enum packet_direction from = flagged == (direction == PACKET_OUT) ? PACKET_IN : PACKET_OUT;
+    const struct hook_place *place = &hook->places[from];
+    int sender =
+        cable->senders[place->space == hook->senders[direction].space ? direction : PACKET_OUT];
+    int fd = cable->ports[from] ? packet_port_fd(cable->ports[from], PACKET_RING_LARGE) : sender;
+    struct sockaddr_ll to = {.sll_family = AF_PACKET, .sll_ifindex = place->taken_at};
     uint32_t mark = hook_mark(hook->places[direction].taken_at, direction, kind);
     unsigned char frame[sizeof(struct virtio_net_hdr) + ETH_ZLEN] = {0};
     union {
@@ -192,8 +193,8 @@ static int signal_hook(const struct cable *cable, enum packet_direction directio
     memcpy(CMSG_DATA(&control.header), &mark, sizeof(mark));
     hook_mark_as_address(mark, frame + sizeof(struct virtio_net_hdr) + FRAME_MAC);
     if (sendmsg(fd, &message, MSG_DONTWAIT) >= 0)
-        return hook->flagged ? 0 : -ENOLINK;
-    return errno == ENOBUFS && !hook->flagged ? 0 : -errno;
+        return flagged ? 0 : -ENOLINK;
+    return errno == ENOBUFS && !flagged ? 0 : -errno;
 }
 
 bool cable_check_lease(struct cable *cable)
@@ -227,7 +228,11 @@ bool cable_has_missed(struct cable *cable)
     cable->checked_ns = monotonic_now_ns();
     while (cable->missed >= 0 && count < QUEUED_MAX && recv(cable->missed, &(char){0}, 1, 0) >= 0)
         count++;
-    return count > 0 && was_leased && monotonic_now_ns() < cable->renewed_ns + HOOK_LEASE_NS;
+    /* If renewals do not reach the host's ingress, a network plugin takes the frames first. */
+    bool diverted = cable->clustered && hook_flags_renewals(cable->hook) &&
+                    cable->hook->method->lacks_lease(cable->hook);
+    return (count > 0 || diverted) && was_leased &&
+           monotonic_now_ns() < cable->renewed_ns + HOOK_LEASE_NS;
 }
 
 void cable_end_lease(struct cable *cable)

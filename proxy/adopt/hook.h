@@ -45,8 +45,8 @@ struct hook_request {
     struct nl_sock *route; /* a NETLINK_ROUTE socket of that namespace */
     pid_t pid;             /* a process in that namespace, or 0 */
     const struct survey_device *device;
-    bool at_once; /* The first lease may start as soon as the hook exists. */
-    bool stamped; /* The packets of other nodes have stamps (packet/stamp.h). */
+    bool at_once;   /* The first lease may start as soon as the hook exists. */
+    bool clustered; /* The node is a pod, and other pods' packets have stamps (packet/stamp.h). */
 };
 
 /* Each method's own hook structure begins with this member. */
@@ -57,10 +57,21 @@ struct hook {
         int space;
         int shown_on, taken_at; /* the devices at which frames are read and diverted */
     } places[PACKET_DIRECTIONS];
-    /* Frames are diverted on ingress, so they are reinjected at the other end of the veth pair.
-     * Marks do not survive that crossing, so the frames carry PACKET_FLAG instead. */
-    bool flagged;
+    struct hook_place senders[PACKET_DIRECTIONS]; /* the places at which frames are reinjected */
 };
+
+/* Frames that are diverted on ingress are reinjected at the other end of the veth pair. Marks do
+ * not survive that crossing, so such frames carry PACKET_FLAG instead. */
+static inline bool hook_is_flagged(const struct hook *hook, enum packet_direction direction)
+{
+    return hook->senders[direction].space != hook->places[direction].space;
+}
+
+/* Lease renewals need to cross the pair only if the hook cannot use the egress at all. */
+static inline bool hook_flags_renewals(const struct hook *hook)
+{
+    return hook_is_flagged(hook, PACKET_OUT);
+}
 
 struct hook_method {
     const char *name;
@@ -74,6 +85,8 @@ struct hook_method {
     /* Returns whether the device exists only because its hook holds a deleted namespace. This is
      * NULL for hooks that hold no other namespace. */
     bool (*is_orphan)(const struct hook_request *request);
+    /* Returns whether outgoing frames have no lease. This is NULL if no renewal is flagged. */
+    bool (*lacks_lease)(const struct hook *hook);
     void (*destroy)(struct hook *hook);
 };
 

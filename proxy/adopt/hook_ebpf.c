@@ -338,7 +338,7 @@ static int create(const struct hook_request *request, struct hook **out, struct 
                                      request->device->index};
     uint64_t lease_ns = request->at_once ? monotonic_now_ns() + HOOK_LEASE_NS : 0;
     struct ebpf_hook *hook = memory_allocate(sizeof(*hook));
-    *hook = (struct ebpf_hook){.hook = {&hook_by_ebpf, {place, place}, false},
+    *hook = (struct ebpf_hook){.hook = {&hook_by_ebpf, {place, place}, {place, place}},
                                .map = create_map(),
                                .links = {-1, -1},
                                .detour = -1};
@@ -391,4 +391,4 @@ static int probe(void)
     return result == -ENODEV ? 0 : result == -EINVAL ? -EOPNOTSUPP : result;
 }
 
-const struct hook_method hook_by_ebpf = {"ebpf", probe, create, set_addresses, NULL, destroy};
+const struct hook_method hook_by_ebpf = {"ebpf", probe, create, set_addresses, NULL, NULL, destroy};

@@ -9,6 +9,10 @@
  * and frames are flagged (hook.h). That form cannot be used everywhere, because the flag must be
  * removed again, and newer kernels forbid changing a frame in a user namespace.
  *
+ * A network plugin such as Cilium delivers packets directly to a pod's ingress (bpf_redirect_peer).
+ * A pod's incoming frames are therefore flagged on every kernel that allows it. Its outgoing frames
+ * still use the egress if they can, because the plugin's program runs before the host's ingress.
+ *
  * The lease is a set element with a timeout. Frames renew it, because each transaction would force
  * every program that is reading the host's firewall to start again.
  *
@@ -39,7 +43,7 @@ enum { TICKS_MS = 30 };
 
 struct table {
     int fd; /* the netlink socket that owns the table */
-    bool flagged;
+    bool flagged, flags_renewals;
     char name[2 * IF_NAMESIZE];
 };
 
@@ -54,9 +58,9 @@ static bool has_to_flag(void)
     return !kernel_is_from(5, 19);
 }
 
-static void load_lease(struct nft *nft, const struct table *table)
+static void load_lease(struct nft *nft, bool on_ingress)
 {
-    nft_load_meta(nft, table->flagged ? NFT_META_IIF : NFT_META_OIF);
+    nft_load_meta(nft, on_ingress ? NFT_META_IIF : NFT_META_OIF);
 }
 
 static void add_lease_rule(struct nft *nft, const struct table *table, uint32_t mark,
@@ -64,14 +68,14 @@ static void add_lease_rule(struct nft *nft, const struct table *table, uint32_t 
 {
     unsigned char source[FRAME_MAC];
     hook_mark_as_address(mark, source);
-    nft_add_rule(nft, "take");
-    if (table->flagged) {
+    nft_add_rule(nft, table->flagged == table->flags_renewals ? "take" : "renew");
+    if (table->flags_renewals) {
         nft_load_frame(nft, FRAME_MAC, FRAME_MAC);
         nft_if_equal(nft, source, sizeof(source));
     } else {
         nft_if_mark(nft, mark, 0);
     }
-    load_lease(nft, table);
+    load_lease(nft, table->flags_renewals);
     nft_change_set(nft, "lease", operation);
     nft_verdict(nft, NF_DROP);
 }
@@ -147,6 +151,8 @@ static int write_table(struct table *table, const char *device, int index,
     nft_add_set(&nft, "lease", sizeof(uint32_t), HOOK_LEASE_NS / NS_PER_MS + TICKS_MS);
     nft_add_chain(&nft, "take", table->flagged ? HOOK_INGRESS : HOOK_EGRESS, device,
                   PRIORITY - (direction == PACKET_IN));
+    if (table->flagged != table->flags_renewals)
+        nft_add_chain(&nft, "renew", HOOK_EGRESS, device, PRIORITY - 1);
     add_lease_rule(&nft, table, hook_mark(index, direction, HOOK_RENEW), NFT_DYNSET_OP_UPDATE);
     add_lease_rule(&nft, table, hook_mark(index, direction, HOOK_END), NFT_DYNSET_OP_DELETE);
     nft_add_rule(&nft, "take");
@@ -160,7 +166,7 @@ static int write_table(struct table *table, const char *device, int index,
         add_neighbour_rules(&nft);
     }
     nft_add_rule(&nft, "take");
-    load_lease(&nft, table);
+    load_lease(&nft, table->flagged);
     nft_if_in(&nft, "lease");
     nft_set_mark(&nft, taken);
     nft_forward(&nft, HOOK_LOOPBACK);
@@ -183,7 +189,7 @@ static int open_table(struct table *table, const struct hook_place *place,
                       enum packet_direction direction)
 {
     struct ifreq device = {.ifr_ifindex = place->taken_at};
-    table->flagged = has_to_flag();
+    table->flags_renewals = has_to_flag();
     table->fd = space_netlink_fd(place->space, NETLINK_NETFILTER, 0);
     if (table->fd < 0)
         return table->fd;
@@ -201,12 +207,32 @@ static void destroy(struct hook *base)
     free(hook);
 }
 
-static int open_tables(struct nftables_hook *hook, const char *device, struct error *error)
+static int open_direction(struct nftables_hook *hook, const struct hook_request *request,
+                          enum packet_direction direction, bool flagged)
 {
+    const struct hook_place near = {request->space, HOOK_LOOPBACK, request->device->index},
+                            far = {hook->other, HOOK_LOOPBACK, request->device->peer_index};
+    bool out = direction == PACKET_OUT;
+    hook->hook.senders[direction] = out ? near : far;
+    hook->hook.places[direction] = out == flagged ? far : near;
+    hook->tables[direction].flagged = flagged;
+    int result = open_table(&hook->tables[direction], &hook->hook.places[direction], direction);
+    if (result)
+        kernel_close(&hook->tables[direction].fd);
+    return result;
+}
+
+static int open_tables(struct nftables_hook *hook, const struct hook_request *request,
+                       struct error *error)
+{
+    const char *device = request->device->name;
     for (enum packet_direction direction = 0; direction < PACKET_DIRECTIONS; direction++) {
+        bool prefers_flags = request->clustered && direction == PACKET_IN;
+        int result = open_direction(hook, request, direction, prefers_flags || has_to_flag());
+        if (result && prefers_flags)
+            result = open_direction(hook, request, direction, has_to_flag());
         const char *end =
             hook->hook.places[direction].space == hook->other ? "the other end of " : "";
-        int result = open_table(&hook->tables[direction], &hook->hook.places[direction], direction);
         if (result)
             return error_set(error, result,
                              "cannot add an nftables chain to %s%s: %s (see severctl doctor)", end,
@@ -234,14 +260,9 @@ static int create(const struct hook_request *request, struct hook **out, struct 
                          "the other end of %s is in a namespace that severd cannot see",
                          device->name);
     struct nftables_hook *hook = memory_allocate(sizeof(*hook));
-    const struct hook_place near = {request->space, HOOK_LOOPBACK, device->index},
-                            far = {other, HOOK_LOOPBACK, device->peer_index};
-    bool flagged = has_to_flag();
     *hook = (struct nftables_hook){
-        .hook = {&hook_by_nftables, {flagged ? far : near, flagged ? near : far}, flagged},
-        .tables = {{.fd = -1}, {.fd = -1}},
-        .other = other};
-    int result = open_tables(hook, device->name, error);
+        .hook = {.method = &hook_by_nftables}, .tables = {{.fd = -1}, {.fd = -1}}, .other = other};
+    int result = open_tables(hook, request, error);
     if (result)
         destroy(&hook->hook);
     else
@@ -275,9 +296,17 @@ static bool is_orphan(const struct hook_request *request)
     return missing;
 }
 
+static bool lacks_lease(const struct hook *base)
+{
+    const struct table *table = &((const struct nftables_hook *)base)->tables[PACKET_OUT];
+    struct nft nft = {.table = table->name, .family = NFPROTO_NETDEV};
+    const int key = base->places[PACKET_OUT].taken_at;
+    return nft_find_element(&nft, table->fd, "lease", &key, sizeof(key)) == -ENOENT;
+}
+
 static int probe(void)
 {
-    struct table table = {.fd = -1};
+    struct table table = {.fd = -1, .flagged = has_to_flag()};
     struct hook_place place = {space_create(), HOOK_LOOPBACK, HOOK_LOOPBACK};
     int result = place.space < 0 ? place.space : open_table(&table, &place, PACKET_OUT);
     kernel_close(&table.fd);
@@ -285,5 +314,5 @@ static int probe(void)
     return result;
 }
 
-const struct hook_method hook_by_nftables = {"nftables",    probe,     create,
-                                             set_addresses, is_orphan, destroy};
+const struct hook_method hook_by_nftables = {"nftables", probe,       create, set_addresses,
+                                             is_orphan,  lacks_lease, destroy};

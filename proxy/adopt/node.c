@@ -107,7 +107,7 @@ static void survey_space(struct watch *watch)
         return;
     struct hook_request request = {
         .space = watch->follow.space, .route = watch->route, .pid = watch->follow.pid};
-    request.stamped = node->adoption->options.clustered;
+    request.clustered = node->adoption->options.clustered;
     request.at_once = node->has_faults;
     adopted_set_devices(node, &survey, request, &watch->problem);
     note_host(node->adoption);

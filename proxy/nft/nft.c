@@ -44,14 +44,13 @@ static void begin(struct nft *nft, int type, int flags)
     nla_put_string(nft->message, TABLE_ATTRIBUTE, nft->table);
 }
 
-/* The transaction is complete when the call returns. The kernel responds only to failures. */
-int nft_commit(struct nft *nft, int fd)
+/* The kernel has handled the messages when the call returns. Returns the first error, or 0. */
+static int send_messages(struct nft *nft, int fd)
 {
     struct {
         struct nlmsghdr header;
         struct nlmsgerr body;
     } response;
-    begin_message(nft, NFNL_MSG_BATCH_END, 0);
     end_message(nft);
     int result = send(fd, nft->batch.data, nft->batch.length, 0) < 0 ? -errno : 0;
     text_free(&nft->batch);
@@ -59,6 +58,12 @@ int nft_commit(struct nft *nft, int fd)
         if (result == 0 && response.header.nlmsg_type == NLMSG_ERROR)
             result = response.body.error;
     return result;
+}
+
+int nft_commit(struct nft *nft, int fd)
+{
+    begin_message(nft, NFNL_MSG_BATCH_END, 0);
+    return send_messages(nft, fd);
 }
 
 static void put_number(struct nft *nft, int type, uint32_t value)
@@ -140,6 +145,16 @@ void nft_element(struct nft *nft, const void *key, size_t size)
     struct nlattr *element = nest(nft, NFTA_LIST_ELEM);
     put_data(nft, NFTA_SET_ELEM_KEY, key, size);
     nla_nest_end(nft->message, element);
+}
+
+int nft_find_element(struct nft *nft, int fd, const char *set, const void *key, size_t size)
+{
+    begin_message(nft, NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETSETELEM, 0);
+    nla_put_string(nft->message, TABLE_ATTRIBUTE, nft->table);
+    nla_put_string(nft->message, NFTA_SET_ELEM_LIST_SET, set);
+    nft->list = nest(nft, NFTA_SET_ELEM_LIST_ELEMENTS);
+    nft_element(nft, key, size);
+    return send_messages(nft, fd);
 }
 
 /* --- rules --- */

@@ -36,6 +36,9 @@ void nft_add_set(struct nft *nft, const char *name, uint32_t key_bytes, uint64_t
 /* Empties the set. The following calls of nft_element fill it again. */
 void nft_refill_set(struct nft *nft, const char *name);
 void nft_element(struct nft *nft, const void *key, size_t size);
+/* Returns 0 if the set has this key, -ENOENT if it does not, or another -errno. This is not part of
+ * a transaction, so the batch must be empty. */
+int nft_find_element(struct nft *nft, int fd, const char *set, const void *key, size_t size);
 
 /* Starts a rule. The functions below append its expressions, which share one register. */
 void nft_add_rule(struct nft *nft, const char *chain);

@@ -17,7 +17,7 @@ enum bypass_kind {
     BYPASS_FORWARDED,       /* A program of the host has connected from inside the node. */
     BYPASS_UNSTAMPED,       /* A node's packets arrive without its stamp. */
     BYPASS_AMBIGUOUS,       /* The stamp of a translated packet fits several nodes. */
-    BYPASS_UNHOOKED,        /* Packets have entered the node without passing its hook. */
+    BYPASS_UNHOOKED,        /* Packets have bypassed the node's hook. */
     BYPASS_TWO_LINKS,       /* A group's address and the node behind it have different faults. */
     BYPASS_ENDPOINT,        /* A datagram to a Service has missed the rules of its endpoint. */
 };

@@ -2,12 +2,12 @@
  * host, and c and d are on the second. nftables translates addresses as kube-proxy does. */
 #include "tests/integration/adopt_fixture.h"
 
+#include <net/if.h>
 #include <netinet/in.h>
 #include <sys/ioctl.h>
 
 #include <linux/if_tun.h>
 
-#include "proxy/adopt/hook.h"
 #include "proxy/base/kernel.h"
 #include "tests/integration/adopt_hosts.h"
 #include "tests/lib/files.h"
@@ -751,21 +751,6 @@ static void the_stamp_of_an_unknown_pod_is_not_taken_for_a_node(void **state)
     expect_no_bypass();
 }
 
-/* The mark lets a packet skip the hook on the host's end of the veth, as bpf_redirect_peer does. */
-static void a_packet_that_skips_the_hook_is_reported(void **state)
-{
-    (void)state;
-    if (!routed || !kernel_is_from(5, 19))
-        return;
-    visit(HOST);
-    uint32_t mark = hook_mark((int)if_nametoindex("to-a"), PACKET_IN, HOOK_PASSED);
-    add_raw_rules(words("ip daddr 10.1.0.2 meta mark set %u", mark));
-    add_fault("loss", "c->a");
-    struct pair pair = open_pair(C, A, pod_address(A, 4), SOCK_DGRAM);
-    await((send_byte(pair.sender, 'x'), strstr(bypass_of(A), "without passing nftables")));
-    close_pair(pair);
-}
-
 /* Gives the router the Ethernet address of the pod, as netkit does. */
 static void faults_act_if_a_pod_and_its_router_share_an_ethernet_address(void **state)
 {
@@ -874,7 +859,6 @@ static int run(const char *chosen, bool is_routed)
         RESTORING(a_port_of_the_host_is_reported_unless_it_is_listed),
         RESTORING(a_network_that_removes_stamps_is_reported),
         RESTORING(lost_stamps_are_reported_without_replies),
-        RESTORING(a_packet_that_skips_the_hook_is_reported),
         TEST(faults_act_if_a_pod_and_its_router_share_an_ethernet_address),
         TEST(a_way_out_without_ethernet_headers_is_refused),
         TEST(a_forwarded_port_is_reported),
