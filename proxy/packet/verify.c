@@ -24,6 +24,8 @@ struct stamp verify_stamp(const struct packet_tap *tap, const struct packet_fram
                           const struct far_end *far)
 {
     struct packet_plane *plane = tap->reader.plane;
+    /* Another host may translate a flow that this host tracks, so only a reply shows its peer. */
+    bool may_reach_node = far->peer.assumed || (!far->selected && !far->peer.has_received);
     struct stamp_request request = {
         .cable = tap->spec,
         .numbers = &plane->datagram_numbers,
@@ -32,7 +34,7 @@ struct stamp verify_stamp(const struct packet_tap *tap, const struct packet_fram
         .two_way = far->peer.has_received,
         .unrecognized = far->peer.stamp.expected && !far->peer.stamp.mask && !far->selected &&
                         !far->peer.self.port,
-        .faulted = far->peer.assumed && plane->cables->named[far->owner.node] &&
+        .faulted = may_reach_node && plane->cables->named[far->owner.node] &&
                    packet_link_at(plane, tap->spec->node, far->owner.node)->has_all_faults};
     return stamp_write(frame->bytes, frame->length, &request);
 }

@@ -9,6 +9,7 @@
 #include <linux/if_tun.h>
 
 #include "proxy/base/kernel.h"
+#include "proxy/packet/nat.h"
 #include "tests/integration/adopt_hosts.h"
 #include "tests/lib/files.h"
 
@@ -619,7 +620,12 @@ static bool is_node_port_covered(const char *host, const char *member)
     add_fault("duplicate", "a<->g");
     bool covered = count_copies(way_back(flow)) == 2;
     covered &= count_copies(flow) == 2;
-    covered &= count_copies(open_pair_on(A, C, host, SOCK_DGRAM, port)) == 2;
+    flow = open_pair_on(A, C, host, SOCK_DGRAM, port);
+    covered &= count_copies((struct pair){dup(flow.sender), dup(flow.receiver)}) == 2;
+    /* severd then finds the flow in the host's table, although it has had no reply. */
+    uint64_t tracked_ns = monotonic_now_ns() + 2 * NAT_ASSUMED_NS;
+    await(monotonic_now_ns() > tracked_ns);
+    covered &= count_copies(flow) == 2;
     cut_all("a->g");
     severd = hosts[0];
     json_int_t before = count_cuts_of("a->g");
