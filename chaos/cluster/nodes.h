@@ -9,6 +9,8 @@ typedef int nodes_step_fn(struct real_cluster *cluster, size_t node, enum experi
                           struct error *error);
 
 struct nodes {
+    /* Waits until the adopted targets are fit to become the nodes. This function is optional. */
+    int (*settle)(struct real_cluster *cluster, struct error *error);
     /* Prepares all nodes after the network is built, but does not start them. */
     int (*prepare)(struct real_cluster *cluster, struct error *error);
     /* Returns why the node cannot be killed, paused, resumed or restarted, or NULL. This function
@@ -24,6 +26,8 @@ struct nodes {
     /* Returns whether a node that is not CLUSTER_DOWN has exited. If so, it sets the node's status,
      * and fills `what` as cluster_poll_exit does. */
     bool (*has_ended)(struct real_cluster *cluster, size_t node, char *what, size_t size);
+    /* Waits until has_ended knows of every exit so far. This function is optional. */
+    void (*await_exits)(struct real_cluster *cluster);
 };
 
 extern const struct nodes nodes_local, nodes_adopted, nodes_kubernetes;

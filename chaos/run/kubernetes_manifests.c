@@ -1,8 +1,11 @@
 /* Builds the objects of a run on Kubernetes. The Job owns all others, and is deleted as soon as its
  * pod has ended. The pod meets the "restricted" Pod Security Standard. */
+#include <math.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "chaos/run/kubernetes.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/kubernetes/resource.h"
 
@@ -34,47 +37,89 @@ static json_t *list_pull_secrets(json_t *surroundings)
     return secrets;
 }
 
-static bool has_default(json_t *surroundings, const char *key, const char *resource)
+/* The request and the limit are Sever's defaults, as multiples of `unit` thousandths. */
+struct resource {
+    const char *name, *quota, *suffix;
+    double unit, request, limit;
+};
+
+/* Returns a quantity such as 500m, 2G or 512Mi in thousandths, or 0 if the object has none. */
+static double read_quantity(json_t *object, const char *path, const char *key)
 {
+    static const char prefixes[] = "KMGTPE";
+    char *suffix;
+    double value = strtod(json_text_at(kube_at(object, path), key), &suffix);
+    const char *prefix = *suffix ? strchr(prefixes, *suffix == 'k' ? 'K' : *suffix) : NULL;
+    if (!prefix)
+        return *suffix == 'm' ? value : 1000 * value;
+    return 1000 * value * pow(suffix[1] == 'i' ? 1024 : 1000, (double)(prefix - prefixes + 1));
+}
+
+/* What the LimitRanges and ResourceQuotas say about one resource. A missing value is 0. */
+struct bounds {
+    double request, limit; /* the defaults of a LimitRange */
+    double min, max, ratio;
+};
+
+static void lower(double *bound, double value)
+{
+    if (value > 0 && (*bound <= 0 || value < *bound))
+        *bound = value;
+}
+
+/* The pod takes at most half of what a quota has left, because a rollout may need the rest. */
+static struct bounds find_bounds(json_t *surroundings, const struct resource *resource)
+{
+    struct bounds bounds = {0};
     json_t *object, *range;
     size_t i, k;
     json_array_foreach(surroundings, i, object)
     {
+        double hard = read_quantity(object, "spec.hard", resource->quota);
+        double left = hard - read_quantity(object, "status.used", resource->quota);
+        if (hard > 0)
+            lower(&bounds.max, fmax(left / 2, resource->request * resource->unit));
         json_array_foreach(kube_at(object, "spec.limits"), k, range)
         {
-            if (json_object_get(kube_at(range, key), resource))
-                return true;
+            lower(&bounds.request, read_quantity(range, "defaultRequest", resource->name));
+            lower(&bounds.limit, read_quantity(range, "default", resource->name));
+            lower(&bounds.max, read_quantity(range, "max", resource->name));
+            lower(&bounds.ratio,
+                  read_quantity(range, "maxLimitRequestRatio", resource->name) / 1000);
+            bounds.min = fmax(bounds.min, read_quantity(range, "min", resource->name));
         }
     }
-    return false;
+    return bounds;
 }
 
-static bool has_quota(json_t *surroundings, const char *key)
+/* The defaults of a LimitRange take precedence. Limits can stall the clients or kill a checker, so
+ * the pod has them only if the namespace requires them. */
+static void choose_resource(const struct resource *resource, struct bounds bounds, json_t *chosen)
 {
-    for (size_t i = 0; i < json_array_size(surroundings); i++)
-        if (json_object_get(kube_at(json_array_get(surroundings, i), "spec.hard"), key))
-            return true;
-    return false;
+    double limit = fmax(resource->limit * resource->unit, bounds.min);
+    double request = fmax(resource->request * resource->unit, bounds.min);
+    lower(&limit, bounds.max);
+    lower(&limit, bounds.request * bounds.ratio);
+    limit = fmax(floor(limit / resource->unit),
+                 ceil(fmax(bounds.request, bounds.min) / resource->unit));
+    request = fmax(request / resource->unit, bounds.ratio > 0 ? limit / bounds.ratio : 0);
+    if (bounds.request <= 0)
+        json_object_set_new(kube_at(chosen, "requests"), resource->name,
+                            json_sprintf("%.0f%s", fmin(ceil(request), limit), resource->suffix));
+    if (bounds.limit <= 0 && (bounds.max > 0 || bounds.ratio > 0))
+        json_object_set_new(kube_at(chosen, "limits"), resource->name,
+                            json_sprintf("%.0f%s", limit, resource->suffix));
 }
 
-/* The defaults of a LimitRange take precedence, because other values might violate it. Limits can
- * stall the clients or kill a checker, so the pod has them only if a quota requires them. */
 static json_t *choose_resources(json_t *surroundings)
 {
-    static const struct {
-        const char *name, *request, *quota, *limit;
-    } resources[] = {{"cpu", "100m", "limits.cpu", "1"},
-                     {"memory", "128Mi", "limits.memory", "1Gi"}};
-    json_t *requests = json_object(), *limits = json_object();
-    for (size_t i = 0; i < sizeof(resources) / sizeof(resources[0]); i++) {
-        const char *name = resources[i].name;
-        if (!has_default(surroundings, "defaultRequest", name))
-            json_object_set_new(requests, name, json_string(resources[i].request));
-        if (has_quota(surroundings, resources[i].quota) &&
-            !has_default(surroundings, "default", name))
-            json_object_set_new(limits, name, json_string(resources[i].limit));
-    }
-    return json_pack("{s:o, s:o}", "requests", requests, "limits", limits);
+    static const struct resource resources[] = {
+        {"cpu", "limits.cpu", "m", 1, 100, 1000},
+        {"memory", "limits.memory", "Mi", 1000 << 20, 128, 1024}};
+    json_t *chosen = json_pack("{s:{}, s:{}}", "requests", "limits");
+    for (size_t i = 0; i < sizeof(resources) / sizeof(resources[0]); i++)
+        choose_resource(&resources[i], find_bounds(surroundings, &resources[i]), chosen);
+    return chosen;
 }
 
 json_t *run_kubernetes_pod(const char *name, const char *image, json_t *surroundings)

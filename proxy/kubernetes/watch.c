@@ -258,6 +258,16 @@ static void insert_pod(json_t *pods, json_t *pod, size_t entry)
     json_decref(pod);
 }
 
+/* The Job of `sever run` owns its pod and a Ruleset with the Job's name. A selector such as
+ * app!=web matches that pod, but it must never become a node. */
+static bool is_pod_of_run(json_t *resource, json_t *pod)
+{
+    const char *name = kube_text(resource, "metadata.name");
+    json_t *owner = kube_named(kube_at(pod, "metadata.ownerReferences"), name);
+    return strcmp(kube_text(owner, "kind"), "Job") == 0 &&
+           kube_named(kube_at(resource, "metadata.ownerReferences"), name);
+}
+
 int kube_selection_pods(struct kube_selection *selection, struct kube_client *client,
                         json_t *resource, json_t **pods, struct error *error)
 {
@@ -284,7 +294,10 @@ int kube_selection_pods(struct kube_selection *selection, struct kube_client *cl
     for (size_t i = 0; i < count; i++) {
         bool is_client = json_is_true(kube_at(json_array_get(entries, i), "client"));
         json_object_foreach(selection->watches[i]->objects, key, pod)
-            insert_pod(*pods, kube_pod_summary(pod, is_client), i);
+        {
+            if (!is_pod_of_run(resource, pod))
+                insert_pod(*pods, kube_pod_summary(pod, is_client), i);
+        }
     }
     return 0;
 }

@@ -366,7 +366,72 @@ def test_the_pod_adapts_to_the_namespace_and_a_refusal_is_reported():
     pod = job['spec']['template']['spec']
     assert pod['imagePullSecrets'] == [{'name': 'a'}, {'name': 'b'}]
     assert pod['containers'][0]['resources'] == {'requests': {'memory': '128Mi'},
-                                                 'limits': {'memory': '1Gi'}}
+                                                 'limits': {'memory': '1024Mi'}}
+
+
+def test_the_limits_of_the_pod_fit_the_namespace():
+    cluster = Cluster()
+    cluster.set_runner({'waiting': {'reason': 'ErrImagePull'}})
+    (cluster.path / 'serviceaccounts.json').write_text(json.dumps([
+        {'spec': {'hard': {'limits.cpu': '2'}}, 'status': {'used': {'limits.cpu': '1400m'}}},
+        {'spec': {'limits': [{'max': {'memory': '500M'}, 'maxLimitRequestRatio': {'cpu': '2'}}]}},
+    ])[1:-1])
+    cluster.expect(2, 'ErrImagePull')
+    pod = json.loads(cluster.lines('manifests')[0])['spec']['template']['spec']
+    assert pod['containers'][0]['resources'] == {'requests': {'cpu': '150m', 'memory': '128Mi'},
+                                                 'limits': {'cpu': '300m', 'memory': '476Mi'}}
+
+
+def test_neither_a_terminating_pod_nor_the_pod_of_the_run_becomes_a_node():
+    cluster = Cluster()
+    cluster.put_pod('old', '127.0.0.9', metadata={'deletionTimestamp': '2030-01-01T00:00:00Z'})
+    process = cluster.start('run', 'e.yaml')
+    assert any('to terminate old' in line for line in process.stdout)
+    with cluster.store.changed:
+        cluster.put_pod('runner', '127.0.0.8',
+                        metadata={'ownerReferences': [{'kind': 'Job', 'name': cluster.key[2]}]})
+        cluster.store.put(('pods', 'shop', 'old'), None)
+    cluster.expect(0, '2 nodes on', process=process)
+
+
+def test_the_backoff_after_a_restart_is_part_of_the_fault():
+    def start():
+        with cluster.store.changed:
+            down.unlink()
+            cluster.put_pod('db-1', '127.0.0.11', restarts=1)
+
+    def back_off(cluster, spec, report):
+        if spec.get('killed') and not down.exists():
+            down.touch()
+        elif down.exists() and not spec.get('killed'):
+            report['pods'][1]['process'] = 'stopped'
+            if not backoff.is_alive():
+                backoff.start()
+
+    cluster = Cluster('{at: 2s, restart: db-1}', '4s', back_off)
+    down, backoff = cluster.path / 'down', threading.Timer(3.5, start)
+    cluster.edit('expect: [echoes match]', f"""
+expect: [availability of probes before faults at least 80%, probes recover within 1900ms]
+probes: {{up: {{shell: test ! -e {down}, nodes: [db-1], every: 50ms, timeout: 20s}}}}""")
+    cluster.expect(0, 'verdict: pass')
+
+
+def test_a_crash_during_a_restart_or_at_the_very_end_fails():
+    def crash_on_start(cluster, spec, report):
+        if spec.get('killed') == []:
+            report['pods'][1]['process'] = 'stopped'
+            if not hasattr(cluster, 'done'):
+                cluster.done = cluster.put_pod('db-1', '127.0.0.11', status={'containerStatuses': [
+                    {'restartCount': 1, 'state': {'terminated': {'exitCode': 3}}}]})
+
+    def report_only_on_request(cluster, spec, report):
+        if report['refresh']:
+            report['pods'][1]['process'] = 'stopped'
+
+    for step, tamper in ('restart: db-1', crash_on_start), ('run: [sh]', report_only_on_request):
+        cluster = Cluster(f'{{at: 0s, {step}}}', tamper=tamper)
+        cluster.edit('echoes match', 'no node crashes')
+        cluster.expect(1, 'db-1 crashed')
 
 
 globals()[sys.argv[1]]()

@@ -6,6 +6,8 @@
 #include <string.h>
 #include <sys/random.h>
 
+#include "chaos/cluster/backend.h"
+#include "chaos/cluster/nodes.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/text_file.h"
@@ -132,6 +134,8 @@ static int name_nodes(struct real_cluster *cluster, struct error *error)
 int adopted_take_nodes(struct real_cluster *cluster, struct error *error)
 {
     int code = request_adoption(cluster, error);
+    if (code == 0 && cluster->backend->nodes->settle)
+        code = cluster->backend->nodes->settle(cluster, error);
     code = code < 0 ? code : adopted_refresh_groups(cluster, error);
     return code < 0 ? code : name_nodes(cluster, error);
 }

@@ -80,9 +80,9 @@ static int check_end(const struct real_cluster *cluster, node_set replaced, cons
         return 0;
     return error_set(error, -EINVAL,
                      "a partition or fault applies to %s, but would miss its new pod, which has "
-                     "another name: let that step select the whole workload, as in "
-                     "deployment/NAME, or do not overlap the two steps",
-                     cluster_node_name(cluster, i));
+                     "another name: name %s in that step, which for an isolation means "
+                     "writing it as a split, or do not overlap the two steps",
+                     cluster_node_name(cluster, i), pods_of(cluster)->nodes[i].workload);
 }
 
 int pods_check_active_rules(const struct real_cluster *cluster, node_set nodes, struct error *error)

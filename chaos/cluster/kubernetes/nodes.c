@@ -16,7 +16,8 @@
 #include "proxy/base/date.h"
 
 #define RESTART_TIMEOUT_NS (330 * NS_PER_S) /* The kubelet's backoff grows to five minutes. */
-#define REPORT_DELAY_NS (2 * NS_PER_S)      /* A pod's start may be reported this late. */
+#define REPORT_DELAY_NS (2 * NS_PER_S)      /* The kubelet may report a start this late. */
+#define HOST_DELAY_NS (300 * NS_PER_MS)     /* A pod's host usually reports it sooner than this. */
 enum { POLL_MS = 50, STATUS_START_ERROR = 128, STATUS_KILLED = 128 + SIGKILL };
 
 static bool has_process(const struct real_cluster *cluster, size_t i, const char *state)
@@ -100,13 +101,72 @@ static bool has_started(const struct real_cluster *cluster, size_t i)
 
 /* Returns how long ago the last container may have started. The kubelet rounds the time down to a
  * second, and its host's clock may be wrong. */
-static uint64_t time_since_start(json_t *reported)
+static uint64_t time_since_start(const struct pod *pod, json_t *reported)
 {
+    uint64_t limit_ns =
+        MIN(monotonic_now_ns() - pod->incomplete_ns + HOST_DELAY_NS, REPORT_DELAY_NS);
     int64_t seconds;
     if (date_parse(kube_text(reported, "started_at"), &seconds, NULL) < 0)
-        return REPORT_DELAY_NS;
+        return limit_ns;
     int64_t age_ns = wall_now_ns() - seconds * (int64_t)NS_PER_S;
-    return age_ns < 0 ? REPORT_DELAY_NS : MIN((uint64_t)age_ns, REPORT_DELAY_NS);
+    return age_ns < 0 ? limit_ns : MIN((uint64_t)age_ns, limit_ns);
+}
+
+/* Reports the wait for a pod to start or to terminate, and returns -EAGAIN until it times out. */
+static int keep_waiting(struct real_cluster *cluster, struct cluster_wait *wait, const char *name,
+                        uint64_t timeout_ns, struct error *error)
+{
+    json_t *pod = kube_named(kube_at(adopted_of(cluster)->status, "nodes"), name);
+    bool is_deleted = json_is_true(kube_at(pod, "deleted"));
+    struct text what = {0}, why = {0};
+    int code = -EAGAIN;
+    text_append(&what, "waiting for the kubelet to %s %s", is_deleted ? "terminate" : "start",
+                name);
+    wait->what = text_get(&what);
+    cluster_report_wait(cluster, wait);
+    wait->what = NULL;
+    if (!is_deleted && kube_number(pod, "exits") > kube_number(pod, "restarts"))
+        text_append(&why, " (container %s exited with status %d)",
+                    kube_text(pod, "last_exit.container"),
+                    (int)kube_number(pod, "last_exit.status"));
+    else if (*kube_text(pod, "waiting"))
+        text_append(&why, " (%s)", kube_text(pod, "waiting"));
+    if (monotonic_now_ns() - wait->began_ns >= timeout_ns)
+        code =
+            error_set(error, -ETIMEDOUT, "pod %s has not %s in time%s: see kubectl describe pod %s",
+                      name, is_deleted ? "terminated" : "started", text_get(&why), name);
+    text_free(&what);
+    text_free(&why);
+    return code;
+}
+
+static int await_next_poll(const struct real_cluster *cluster, struct error *error)
+{
+    struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
+    return poll(&abort, 1, POLL_MS) == 1 ? error_set(error, -ECANCELED, "interrupted") : 0;
+}
+
+static json_t *find_unsettled(const struct real_cluster *cluster)
+{
+    json_t *pods = kube_at(adopted_of(cluster)->status, "nodes");
+    size_t i = 0;
+    while (json_is_true(kube_at(json_array_get(pods, i), "settled")))
+        i++;
+    return json_array_get(pods, i);
+}
+
+/* `kubectl rollout status` returns while the old pods still exist. They must not become nodes. */
+static int settle(struct real_cluster *cluster, struct error *error)
+{
+    struct cluster_wait wait = {0};
+    int code = 0;
+    for (json_t *pod; code == 0 && (pod = find_unsettled(cluster));) {
+        code = keep_waiting(cluster, &wait, kube_text(pod, "name"),
+                            cluster->experiment->cluster.ready_within_ns, error);
+        if (code == -EAGAIN)
+            code = await_next_poll(cluster, error) ?: adopted_refresh(cluster, error);
+    }
+    return code;
 }
 
 /* Returns -EAGAIN until the pod runs, and then points the clients to its address. A crash also
@@ -115,41 +175,31 @@ static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_n
                       struct error *error)
 {
     struct pod *pod = &pods_of(cluster)->nodes[i];
-    char what[RULESET_NAME_MAX + 48];
     int code = adopted_refresh(cluster, error);
     if (code < 0 || strcmp(adopted_text(cluster, i, "state"), "failed") == 0)
         return code < 0 ? code : adopted_require(cluster, i, error);
     json_t *reported = adopted_reported(cluster, i);
     bool is_new = pods_is_replaced(cluster, i);
     bool crashed = !is_new && has_crashed_on_start(pod, reported);
-    if (!crashed && !has_started(cluster, i)) {
-        snprintf(what, sizeof(what), "waiting for the kubelet to start %s",
-                 adopted_name(cluster, i));
-        pod->wait.what = what;
-        cluster_report_wait(cluster, &pod->wait);
-        pod->wait.what = NULL;
-        if (monotonic_now_ns() - pod->wait.began_ns < timeout_ns)
-            return -EAGAIN;
-        return error_set(error, -ETIMEDOUT,
-                         "pod %s has not started in time: see kubectl describe pod %s",
-                         adopted_name(cluster, i), adopted_name(cluster, i));
-    }
+    if (!has_process(cluster, i, "running") || *kube_text(reported, "missing"))
+        pod->incomplete_ns = monotonic_now_ns();
+    if (!crashed && !has_started(cluster, i))
+        return keep_waiting(cluster, &pod->wait, adopted_name(cluster, i), timeout_ns, error);
     pod->wait = (struct cluster_wait){0};
     if (is_new || (!crashed && kube_number(reported, "exits") > pod->exits))
         pod->exits = kube_number(reported, "exits");
-    cluster->nodes[i].earliest_ns = monotonic_now_ns() - time_since_start(reported);
+    cluster->nodes[i].earliest_ns = monotonic_now_ns() - time_since_start(pod, reported);
     return pods_attach(cluster, i, error);
 }
 
 static int prepare(struct real_cluster *cluster, struct error *error)
 {
-    struct pollfd abort = {.fd = cluster->abort_fd, .events = POLLIN};
     int code = pods_check_rollouts(cluster, error);
     for (size_t i = 0; code == 0 && i < cluster->node_count; i++) {
         while ((code = poll_start(cluster, i, cluster->experiment->cluster.ready_within_ns,
                                   error)) == -EAGAIN)
-            if (poll(&abort, 1, POLL_MS) == 1)
-                return error_set(error, -ECANCELED, "interrupted");
+            if (await_next_poll(cluster, error) < 0)
+                return -ECANCELED;
         code = code < 0 ? code : cluster_make_directories(cluster, i, error);
     }
     return code;
@@ -181,6 +231,14 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
              "ended by itself, or failed a liveness probe (%ssee kubectl describe pod %s)", details,
              adopted_name(cluster, i));
     return true;
+}
+
+/* A failure needs no report here, because the run asks the hosts again when it leaves them. */
+static void await_exits(struct real_cluster *cluster)
+{
+    struct error ignored = {0};
+    if (gateway_refresh(pods_of(cluster)->gateway, &ignored) == 0)
+        adopted_refresh(cluster, &ignored);
 }
 
 int pods_check_exit(struct real_cluster *cluster, size_t i, struct error *error)
@@ -252,14 +310,17 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     snprintf(node->evidence, sizeof(node->evidence), "host %s reports that pod %s is %s",
              adopted_text(cluster, i, "host"), adopted_name(cluster, i),
              adopted_text(cluster, i, "process"));
-    return has_process(cluster, i, state)
+    /* If a restarted pod has already crashed, has_ended reports that. */
+    return action == EXPERIMENT_RESTART || has_process(cluster, i, state)
                ? 0
                : error_set(error, -EREMOTE, "%s, but it should be %s", node->evidence, state);
 }
 
 const struct nodes nodes_kubernetes = {
+    .settle = settle,
     .prepare = prepare,
     .begin = begin,
     .complete = complete,
     .has_ended = has_ended,
+    .await_exits = await_exits,
 };

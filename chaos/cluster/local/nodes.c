@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/backend.h"
 #include "chaos/cluster/environment.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/internal.h"
@@ -236,6 +237,8 @@ static bool kill_all(struct cluster_node *node)
 
 void cluster_end_nodes(struct real_cluster *cluster)
 {
+    if (cluster->backend->nodes->await_exits)
+        cluster->backend->nodes->await_exits(cluster);
     for (size_t i = 0; !cluster->type->adopts_nodes && i < cluster->node_count; i++) {
         if (cluster_node_state(cluster, i) != CLUSTER_DOWN &&
             (kill_all(&cluster->nodes[i]) || cluster_is_between_starts(cluster, i)))

@@ -84,8 +84,13 @@ int nemesis_send_signal(struct play *play, struct error *error)
         node->signalled_ns = nemesis_now(nemesis);
     }
     nemesis->state.changing = is_stopping_slowly(nemesis);
-    if (nemesis->state.changing)
+    if (step_starts_nodes(action) && nemesis->setup.cluster.signals_are_slow) {
+        /* A pod is down from now until the kubelet starts it, which can take minutes. */
+        nemesis->state.alive &= ~nodes;
+        nemesis_state_changed(nemesis, nemesis_now(nemesis));
+    } else if (nemesis->state.changing) {
         periods_change(&nemesis->periods, nemesis_now(nemesis), &nemesis->state);
+    }
     uint64_t requested_ns = nemesis_now(nemesis);
     code = nemesis->cluster->signal(nemesis->context, signalled_step(play->record), nodes, error);
     note_slow_signal(nemesis, requested_ns);
