@@ -67,7 +67,7 @@
         "listen on this host address (default: 127.0.0.1:0)")                                      \
     ROW(HOST, host, "--host", NULL, "add this host as the node gateway (needs root)")              \
     ROW(HOST_PORT, host_ports, "--host-port", "PORTS",                                             \
-        "forward these loopback ports to the host, such as 5432")                                  \
+        "name ports of the host, such as 5432,6379")                                               \
     ROW(OUT, out, "--out", NULL, "forward from the nodes to a service on this host")               \
     ROW(WRITE, write, "--write", "FILE", "write a pcapng file (also -w); - is standard output")    \
     ROW(COUNT, count, "--count", "N", "stop after N packets")                                      \

@@ -150,8 +150,11 @@ static const struct command others[] = {
      "else belongs to one of the nodes host, peers (on the same network) and world. If severd "
      "exits or hangs, connectivity is restored within a second. Without arguments, the command "
      "lists the adopted nodes. With --kube, WHAT is statefulset/NAME, deployment/NAME, "
-     "daemonset/NAME, pod/NAME or a label selector such as app=db, and each pod becomes a node.",
-     "severctl adopt web db cache", 0, 0, RULESET_NODES_MAX, ctl_run_adopt},
+     "daemonset/NAME, pod/NAME or a label selector such as app=db, and each pod becomes a node. "
+     "--name then lets rules refer to these pods as group/NAME, and --host-port lists the ports "
+     "of the hosts whose traffic is no bypass, such as a telemetry agent's.",
+     "severctl adopt web db cache", OPTION_NAME | OPTION_HOST_PORT, 0, RULESET_NODES_MAX,
+     ctl_run_adopt},
     {"release", "[NODE...]", "detach adopted containers from severd",
      "The packets of these nodes stop passing through severd, and their partitions and faults are "
      "removed. Without arguments, all adopted nodes are released. You can also name a container, "

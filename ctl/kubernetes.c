@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "ctl/lab/loopback.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
@@ -120,6 +121,28 @@ static int find_cluster(struct kubernetes *kubernetes, const struct arguments *a
     return 0;
 }
 
+static int read_adoption(struct session *session, const struct arguments *arguments,
+                         struct gateway_options *options)
+{
+    struct lab_loopback parsed = {0};
+    if (lab_loopback_parse(session, arguments->host_ports, &parsed))
+        return SESSION_USAGE;
+    if (parsed.port_count > RULESET_PORTS_MAX)
+        return session_usage(session, "--host-port: write at most %d ports", RULESET_PORTS_MAX);
+    memcpy(options->host_ports.list, parsed.ports, sizeof(options->host_ports.list));
+    options->host_ports.count = parsed.port_count;
+    if (!arguments->name)
+        return SESSION_DONE;
+    int length = snprintf(options->group, sizeof(options->group), "group/%s", arguments->name);
+    if (length >= RULESET_NAME_MAX ||
+        ruleset_group_kind_of(options->group) != RULESET_GROUP_NAMED ||
+        arguments->word_count != 2 ||
+        !ruleset_group_kind_has_pods(ruleset_group_kind_of(arguments->words[1])))
+        return session_usage(session, "--name needs a short word and one target, as in adopt "
+                                      "app=db,role=primary --name primary");
+    return SESSION_DONE;
+}
+
 int ctl_kubernetes_connect(struct kubernetes *kubernetes, struct session *session,
                            const struct arguments *arguments)
 {
@@ -131,6 +154,8 @@ int ctl_kubernetes_connect(struct kubernetes *kubernetes, struct session *sessio
         (units_parse_duration(arguments->host_timeout, &options.timeout_ns, NULL) ||
          !options.timeout_ns || options.timeout_ns > 120 * NS_PER_S))
         return session_usage(session, "--host-timeout must be a duration of up to 2m, such as 20s");
+    if (strcmp(arguments->words[0], "adopt") == 0 && read_adoption(session, arguments, &options))
+        return SESSION_USAGE;
     if (find_cluster(kubernetes, arguments, error))
         return SESSION_UNREACHABLE;
     options.socket = kubernetes->socket[0] ? kubernetes->socket : NULL;
@@ -160,6 +185,16 @@ static void downgrade_to_warning(struct error *refresh_error, const struct comma
     refresh_error->code = 0;
 }
 
+static bool has_long_group(const struct arguments *arguments)
+{
+    for (size_t i = 1; i < arguments->word_count; i++)
+        for (const char *word = arguments->words[i], *at = word; *at; at++)
+            if ((at == word || strchr(" ,>", at[-1])) &&
+                ruleset_group_name_length(at) >= RULESET_NAME_MAX)
+                return true;
+    return false;
+}
+
 /* A command that finds nothing to change, such as a repeated `heal`, has only seen old reports. It
  * asks for new ones, because a host may have died since. */
 int ctl_kubernetes_run(struct kubernetes *kubernetes, struct session *session,
@@ -170,6 +205,11 @@ int ctl_kubernetes_run(struct kubernetes *kubernetes, struct session *session,
                  arguments->word_count == 1;
     bool shows = lists || command->run == ctl_run_status || command->run == ctl_run_links ||
                  command->run == ctl_run_watch;
+    if (command->options & OPTION_FOR && has_long_group(arguments)) /* It sets a rule. */
+        return session_usage(session,
+                             "a group can have at most %d characters here: name its pods with "
+                             "severctl --kube adopt TARGET --name NAME, and write group/NAME",
+                             RULESET_NAME_MAX - 1);
     if (shows)
         gateway_refresh(kubernetes->gateway, &refresh_error);
     downgrade_to_warning(&refresh_error, command);

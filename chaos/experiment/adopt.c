@@ -108,8 +108,8 @@ static int read_files(const struct reader *reader, const struct document_node *n
 
 static int read_kubernetes(const struct reader *reader, const struct document_node *node)
 {
-    static const char *const keys[] = {"pods",     "image", "namespace", "context",
-                                       "template", "files", "services",  "host_ports"};
+    static const char *const keys[] = {"pods",  "image",    "namespace",  "context", "template",
+                                       "files", "services", "host_ports", "groups"};
     struct experiment_cluster *cluster = &reader->experiment->cluster;
     struct experiment_kubernetes *settings = &cluster->kubernetes;
     char **strings[] = {&settings->image, &settings->namespace, &settings->context,
@@ -134,6 +134,8 @@ static int read_kubernetes(const struct reader *reader, const struct document_no
                              &settings->uses_services);
     if (!result && document_get(node, "host_ports"))
         result = read_host_ports(reader, document_get(node, "host_ports"), &settings->host_ports);
+    if (!result && document_get(node, "groups"))
+        result = experiment_read_groups(reader, document_get(node, "groups"));
     settings->image = settings->image ?: memory_copy_text("sever:latest");
     cluster->ready_within_ns = 60 * NS_PER_S; /* The kubelet may delay a container's start. */
     return result;

@@ -49,6 +49,7 @@ struct experiment_kubernetes {
     char *namespace, *context;       /* NULL leaves the choice to kubectl. */
     char *template;                  /* This file has a patch for the run's pod. It may be NULL. */
     struct experiment_words files;   /* These paths are below the experiment's directory. */
+    struct experiment_words groups;  /* Each name is followed by its selector. */
     bool uses_services;              /* Each pod is reached through the Service of the same name. */
     struct ruleset_ports host_ports; /* Traffic to these ports of a host is no bypass. */
 };
@@ -112,6 +113,8 @@ struct experiment_adoption {
 
 /* Returns the node or the nodes of the group with this name, which may be none. */
 node_set experiment_find_nodes(const struct experiment_cluster *cluster, const char *name);
+/* Returns the selector that defines a group such as group/primary, or NULL. */
+const char *experiment_find_selector(const struct experiment_cluster *cluster, const char *name);
 
 /* Parses "routes", "lab" or "adopt". Returns 0 or -EINVAL. */
 int experiment_parse_network(const char *text, enum experiment_network *network,

@@ -359,6 +359,7 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&cluster->once);
     experiment_free_words(&cluster->targets);
     experiment_free_words(&cluster->kubernetes.files);
+    experiment_free_words(&cluster->kubernetes.groups);
     free(cluster->kubernetes.image);
     free(cluster->kubernetes.namespace);
     free(cluster->kubernetes.context);

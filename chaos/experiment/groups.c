@@ -6,6 +6,8 @@
 #include "chaos/experiment/reader.h"
 #include "proxy/base/address.h"
 
+enum { SELECTOR_MAX = 1023 };
+
 static size_t find(const struct experiment_named_groups *groups, const char *name)
 {
     size_t i = 0;
@@ -21,6 +23,40 @@ node_set experiment_find_nodes(const struct experiment_cluster *cluster, const c
         if (strcmp(cluster->nodes[i], name) == 0)
             return node_set_of(i);
     return group < cluster->groups.count ? cluster->groups.nodes[group] : 0;
+}
+
+const char *experiment_find_selector(const struct experiment_cluster *cluster, const char *name)
+{
+    const struct experiment_words *words = &cluster->kubernetes.groups;
+    for (size_t i = 0; i < words->count; i += 2)
+        if (strcmp(words->items[i], name) == 0)
+            return words->items[i + 1];
+    return NULL;
+}
+
+int experiment_read_groups(const struct reader *reader, const struct document_node *map)
+{
+    struct experiment_words *words = &reader->experiment->cluster.kubernetes.groups;
+    if (map->kind != DOCUMENT_MAP || map->count == 0)
+        return reader_refuse(reader, map, "'groups' must be a map such as {primary: role=primary}");
+    words->items = memory_allocate_zeroed(map->count, sizeof(words->items[0]));
+    for (size_t i = 0; i < map->count; i += 2) {
+        char name[RULESET_NAME_MAX];
+        const char *selector;
+        if (snprintf(name, sizeof(name), "group/%s", map->items[i]->text) >= RULESET_NAME_MAX ||
+            ruleset_group_kind_of(name) != RULESET_GROUP_NAMED)
+            return reader_refuse(reader, map->items[i],
+                                 "a group's name must be a short word, such as primary");
+        int result = reader_line(reader, map->items[i + 1], "a group", SELECTOR_MAX, &selector);
+        if (result)
+            return result;
+        if (!ruleset_group_kind_has_pods(ruleset_group_kind_of(selector)))
+            return reader_refuse(reader, map->items[i + 1],
+                                 "expected pods such as app=db,role!=primary or deployment/api");
+        words->items[words->count++] = memory_copy_text(name);
+        words->items[words->count++] = memory_copy_text(selector);
+    }
+    return 0;
 }
 
 size_t reader_group_length(const struct reader *reader, const char *text)
@@ -40,10 +76,17 @@ int reader_add_group(const struct reader *reader, const struct document_node *no
     size_t at = find(groups, name);
     struct address_range range;
     struct error why;
-    if (at == EXPERIMENT_GROUPS_MAX || strlen(name) >= RULESET_NAME_MAX)
+    if (at == EXPERIMENT_GROUPS_MAX)
+        return reader_refuse(reader, node, "an experiment can name at most %d groups",
+                             EXPERIMENT_GROUPS_MAX);
+    if (strlen(name) >= RULESET_NAME_MAX)
         return reader_refuse(reader, node,
-                             "an experiment can name %d groups, each with at most %d characters",
-                             EXPERIMENT_GROUPS_MAX, RULESET_NAME_MAX - 1);
+                             "a group can have at most %d characters here: give its pods a name in "
+                             "cluster.kubernetes.groups, and write group/NAME",
+                             RULESET_NAME_MAX - 1);
+    if (ruleset_group_kind_of(name) == RULESET_GROUP_NAMED &&
+        !experiment_find_selector(&reader->experiment->cluster, name))
+        return reader_refuse(reader, node, "%s is not defined in cluster.kubernetes.groups", name);
     if (ruleset_group_kind_of(name) == RULESET_GROUP_RANGE &&
         address_parse_range(name, &range, &why))
         return reader_refuse(reader, node, "%s", why.message);

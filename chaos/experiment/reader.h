@@ -62,6 +62,8 @@ bool reader_is_node(const struct reader *reader, const char *name);
 /* Works like ruleset_group_name_length, but returns 0 unless the cluster is on Kubernetes. */
 size_t reader_group_length(const struct reader *reader, const char *text);
 bool reader_is_group(const struct reader *reader, const char *name);
+/* Reads the key `groups` of a cluster on Kubernetes. */
+int experiment_read_groups(const struct reader *reader, const struct document_node *map);
 /* Records a group. Unless `nodes` is NULL, the group must have nodes, which are added to it. */
 int reader_add_group(const struct reader *reader, const struct document_node *node,
                      const char *name, node_set *nodes);

@@ -33,6 +33,8 @@
 
 #define REQUEST_TIMEOUT_NS (60 * NS_PER_S)
 #define START_TIMEOUT_NS (300 * NS_PER_S) /* The host may have to pull the image. */
+#define REFUSED_MESSAGE                                                                            \
+    "the pod of the run was refused, but cluster.kubernetes.template can adapt it: %s"
 enum { WORDS_MAX = 16, POLL_MS = 200 };
 
 struct kubectl {
@@ -225,6 +227,10 @@ static int apply_template(struct launch *launch, const char *file, json_t **pod,
     if (code == 0 && strcmp(kube_text(*pod, "spec.serviceAccountName"), launch->name) != 0)
         code = error_set(error, -EINVAL,
                          "the run needs its own service account: remove 'serviceAccountName'");
+    if (code == 0 && json_is_false(kube_at(*pod, "spec.automountServiceAccountToken")))
+        code = error_set(
+            error, -EINVAL,
+            "the run needs its service account's token: remove 'automountServiceAccountToken'");
     const char *key;
     json_t *unused;
     json_object_foreach(*pod, key, unused)
@@ -262,6 +268,11 @@ static int create_job(struct launch *launch, uint64_t limit_ns, struct error *er
 static int refuse_image(const struct launch *launch, const char *reason, const char *message,
                         struct error *error)
 {
+    if (launch->context->experiment.cluster.kubernetes.template)
+        return error_set_at(
+            error, -ECHILD, "cluster.kubernetes",
+            "the pod of the run can't start, so check its image and its template: %s %s", reason,
+            message);
     return error_set_at(error, -ECHILD, "cluster.kubernetes.image",
                         "the pod of the run needs Sever " SEVER_VERSION
                         " in the image '%.100s', but it can't start: %s %s",
@@ -278,6 +289,8 @@ static int check_pod(const struct launch *launch, struct error *error)
     const char *reason = kube_text(why, "reason");
     if (kube_at(state, "running"))
         return 0;
+    if (*kube_text(launch->pod, "status.reason")) /* The kubelet has rejected or evicted it. */
+        return error_set(error, -ECHILD, REFUSED_MESSAGE, kube_text(launch->pod, "status.message"));
     if (strcmp(phase, "Pending") == 0 && !strstr(reason, "Err") && !strstr(reason, "Image"))
         return -EAGAIN;
     return refuse_image(launch, *reason ? reason : phase, kube_text(why, "message"), error);
@@ -286,8 +299,10 @@ static int check_pod(const struct launch *launch, struct error *error)
 /* A quota may be freed, and a cluster may grow. Any other refusal of the pod is final. */
 static bool is_final(json_t *event)
 {
-    const char *message = kube_text(event, "message");
-    return strcmp(kube_text(event, "reason"), "FailedCreate") == 0 &&
+    const char *message = kube_text(event, "message"), *reason = kube_text(event, "reason");
+    if (strncmp(reason, "OutOf", strlen("OutOf")) == 0 || strcmp(reason, "Evicted") == 0)
+        return true;
+    return strcmp(reason, "FailedCreate") == 0 &&
            (strstr(message, "is forbidden") || strstr(message, "is invalid") ||
             strstr(message, "denied")) &&
            !strstr(message, "exceeded quota") && !strstr(message, "status unknown for quota");
@@ -310,10 +325,7 @@ static int check_events(struct launch *launch, json_t *seen, struct error *error
         if (strcmp(reason, "Failed") == 0 || strcmp(reason, "BackoffLimitExceeded") == 0)
             code = code == -EAGAIN ? refuse_image(launch, reason, message, error) : code;
         else if (is_final(event))
-            code = error_set(
-                error, -ECHILD,
-                "the pod of the run was refused, but cluster.kubernetes.template can adapt it: %s",
-                message);
+            code = error_set(error, -ECHILD, REFUSED_MESSAGE, message);
         else if (!json_object_get(seen, reason))
             command_print_line(stderr, "sever: warning: the pod of the run is waiting: %s: %s",
                                reason, message);
@@ -458,11 +470,14 @@ static int declare_groups(struct launch *launch, json_t *objects, struct error *
     launch->slices = json_object();
     for (size_t i = 0; code == 0 && i < groups->count; i++) {
         json_t *definition = NULL, *slices = NULL;
+        const char *selector =
+            experiment_find_selector(&launch->context->experiment.cluster, groups->names[i]);
         if (ruleset_group_kind_of(groups->names[i]) == RULESET_GROUP_SERVICE)
             code = kube_service_resolve(&lookup, groups->names[i], &definition, &slices, error);
         json_object_set_new(launch->slices, groups->names[i], slices);
-        json_array_append_new(launch->groups,
-                              definition ?: json_pack("{s:s}", "name", groups->names[i]));
+        json_array_append_new(
+            launch->groups,
+            definition ?: json_pack("{s:s, s:s*}", "name", groups->names[i], "selector", selector));
     }
     for (size_t i = 0; groups->count && i < json_array_size(objects); i++)
         if (strcmp(kube_text(json_array_get(objects, i), "kind"), "Ruleset") == 0)

@@ -136,6 +136,9 @@ json_t *run_kubernetes_pod(const char *name, const char *image, json_t *surround
     json_t *pod = json_pack("{s:s, s:s, s:i, s:[o], s:[{s:s, s:{}}]}", "serviceAccountName", name,
                             "restartPolicy", "Never", "terminationGracePeriodSeconds", 1,
                             "containers", container, "volumes", "name", "run", "emptyDir");
+    /* A policy may require a read-only root file system. */
+    json_object_set_new(container, "env",
+                        json_pack("[{s:s, s:s}]", "name", "TMPDIR", "value", "/sever-run"));
     json_object_set_new(container, "resources", choose_resources(surroundings));
     json_object_set_new(pod, "imagePullSecrets", list_pull_secrets(surroundings));
     return json_pack("{s:s, s:s, s:{s:o}, s:o}", "apiVersion", "v1", "kind", "Pod", "metadata",

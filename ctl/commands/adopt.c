@@ -127,6 +127,9 @@ static int request(struct session *session, const char *method, const char *path
 
 int ctl_run_adopt(struct session *session, const struct arguments *arguments)
 {
+    if ((arguments->name || arguments->host_ports) &&
+        (!session->kubernetes || arguments->word_count == 1))
+        return session_usage(session, "--name and --host-port need --kube and a target");
     if (arguments->word_count == 1)
         return session_list(session, ADOPTED, format_adopted);
     json_t *response = NULL, *targets = json_array(),

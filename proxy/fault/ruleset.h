@@ -82,6 +82,7 @@ enum ruleset_group_kind {
     RULESET_GROUP_HOST,
     RULESET_GROUP_ZONE,
     RULESET_GROUP_SELECTOR,
+    RULESET_GROUP_NAMED, /* group/NAME, which a definition gives its members */
     RULESET_GROUP_SERVICE,
     RULESET_GROUP_RANGE,
     RULESET_GROUP_KINDS

@@ -15,19 +15,30 @@ enum { SELECTOR_MAX = 1024 };
 
 /* --- pods --- */
 
-/* The selector must be valid. As in Kubernetes, != also matches a pod without the label. */
+/* Returns whether the comma-separated list that ends at `end` contains the value. */
+static bool lists_value(const char *list, const char *end, const char *value)
+{
+    for (const char *at = list; value && at <= end; at += strcspn(at, ",)") + 1) {
+        at += strspn(at, " ");
+        if (strcspn(at, " ,)") == strlen(value) && strncmp(at, value, strlen(value)) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The selector must be valid. As in Kubernetes, != and notin match a pod without the label. */
 static bool has_labels(json_t *pod, const char *selector)
 {
     while (*selector) {
-        size_t key = strcspn(selector, "!=");
-        const char *wanted = selector + key + strspn(selector + key, "!=");
-        size_t length = strcspn(wanted, ",");
-        const char *value =
-            json_string_value(json_object_getn(kube_at(pod, "pod.metadata.labels"), selector, key));
-        bool is_equal = value && strlen(value) == length && memcmp(value, wanted, length) == 0;
-        if (is_equal == (selector[key] == '!'))
+        size_t key = strcspn(selector, "!= ");
+        const char *test = selector + key;
+        bool is_set = *test == ' ', is_negated = is_set ? test[1] == 'n' : *test == '!';
+        const char *list = test + (is_set ? strcspn(test, "(") + 1 : strspn(test, "!="));
+        const char *end = list + strcspn(list, is_set ? ")" : ",");
+        json_t *value = json_object_getn(kube_at(pod, "pod.metadata.labels"), selector, key);
+        if (lists_value(list, end, json_string_value(value)) == is_negated)
             return false;
-        selector = wanted + length + (wanted[length] == ',');
+        selector = end + strspn(end, "),");
     }
     return true;
 }

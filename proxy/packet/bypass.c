@@ -61,7 +61,7 @@ const char *bypass_describe(uint32_t bypass, char text[BYPASS_TEXT_MAX])
             "ClusterIP, or add the port to host_ports if it leads to no selected pod",
         [BYPASS_HOST_RELAY] = "goes to its host, which may relay it to another pod: if it does "
                               "not, add the port to host_ports, in an experiment's "
-                              "cluster.kubernetes or a Ruleset's spec",
+                              "cluster.kubernetes, a Ruleset's spec or adopt --host-port",
         [BYPASS_HOST_PORT] = "of its host is forwarded to it from an unknown client, which may be "
                              "another pod: use pod addresses or a ClusterIP, or add the port to "
                              "host_ports if no selected pod uses it",

@@ -91,6 +91,21 @@ def await_true(condition):
         select.select([], [], [], 0.005)
 
 
+def test_an_adoption_names_a_group_and_ports_of_the_hosts():
+    selector = ",".join(["app=other"] * 7)
+    add_pod("other", "h1", "other")
+    ctl("adopt statefulset/db --host-port 4318,8125")
+    ctl(f"cut db-0->{selector}", "write group/NAME", status=2)
+    ctl("cut db-0 group/long", "matches no adopted pod", status=1)
+    ctl("adopt app=db app=other --name long", "one target", status=2)
+    ctl("adopt --host-port 4318", "and a target", status=2)
+    ctl(f"adopt {selector} --name long")
+    ctl("split db-0 / group/long")
+    assert spec()["groups"] == [{"name": "group/long", "selector": selector}]
+    ctl(f"release {selector}")
+    assert (spec()["groups"], spec()["partitions"], spec()["host_ports"]) == ([], [], [4318, 8125])
+
+
 def test_commands_change_the_resource_and_show_all_hosts():
     ctl("status", "nothing is adopted")
     ctl("cut db-0 db-1", "run severctl --kube adopt", status=1)

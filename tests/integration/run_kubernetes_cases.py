@@ -6,6 +6,7 @@ import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -383,7 +384,8 @@ def test_the_limits_of_the_pod_fit_the_namespace():
 
 
 def test_neither_a_terminating_pod_nor_the_pod_of_the_run_becomes_a_node():
-    cluster = Cluster()
+    cluster = Cluster('{at: 0s, run: [sh]}')
+    cluster.edit('echoes match', 'no node crashes')
     cluster.put_pod('old', '127.0.0.9', metadata={'deletionTimestamp': '2030-01-01T00:00:00Z'})
     process = cluster.start('run', 'e.yaml')
     assert any('to terminate old' in line for line in process.stdout)
@@ -404,19 +406,26 @@ def test_the_backoff_after_a_restart_is_part_of_the_fault():
         if spec.get('killed') and not down.exists():
             down.touch()
         elif down.exists() and not spec.get('killed'):
-            report['pods'][1]['process'] = 'stopped'
+            report['pods'][0]['process'] = 'stopped'
             if not backoff.is_alive():
                 backoff.start()
 
-    cluster = Cluster('{at: 2s, restart: db-1}', '4s', back_off)
+    cluster = Cluster(tamper=back_off)
+    cluster.store.put(('pods', 'shop', 'db-0'), None)
+    server = socket.create_server(('127.0.0.11', 0), backlog=1024)
     down, backoff = cluster.path / 'down', threading.Timer(3.5, start)
-    cluster.edit('expect: [echoes match]', f"""
-expect: [availability of probes before faults at least 80%, probes recover within 1900ms]
-probes: {{up: {{shell: test ! -e {down}, nodes: [db-1], every: 50ms, timeout: 20s}}}}""")
+    (cluster.path / 'e.yaml').write_text(f"""
+name: backoff
+duration: 4s
+cluster: {{kubernetes: app=db, ports: {{http: {server.getsockname()[1]}}}}}
+probes: {{up: {{shell: test ! -e {down}, nodes: [db-1], every: 50ms, timeout: 20s}}}}
+timeline: [{{at: 1500ms, restart: db-1}}]
+expect: [availability before faults at least 80%, recovers within 1900ms]
+""")
     cluster.expect(0, 'verdict: pass')
 
 
-def test_a_crash_during_a_restart_or_at_the_very_end_fails():
+def test_a_crash_next_to_a_step_or_at_the_very_end_fails():
     def crash_on_start(cluster, spec, report):
         if spec.get('killed') == []:
             report['pods'][1]['process'] = 'stopped'
@@ -428,10 +437,33 @@ def test_a_crash_during_a_restart_or_at_the_very_end_fails():
         if report['refresh']:
             report['pods'][1]['process'] = 'stopped'
 
-    for step, tamper in ('restart: db-1', crash_on_start), ('run: [sh]', report_only_on_request):
+    for step, tamper in [('restart: db-1', crash_on_start), ('kill: db-1', report_only_on_request),
+                         ('run: [sh]', report_only_on_request)]:
         cluster = Cluster(f'{{at: 0s, {step}}}', tamper=tamper)
         cluster.edit('echoes match', 'no node crashes')
         cluster.expect(1, 'db-1 crashed')
+
+
+def test_a_long_selector_gets_a_name():
+    selector = 'app.kubernetes.io/component in (primary, leader),app.kubernetes.io/name!=redis'
+    Cluster(f'{{at: 0s, isolate: "{selector}"}}').expect(2, 'write group/NAME')
+    cluster = Cluster('{at: 0s, isolate: group/primary}')
+    cluster.expect(2, 'group/primary is not defined')
+    cluster.edit('files: client', f'files: client, groups: {{primary: "{selector}"}}')
+    cluster.put_pod('db-0', '127.0.0.10',
+                    metadata={'labels': {'app.kubernetes.io/component': 'leader'}})
+    assert 'group/primary: took effect' in cluster.start('run', 'e.yaml').communicate()[0]
+
+
+def test_the_host_reports_the_crash_of_an_added_pod_before_the_kubelet_does():
+    def scale_up(cluster, spec, report):
+        if len(report['pods']) == 3:
+            report['pods'][2]['running'] = [] if report['refresh'] else ['main']
+        elif spec.get('partitions'):
+            cluster.put_pod('db-2', '127.0.0.12', status={
+                'containerStatuses': [{'name': 'main', 'state': {'running': {}}}]})
+
+    Cluster('{at: 0s, cut: app=db->world}', '1s', scale_up).expect(2, 'containers has exited')
 
 
 globals()[sys.argv[1]]()

@@ -149,7 +149,9 @@ def test_the_pod_of_a_run_fits_a_quota_and_takes_a_template(shop):
     shop.create('statefulset', 'db', 1)
     shop.kubectl('create', 'quota', 'team', '--hard=requests.cpu=4,limits.memory=8Gi')
     shop.kubectl('label', 'namespace', shop.name, 'pod-security.kubernetes.io/enforce=restricted')
-    run_with(PASS, 'spec: {containers: [{name: sever, env: [{name: LEVEL, value: "3"}]}]}')
+    run_with(PASS, 'spec: {containers: [{name: sever, env: [{name: LEVEL, value: "3"}],'
+                   ' securityContext: {readOnlyRootFilesystem: true}}]}')
+    assert 'token: remove' in run_with(CANNOT_RUN, 'spec: {automountServiceAccountToken: false}')
     assert 'violates PodSecurity' in run_with(CANNOT_RUN, 'spec: {hostPID: true}')
     assert 'unknown field' in run_with(CANNOT_RUN, 'spec: {nodeSelecter: {a: b}}')
     assert 'no field' in run_with(CANNOT_RUN, 'nodeSelector: {a: b}')

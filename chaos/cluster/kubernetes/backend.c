@@ -23,6 +23,7 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
     (void)error;
     pods_of(cluster)->adopted.on_adoption = setup->on_adoption;
     pods_of(cluster)->adopted.rename = pods_name_nodes;
+    pods_of(cluster)->complete = json_object();
     pods_of(cluster)->namespace = setup->namespace;
     return 0;
 }
@@ -58,6 +59,7 @@ static void release(struct real_cluster *cluster)
 {
     gateway_stop(pods_of(cluster)->gateway);
     kube_client_destroy(pods_of(cluster)->api);
+    json_decref(pods_of(cluster)->complete);
     adopted_release(cluster);
 }
 
@@ -93,6 +95,18 @@ static int check_pod(const struct real_cluster *cluster, size_t node, struct err
     return adopted_require(cluster, node, error);
 }
 
+/* As with a node, the host reports the loss of a container before the kubelet does. */
+static bool has_added_pod_crashed(struct pods *pods, json_t *pod)
+{
+    const char *uid = kube_text(pod, "uid");
+    bool is_incomplete = *kube_text(pod, "missing");
+    if (!is_incomplete && kube_at(pod, "running") && json_is_true(kube_at(pod, "settled")))
+        json_object_set_new(pods->complete, uid, json_true());
+    return !json_is_true(kube_at(pod, "deleted")) &&
+           (kube_number(pod, "exits") > 0 ||
+            (is_incomplete && json_object_get(pods->complete, uid)));
+}
+
 static int check_reports(struct real_cluster *cluster, struct error *error)
 {
     json_t *status = adopted_of(cluster)->status, *notes = kube_at(status, "notes"), *pod;
@@ -114,15 +128,16 @@ static int check_reports(struct real_cluster *cluster, struct error *error)
         const char *name = kube_text(pod, "name");
         if (pods_is_expected(cluster, pod))
             continue;
-        if (kube_number(pod, "exits") > 0 && !json_is_true(kube_at(pod, "deleted")))
+        if (has_added_pod_crashed(pods_of(cluster), pod))
             return error_set(error, -ECHILD,
                              "pod %s has appeared during the run, and one of its containers has "
                              "exited: see kubectl describe pod %s",
                              name, name);
         if (!pods_is_covered(cluster, pod))
             return error_set(error, -EREMOTE,
-                             "pod %s has appeared during the run, and no partition covers it: wait "
-                             "until the rollout is complete, and run the experiment again",
+                             "pod %s has appeared during the run, and no partition covers it: name "
+                             "groups on all sides, as in split: deployment/api / statefulset/db, "
+                             "or run the experiment when no pods are being added",
                              name);
     }
     int code = 0;

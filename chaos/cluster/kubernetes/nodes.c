@@ -234,7 +234,7 @@ static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t
 }
 
 /* A failure needs no report here, because the run asks the hosts again when it leaves them. */
-static void await_exits(struct real_cluster *cluster)
+void pods_await_exits(struct real_cluster *cluster)
 {
     struct error ignored = {0};
     if (gateway_refresh(pods_of(cluster)->gateway, &ignored) == 0)
@@ -259,13 +259,16 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
     node_set bit = node_set_of(i);
     if (pods->replacing & bit)
         return error_set(error, -EBUSY, PODS_BUSY_MESSAGE, cluster_node_name(cluster, i));
+    bool kills =
+        (action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART) && !(pods->killed.wanted & bit);
+    if (kills && pods->killed.wanted == pods->killed.sent) /* This is the step's first node. */
+        pods_await_exits(cluster);
     int code = pods_check_exit(cluster, i, error);
     if (code < 0)
         return code;
     pods->paused.wanted =
         action == EXPERIMENT_PAUSE ? pods->paused.wanted | bit : pods->paused.wanted & ~bit;
-    if ((action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART) &&
-        !(pods->killed.wanted & bit)) {
+    if (kills) {
         pods->killed.wanted |= bit;
         pods->nodes[i].exits += kube_number(adopted_reported(cluster, i), "containers");
     }
@@ -322,5 +325,5 @@ const struct nodes nodes_kubernetes = {
     .begin = begin,
     .complete = complete,
     .has_ended = has_ended,
-    .await_exits = await_exits,
+    .await_exits = pods_await_exits,
 };

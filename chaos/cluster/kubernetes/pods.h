@@ -37,6 +37,7 @@ struct pods {
     struct cluster_wait wait; /* the wait for those */
     uint64_t refreshed_ns;    /* when their reports were last read */
     bool is_sound;            /* The hosts' reports have been checked, and the last check passed. */
+    json_t *complete; /* Its keys are the UIDs of added pods whose containers have all run. */
     struct pod nodes[EXPERIMENT_NODES_MAX];
 };
 
@@ -56,6 +57,8 @@ bool pods_is_covered(const struct real_cluster *cluster, json_t *pod);
 bool pods_is_replaced(const struct real_cluster *cluster, size_t node);
 /* Accepts the reported pod as the node's, points the clients to it, and marks it as running. */
 int pods_attach(struct real_cluster *cluster, size_t node, struct error *error);
+/* Asks the hosts for new reports, so that a step which ends a pod cannot hide an earlier crash. */
+void pods_await_exits(struct real_cluster *cluster);
 /* Fails if a container of the node has exited, and the timeline has not noticed that yet. */
 int pods_check_exit(struct real_cluster *cluster, size_t node, struct error *error);
 

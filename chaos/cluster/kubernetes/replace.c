@@ -121,6 +121,7 @@ int pods_replace(struct real_cluster *cluster, const struct experiment_step *ste
     if (step->workload[0])
         *nodes = nodes_of_workload(cluster, step->workload);
     int code = pods_check_active_rules(cluster, *nodes, error);
+    pods_await_exits(cluster);
     for (node_set left = *nodes; code == 0 && left; left &= left - 1)
         code = check_node(cluster, node_set_first(left), error);
     if (code == 0 && step->workload[0])

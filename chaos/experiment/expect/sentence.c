@@ -83,11 +83,11 @@ int sentence_take_side(struct sentence *sentence, struct experiment_expectation 
     } else if (reader_is_node(sentence->reader, sentence_peek(sentence)) ||
                reader_is_group(sentence->reader, sentence_peek(sentence))) {
         expectation->side = EXPERIMENT_SIDE_NODE;
-        snprintf(expectation->node, sizeof(expectation->node), "%s", sentence_peek(sentence));
+        const char *name = sentence_peek(sentence);
+        snprintf(expectation->node, sizeof(expectation->node), "%s", name);
         sentence->next++;
-        if (reader_is_group(sentence->reader, expectation->node))
-            return reader_add_group(sentence->reader, sentence->node, expectation->node,
-                                    &expectation->nodes);
+        if (reader_is_group(sentence->reader, name))
+            return reader_add_group(sentence->reader, sentence->node, name, &expectation->nodes);
     } else {
         struct text text = {0};
         text_append(&text, "majority, minority or a node (%s)",

@@ -29,6 +29,11 @@ static int refuse_node(const struct reader *reader, const struct document_node *
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
     const char *words[EXPERIMENT_NODES_MAX + SETS];
     size_t count = 0;
+    if (cluster->kubernetes.image && strpbrk(name, "/=!("))
+        return reader_refuse(reader, node,
+                             "'%.60s' is not a group: write one such as deployment/api, "
+                             "statefulset/db, app=db, zone/a or service/db",
+                             name);
     for (size_t i = 0; i < cluster->node_count; i++)
         words[count++] = cluster->nodes[i];
     for (size_t i = 0; i < SETS; i++)
@@ -67,8 +72,9 @@ static int read_member(const struct reader *reader, const struct document_node *
     if (length == 0)
         return reader_refuse(reader, node, "a node is missing: write a name, leader or follower");
     snprintf(word, sizeof(word), "%.*s", (int)length, text);
-    if (length >= sizeof(word))
-        return refuse_node(reader, node, word);
+    if (length >= sizeof(word)) /* Both functions refuse it. */
+        return reader_group_length(reader, text) ? reader_add_group(reader, node, text, NULL)
+                                                 : refuse_node(reader, node, word);
     if (word[0] == '+')
         return read_more(reader, node, word, selector);
     if (reader_is_group(reader, word)) {

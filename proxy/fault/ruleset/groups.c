@@ -16,6 +16,7 @@ static const char *const prefixes[RULESET_GROUP_KINDS][4] = {
     [RULESET_GROUP_DAEMONSET] = {"daemonset/", "daemonsets/", "ds/", "daemonset.apps/"},
     [RULESET_GROUP_HOST] = {"host/", "node/"},
     [RULESET_GROUP_ZONE] = {"zone/"},
+    [RULESET_GROUP_NAMED] = {"group/"},
     [RULESET_GROUP_SERVICE] = {"service/", "services/", "svc/"},
 };
 
@@ -26,12 +27,25 @@ static size_t word_length(const char *text, const char *characters)
     return length - (length && text[length - 1] == '-' && text[length] == '>');
 }
 
-/* Returns the length of a requirement such as app=db, app==db or app!=db, or 0. */
+/* Returns the length of a test such as " in (a, b)" or " notin (a)", or 0. */
+static size_t set_length(const char *text)
+{
+    size_t at = strncmp(text, " in", 3) == 0 ? 3 : strncmp(text, " notin", 6) == 0 ? 6 : 0;
+    at += at ? strspn(text + at, " ") : 0;
+    if (!at || text[at] != '(')
+        return 0;
+    at += 1 + strspn(text + at + 1, WORD ", ");
+    return text[at] == ')' ? at + 1 : 0;
+}
+
+/* Returns the length of a requirement such as app=db, app==db, app!=db or app in (a,b), or 0. */
 static size_t requirement_length(const char *text)
 {
-    size_t key = strspn(text, WORD "/");
+    size_t key = strspn(text, WORD "/"), set = set_length(text + key);
     size_t at = key + (text[key] == '!' || strncmp(text + key, "==", 2) == 0);
-    return key && text[0] != '-' && text[at] == '=' ? at + 1 + word_length(text + at + 1, WORD) : 0;
+    if (!key || text[0] == '-')
+        return 0;
+    return set ? key + set : text[at] == '=' ? at + 1 + word_length(text + at + 1, WORD) : 0;
 }
 
 /* This recognizes only the form of an address, so that a wrong one gets a precise error later. */

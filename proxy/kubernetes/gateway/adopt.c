@@ -5,6 +5,7 @@
 
 #include "proxy/base/json_text.h"
 #include "proxy/kubernetes/gateway/internal.h"
+#include "proxy/wire/codec.h"
 
 static int resolve(struct gateway *gateway, const char *target, json_t **entry, struct error *error)
 {
@@ -76,6 +77,19 @@ static int delete_resource(struct gateway *gateway, struct error *error)
     return kube_request(gateway->client, "DELETE", text_get(&gateway->path), NULL, NULL, error);
 }
 
+static void apply_options(const struct gateway_options *options, json_t *target, json_t *spec)
+{
+    if (options->host_ports.count)
+        json_object_set_new(spec, "host_ports", wire_encode_ports(&options->host_ports));
+    if (!options->group[0])
+        return;
+    json_t *groups = json_incref(kube_at(spec, "groups")) ?: json_array();
+    if (!kube_named(groups, options->group))
+        json_array_append_new(groups, json_pack("{s:s}", "name", options->group));
+    json_object_set(kube_named(groups, options->group), "selector", target);
+    json_object_set_new(spec, "groups", groups);
+}
+
 /* A failed adoption is undone, unless another client has changed the Ruleset meanwhile. */
 int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error)
 {
@@ -85,6 +99,7 @@ int gateway_adopt(struct gateway *gateway, json_t *targets, struct error *error)
     for (size_t i = 0; !code && i < json_array_size(targets); i++)
         code = add_target(gateway, json_text(json_array_get(targets, i)), kube_at(spec, "pods"),
                           error);
+    apply_options(&gateway->options, json_array_get(targets, 0), spec);
     code = code ?: gateway_store(gateway, spec, &stored, error);
     code = code ?: gateway_await(gateway, stored, NULL, error);
     if (code && json_equal(kube_at(stored, "metadata.generation"),
@@ -133,6 +148,15 @@ static void remove_rules(const struct gateway *gateway, json_t *kept, struct rul
     }
 }
 
+static void remove_groups(const struct gateway *gateway, json_t *kept, json_t *spec)
+{
+    json_t *groups = json_copy(kube_at(spec, "groups"));
+    for (size_t i = json_array_size(groups); i-- > 0;)
+        if (is_released(gateway, kept, kube_text(json_array_get(groups, i), "name")))
+            json_array_remove(groups, i);
+    json_object_set_new(spec, "groups", groups);
+}
+
 /* Makes the spec that remains without the target, or leaves *spec NULL if nothing remains. */
 static int remove_target(struct gateway *gateway, const char *target, json_t **spec,
                          struct error *error)
@@ -156,6 +180,7 @@ static int remove_target(struct gateway *gateway, const char *target, json_t **s
         remove_rules(gateway, kept, &next);
         *spec = gateway_encode(gateway, &next, "severctl");
         json_object_set(*spec, "pods", entries);
+        remove_groups(gateway, kept, *spec);
         ruleset_free(&next);
     }
     json_decref(kept);

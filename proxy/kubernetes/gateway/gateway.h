@@ -13,6 +13,7 @@
 #include <jansson.h>
 
 #include "proxy/base/error.h"
+#include "proxy/fault/ruleset.h"
 
 struct gateway_options {
     const char *socket; /* This is passed to kube_client_create. */
@@ -22,6 +23,9 @@ struct gateway_options {
     uint64_t timeout_ns; /* The hosts have this long to report. The default is 5 s. */
     /* The Services in spec.groups have been looked up, and a rule may name an empty group. */
     bool trusts_groups;
+    /* An adoption also stores these, unless they are empty. The group consists of its target. */
+    char group[RULESET_NAME_MAX];
+    struct ruleset_ports host_ports;
 };
 
 struct gateway;

@@ -108,6 +108,10 @@ static void each_kind_of_group_finds_its_pods(void **state)
     assert_links(CUT("d->zone/west"), "d|a2 d|c");
     assert_links(CUT("x.io/app==db->x.io/app!=api,missing!=1"), "d|c");
     assert_links(CUT("x.io/app=ap->d"), "");
+    assert_links(CUT("x.io/app in (ap, canary ,api)->x.io/app in(db)"), "a1|d a2|d c|d");
+    assert_links(CUT("x.io/app notin (api),missing notin (1),x.io/app!=db->d"), "c|d");
+    assert_links(CUT("missing in ()->d"), "");
+    assert_links(CUT("group/undefined->d"), "");
     assert_links("'groups': [{'name': 'front', 'selector': 'x.io/app=api'}], " CUT("front->d"),
                  "a1|d a2|d");
 }

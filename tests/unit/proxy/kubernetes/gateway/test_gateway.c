@@ -8,8 +8,11 @@
 
 static struct gateway *start(uint64_t lease_ns, uint64_t timeout_ns)
 {
-    const struct gateway_options options = {mock_socket, "shop",     "run",
-                                            lease_ns,    timeout_ns, false};
+    const struct gateway_options options = {.socket = mock_socket,
+                                            .namespace = "shop",
+                                            .name = "run",
+                                            .lease_ns = lease_ns,
+                                            .timeout_ns = timeout_ns};
     struct gateway *gateway = NULL;
     assert_int_equal(gateway_start(&options, &gateway, &error), 0);
     return gateway;
