@@ -4,7 +4,6 @@
 #include <netinet/in.h>
 #include <string.h>
 
-#include <linux/filter.h>
 #include <linux/if_ether.h>
 #include <linux/if_packet.h>
 
@@ -19,7 +18,7 @@
  * allows that size. */
 #define RING_BYTES (UINT64_C(12) << 20)
 enum { QUEUE_BYTES = 64 << 20, SEND_BYTES = 4 << 20 };
-#define IN_FLIGHT_NS (100 * NS_PER_MS) /* Packets from before a lease may arrive this late. */
+#define IN_FLIGHT_NS (100 * NS_PER_MS) /* The first renewal may arrive this late. */
 
 static int set_number(int fd, int level, int name, uint32_t value)
 {
@@ -52,39 +51,6 @@ static int open_sender(struct cable *cable, enum packet_direction direction)
                                hook_mark(place->taken_at, direction, HOOK_PASSED));
 }
 
-/* A CNI plugin can skip a hook on the host's end of a veth pair (bpf_redirect_peer). The workers
- * remove every stamp, so a packet that still has one inside the node has taken such a path. */
-static int open_missed(struct cable *cable, const struct hook_request *request)
-{
-    enum { IPV4_TTL = 8, IPV6_TTL = 7 };
-    struct sock_filter code[] = {
-        BPF_STMT(BPF_LD | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PKTTYPE)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ, PACKET_HOST, 0, 9),
-        BPF_STMT(BPF_LD | BPF_ABS, (uint32_t)(SKF_AD_OFF + SKF_AD_PROTOCOL)),
-        BPF_JUMP(BPF_JMP | BPF_JEQ, ETH_P_IP, 0, 2),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, IPV4_TTL),
-        BPF_STMT(BPF_JMP | BPF_JA, 2),
-        BPF_JUMP(BPF_JMP | BPF_JEQ, ETH_P_IPV6, 0, 4),
-        BPF_STMT(BPF_LD | BPF_B | BPF_ABS, IPV6_TTL),
-        BPF_JUMP(BPF_JMP | BPF_JGT, STAMP_TTL_MAX, 2, 0),
-        BPF_JUMP(BPF_JMP | BPF_JGE, STAMP_TTL_MIN, 0, 1),
-        BPF_STMT(BPF_RET, 1),
-        BPF_STMT(BPF_RET, 0)};
-    const struct sock_fprog filter = {sizeof(code) / sizeof(code[0]), code};
-    const struct sockaddr_ll address = {.sll_family = AF_PACKET,
-                                        .sll_protocol = htons(ETH_P_ALL),
-                                        .sll_ifindex = request->device->index};
-    int fd = cable->missed = space_socket(request->space, AF_PACKET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
-    if (fd < 0)
-        return fd;
-    set_number(fd, SOL_SOCKET, SO_RCVBUF, 0); /* One packet is enough evidence. */
-    set_number(fd, SOL_PACKET, PACKET_IGNORE_OUTGOING, 1);
-    if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &filter, sizeof(filter)) ||
-        bind(fd, (const struct sockaddr *)&address, sizeof(address)))
-        return -errno;
-    return 0;
-}
-
 static int no_socket(int result, struct error *error)
 {
     return error_set(error, result, "cannot open a packet socket in its namespace: %s",
@@ -94,7 +60,7 @@ static int no_socket(int result, struct error *error)
 int cable_open(struct cable *cable, const struct hook_method *method,
                const struct hook_request *request, struct error *error)
 {
-    *cable = (struct cable){.senders = {-1, -1}, .missed = -1, .clustered = request->clustered};
+    *cable = (struct cable){.senders = {-1, -1}, .clustered = request->clustered};
     int result = method->create(request, &cable->hook, error);
     if (result)
         return result;
@@ -102,9 +68,7 @@ int cable_open(struct cable *cable, const struct hook_method *method,
         return no_socket(result, error);
     if (request->at_once)
         cable_renew(cable);
-    if (request->clustered && cable->hook->places[PACKET_IN].space != request->space)
-        result = open_missed(cable, request);
-    return result ? no_socket(result, error) : 0;
+    return 0;
 }
 
 static int add_port(struct cable *cable, enum packet_direction direction)
@@ -156,7 +120,6 @@ void cable_close(struct cable *cable)
     if (cable->hook)
         cable->hook->method->destroy(cable->hook);
     nat_destroy(cable->nat);
-    kernel_close(&cable->missed);
     for (int i = 0; i < PACKET_DIRECTIONS; i++) {
         packet_port_destroy(cable->ports[i]);
         kernel_close(&cable->senders[i]);
@@ -220,18 +183,12 @@ bool cable_renew(struct cable *cable)
     return has_held;
 }
 
-bool cable_has_missed(struct cable *cable)
+/* If renewals do not reach the host's ingress, a network plugin takes the frames first. */
+bool cable_is_bypassed(const struct cable *cable)
 {
-    enum { QUEUED_MAX = 16 };
-    int count = 0;
-    bool was_leased = cable->checked_ns > cable->leased_ns + IN_FLIGHT_NS;
-    cable->checked_ns = monotonic_now_ns();
-    while (cable->missed >= 0 && count < QUEUED_MAX && recv(cable->missed, &(char){0}, 1, 0) >= 0)
-        count++;
-    /* If renewals do not reach the host's ingress, a network plugin takes the frames first. */
-    bool diverted = cable->clustered && hook_flags_renewals(cable->hook) &&
-                    cable->hook->method->lacks_lease(cable->hook);
-    return (count > 0 || diverted) && was_leased &&
+    return cable->clustered && hook_flags_renewals(cable->hook) &&
+           monotonic_now_ns() > cable->leased_ns + IN_FLIGHT_NS &&
+           cable->hook->method->lacks_lease(cable->hook) &&
            monotonic_now_ns() < cable->renewed_ns + HOOK_LEASE_NS;
 }
 

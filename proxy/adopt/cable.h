@@ -11,9 +11,8 @@ struct cable {
     struct packet_port *ports[PACKET_DIRECTIONS];
     struct nat *nat;     /* It is created with the ports. */
     uint64_t renewed_ns; /* the time of the last renewal, or 0 if no lease is expected */
-    int missed;          /* This socket receives the packets that the hook has missed, or is -1. */
-    uint64_t leased_ns, checked_ns; /* the start of the lease, and the last read of that socket */
-    bool clustered;                 /* This is copied from the request. */
+    uint64_t leased_ns;  /* the start of the lease */
+    bool clustered;      /* This is copied from the request. */
     bool down; /* The device was down at the last renewal, so nothing can bypass severd. */
 };
 
@@ -28,7 +27,7 @@ void cable_close(struct cable *cable);
 bool cable_check_lease(struct cable *cable);
 bool cable_renew(struct cable *cable);
 void cable_end_lease(struct cable *cable);
-/* Returns whether packets have bypassed the hook since the last call. */
-bool cable_has_missed(struct cable *cable);
+/* Returns whether a network plugin takes packets past the hook. */
+bool cable_is_bypassed(const struct cable *cable);
 
 #endif

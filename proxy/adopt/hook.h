@@ -46,7 +46,7 @@ struct hook_request {
     pid_t pid;             /* a process in that namespace, or 0 */
     const struct survey_device *device;
     bool at_once;   /* The first lease may start as soon as the hook exists. */
-    bool clustered; /* The node is a pod, and other pods' packets have stamps (packet/stamp.h). */
+    bool clustered; /* The node is a pod, so a network plugin may skip the host's hooks. */
 };
 
 /* Each method's own hook structure begins with this member. */

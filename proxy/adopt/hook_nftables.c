@@ -263,11 +263,15 @@ static int create(const struct hook_request *request, struct hook **out, struct 
     *hook = (struct nftables_hook){
         .hook = {.method = &hook_by_nftables}, .tables = {{.fd = -1}, {.fd = -1}}, .other = other};
     int result = open_tables(hook, request, error);
-    if (result)
+    /* A pod in a user namespace may not allow flags, and a plugin could then skip this hook. On a
+     * rootless host, neither severd nor that plugin may use eBPF. */
+    bool needs_ebpf = !result && request->clustered && !hook->tables[PACKET_IN].flagged &&
+                      hook_by_ebpf.probe() != -EPERM;
+    if (result || needs_ebpf)
         destroy(&hook->hook);
     else
         *out = &hook->hook;
-    return result;
+    return needs_ebpf ? hook_by_ebpf.create(request, out, error) : result;
 }
 
 static void set_addresses(struct hook *base, const struct packet_cables *cables,

@@ -201,7 +201,7 @@ static void check_hooks(struct adoption *adoption)
     pthread_mutex_lock(&adoption->lock);
     EACH_DEVICE(adoption, device)
     {
-        if (device->wired && cable_has_missed(&device->cable) && device->node->has_faults)
+        if (device->wired && cable_is_bypassed(&device->cable) && device->node->has_faults)
             device->node->suspected = bypass_of(BYPASS_UNHOOKED, 0);
     }
     pthread_mutex_unlock(&adoption->lock);
@@ -258,8 +258,8 @@ static void note_published(struct adoption *adoption)
     {
         device->published = device->wired;
         if (device->wired)
-            adoption->method->set_addresses(device->cable.hook, adoption->cables,
-                                            device->survey.mac);
+            device->cable.hook->method->set_addresses(device->cable.hook, adoption->cables,
+                                                      device->survey.mac);
     }
     pthread_cond_broadcast(&adoption->changed);
     pthread_mutex_unlock(&adoption->lock);
