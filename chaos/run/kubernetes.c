@@ -563,6 +563,8 @@ enum report_outcome run_on_kubernetes(struct run_context *context, const char *f
         code = run_in_pod(&launch, &error);
     if (code == REPORT_PASS && check_services(&launch, &error) < 0)
         code = -EREMOTE;
+    if (code == REPORT_FAIL && check_services(&launch, &error) == -EREMOTE)
+        command_print_line(stderr, "sever: warning: %s", error.message);
     if (code >= 0)
         fputs(text_get(&launch.verdict), stdout);
     fflush(stdout);

@@ -168,15 +168,22 @@ static json_t *list_unseen(json_t *ranges, json_t *matched)
 }
 
 /* A Service shares its endpoints only with Services of its namespace, but an address can belong to
- * any Service. A user who may not list all of those gets a check of the Ruleset's namespace. */
-static int list_related(const struct kube_lookup *lookup, json_t *definition, json_t **services,
+ * any Service. A user who may not list all of those gets a check of the Ruleset's namespace, which
+ * is not enough if an untracked translation may be the reason that the group has had no traffic. */
+static int list_related(const struct group *group, bool is_service, json_t **services,
                         struct error *error)
 {
-    if (kube_service_is_resolved(definition))
-        return list_services(lookup, kube_service_namespace(lookup, kube_text(definition, "name")),
-                             services, error);
+    const struct kube_lookup *lookup = group->lookup;
+    if (is_service)
+        return list_services(lookup, kube_service_namespace(lookup, group->name), services, error);
     if (list_services(lookup, "", services, NULL) == 0)
         return 0;
+    if (json_equal(group->unseen, group->ranges) &&
+        kube_has_contact(group->reports, "untracked", NULL))
+        return error_set(error, -EREMOTE,
+                         "no packet has had an address in %s, and the network plugin may translate "
+                         "it: if it belongs to a Service, name that instead",
+                         group->name);
     return list_services(lookup, lookup->namespace, services, error);
 }
 
@@ -195,7 +202,7 @@ static int check_group(const struct kube_lookup *lookup, json_t *definition, jso
     bool has_untracked =
         json_array_size(group.ranges) && kube_has_contact(reports, "untracked", NULL);
     if (has_untracked || json_array_size(group.unseen))
-        code = list_related(lookup, definition, &services, error);
+        code = list_related(&group, kube_service_is_resolved(definition), &services, error);
     json_object_foreach(services, service, endpoints)
     {
         if (!code && has_untracked)

@@ -307,6 +307,9 @@ static void an_untracked_service_that_leads_around_a_rule_is_noticed(void **stat
         {"[{'name': '10.96.0.6'}]", "{" CONTACT("direct", "10.9.0.5") "}", NULL},
         {"[{'name': '10.96.0.0/16'}]",
          "{'contacts': {'direct': ['10.9.0.5'], 'matched': ['10.96.0.10']}}", NULL},
+        {"[{'name': '10.96.0.6'}]",
+         "{'contacts': {'direct': ['10.7.0.1'], 'untracked': ['10.7.0.1']}}",
+         "no packet has had an address in 10.96.0.6"},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.5") "}", "hides which pod replies"},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.10") "}", NULL},
         {"[]", "{" CONTACT("unverified", "10.96.0.5") "}", NULL}};
