@@ -2,7 +2,8 @@
  *
  * severd cannot tell whether an address belongs to a Kubernetes Service, because it never looks one
  * up. It therefore lists each address that a node has used on a link that lacks one of the node's
- * rules, and a client compares these *contacts* with the Services (kubernetes/service.h).
+ * rules, and each address that has matched a group. A client compares these *contacts* with the
+ * Services (kubernetes/service.h).
  *
  * Threading. Any thread may add and read contacts without a lock. None is ever removed. */
 #ifndef SEVER_PACKET_CONTACTS_H

@@ -24,9 +24,9 @@ enum { STAMP_TTL_MIN = 129, STAMP_TTL_MAX = 216 };
 struct stamp {
     uint16_t hash;
     uint16_t mask;     /* This selects the valid bits of the hash. It is 0 if there is no stamp. */
-    bool expected;     /* The TTL shows that the sender's severd, if any, has stamped the packet. */
+    bool expected;     /* A severd stamps this TTL if it knows that the receiver is a node. */
+    bool required;     /* A severd stamps this TTL whatever the receiver is. */
     bool faulted;      /* The sender's severd has already applied the packet faults. */
-    bool required;     /* In addition to `expected`, that does not depend on the packet's flow. */
     bool unrecognized; /* The sender's severd cannot tell who replies on this flow. */
 };
 
