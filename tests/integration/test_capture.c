@@ -325,11 +325,12 @@ static void a_capture_can_be_piped_to_tcpdump(void **state)
     child_needs("tcpdump");
     must(fixture, "severctl lab up 2");
     begin(fixture, &pinger, "severctl lab exec n2 -- $SELF ping n1 2000 0");
-    begin(fixture, &child, "sh -c 'severctl capture n1 -w - icmp6 | tcpdump -nr - -c 12'");
+    /* The filter excludes neighbour discovery, of which a new lab has a varying amount. */
+    begin(fixture, &child,
+          "sh -c 'severctl capture n1 -w - icmp6 and ip6[40] == 128 | tcpdump -nr - -c 12'");
     if (child_finish(&child, &output)) /* severctl exits when tcpdump does. */
         fail_msg("%s", text_get(&output));
-    /* The other packets are neighbour discovery. */
-    assert_compare(count_of(&output, "ICMP6, echo re"), >=, 5);
+    assert_int_equal(count_of(&output, "ICMP6, echo request"), 12);
     assert_non_null(strstr(text_get(&output), "packets captured, 0 lost"));
     text_free(&output);
     child_kill(&pinger);
