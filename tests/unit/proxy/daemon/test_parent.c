@@ -20,11 +20,13 @@ static int follow(pid_t starter)
     return result == 0 ? FINE : result == -ESRCH && error.message[0] ? GONE : ODD;
 }
 
-/* Waits for any child, and returns its exit status as a shell would. */
-static int await_end(void)
+/* Waits for a child, and returns its exit status as a shell would. An orphan can end before its
+ * parent does if the parent has a second thread, as it has under ThreadSanitizer. The tests
+ * therefore wait for the parent by its PID, and only then for any child. */
+static int await_end(pid_t child)
 {
     int status;
-    assert_compare(wait(&status), >, 0);
+    assert_compare(waitpid(child, &status, 0), >, 0);
     return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
@@ -43,8 +45,8 @@ static int follow_late(bool own_session, bool knows_parent)
         }
         _exit(ODD);
     }
-    assert_int_equal(await_end(), ODD);
-    return await_end();
+    assert_int_equal(await_end(starter), ODD);
+    return await_end(WAIT_ANY);
 }
 
 static void a_parent_that_already_exited_is_detected(void **state)
@@ -66,7 +68,7 @@ static void a_running_parent_is_accepted(void **state)
                 setsid();
             _exit(follow(i & 2 ? parent : 0));
         }
-        assert_int_equal(await_end(), FINE);
+        assert_int_equal(await_end(WAIT_ANY), FINE);
     }
 }
 
@@ -76,7 +78,8 @@ static void the_exit_of_the_parent_sends_sigterm(void **state)
     int ready[2];
     char byte = 0;
     assert_int_equal(pipe(ready), 0);
-    if (fork() == 0) {
+    pid_t starter = fork();
+    if (starter == 0) {
         if (fork() == 0) {
             byte = (char)follow(0);
             if (write(ready[1], &byte, 1) == 1)
@@ -85,8 +88,8 @@ static void the_exit_of_the_parent_sends_sigterm(void **state)
         }
         _exit(read(ready[0], &byte, 1) == 1 ? byte : ODD);
     }
-    assert_int_equal(await_end(), FINE);
-    assert_int_equal(await_end(), 128 + SIGTERM);
+    assert_int_equal(await_end(starter), FINE);
+    assert_int_equal(await_end(WAIT_ANY), 128 + SIGTERM);
     close(ready[0]);
     close(ready[1]);
 }
