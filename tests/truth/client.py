@@ -71,13 +71,17 @@ def program(server):
 
 
 def tests(server, run_directory, busy_s, idle_s):
-    """Tolerates outages, but demands that the last request succeeds."""
+    """Tolerates outages, but demands that the last request succeeds.
+
+    A pass needs a request during each fault, so an unanswered request must not hold up the next
+    one for as long as a fault lasts."""
     end = time.monotonic() + float(busy_s)
-    while True:
-        passed = get(server, ['echo', 1], 1) == (OK, '1')
-        if time.monotonic() > end:
-            break
+    while time.monotonic() < end:
+        request = threading.Thread(target=get, args=(server, ['echo', 1], 1))
+        request.start()
+        request.join(0.07)
         time.sleep(0.03)
+    passed = get(server, ['echo', 1], 1) == (OK, '1')
     time.sleep(float(idle_s))
     Record(run_directory, 'records', 'tests').add('tests', passed=passed)
     sys.exit(not passed)
