@@ -224,5 +224,11 @@ int kube_check_detours(const struct kube_lookup *lookup, json_t *groups, json_t 
         code = check_selected(lookup, reports, error);
     for (size_t i = 0; !code && i < json_array_size(groups); i++)
         code = check_group(lookup, json_array_get(groups, i), reports, error);
+    const char *old_host = json_text(json_array_get(kube_at(reports, "contacts.unlisted"), 0));
+    if (code && old_host[0])
+        return error_set(error, -EREMOTE,
+                         "severd on host %s is too old to show whether traffic through a Service "
+                         "has bypassed the rules: upgrade the DaemonSet",
+                         old_host);
     return code;
 }

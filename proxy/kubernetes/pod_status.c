@@ -39,9 +39,10 @@ static json_t *describe_last_exit(json_t *containers)
     }
     if (!last)
         return NULL;
-    return json_pack("{s:s, s:I, s:s}", "container", kube_text(last, "name"), "status",
+    return json_pack("{s:s, s:I, s:s, s:s}", "container", kube_text(last, "name"), "status",
                      (json_int_t)kube_number(last_exit_of(last), "exitCode"), "reason",
-                     kube_text(last_exit_of(last), "reason"));
+                     kube_text(last_exit_of(last), "reason"), "at",
+                     kube_text(last_exit_of(last), "finishedAt"));
 }
 
 static const char *find_missing(json_t *containers, json_t *running)

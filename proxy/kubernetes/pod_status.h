@@ -10,7 +10,7 @@
  *   containers  the number of containers
  *   restarts    the sum of their restart counts
  *   exits       that sum, plus the containers that have exited and await their restart
- *   last_exit   {"container", "status", "reason"} of the latest exit, if there was one
+ *   last_exit   {"container", "status", "reason", "at"} of the latest exit, if there was one
  *   started_at  when the last running container started (RFC 3339), or ""
  *   missing     a container that is not in the node's "running", which its host reports, or ""
  *   waiting     why a container or the pod does not run, or ""

@@ -86,6 +86,19 @@ int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struc
     return code;
 }
 
+int kube_check_former_hosts(json_t *resource, int64_t generation, struct error *error)
+{
+    const char *host;
+    json_t *report;
+    json_object_foreach(kube_at(resource, "status.hosts"), host, report)
+    {
+        if (json_array_size(kube_at(report, "pods")) && !is_current(resource, report, generation))
+            return error_set(error, -EINPROGRESS,
+                             "host %s has not reported since its last pod left", host);
+    }
+    return 0;
+}
+
 /* Adds a counter, or an object of counters, to sums[key]. A sum stops at the largest integer. */
 static void add_counters(json_t *sums, const char *key, json_t *value)
 {
@@ -130,6 +143,8 @@ void kube_merge_contacts(json_t *contacts, json_t *report)
 bool kube_has_contact(json_t *reports, const char *kind, const char *address)
 {
     json_t *addresses = kube_at(kube_at(reports, "contacts"), kind);
+    if (kube_at(reports, "contacts.unlisted"))
+        return true;
     return address ? kube_lists(addresses, address) || kube_lists(addresses, "*")
                    : json_array_size(addresses) > 0;
 }
@@ -178,6 +193,9 @@ json_t *kube_merge_reports(json_t *resource, json_t *pods)
         json_t *notes = kube_at(report, "notes");
         add_counters(merged, "lapses", kube_at(report, "lapses"));
         kube_merge_contacts(kube_at(merged, "contacts"), report);
+        if (json_array_size(kube_at(report, "pods")) &&
+            !json_is_object(kube_at(report, "contacts")))
+            kube_add_contact(kube_at(merged, "contacts"), "unlisted", host);
         add_all(kube_at(merged, "links"), kube_at(report, "links"), "link");
         add_all(kube_at(merged, "faults"), kube_at(report, "faults"), "name");
         for (size_t i = 0; i < json_array_size(notes); i++)

@@ -76,6 +76,9 @@ void kube_assign_zones(json_t *resource, json_t *pods);
  * this generation or a later one, has answered the last refresh, and has adopted its running pods.
  * Otherwise it names the hosts, with -EINPROGRESS if waiting may help, and -EIO if it will not. */
 int kube_check_reports(json_t *resource, json_t *pods, int64_t generation, struct error *error);
+/* Call this after kube_check_reports has succeeded. It returns -EINPROGRESS while a host that has
+ * lost its last pod may still report a lapse, which is forever if that host is gone. */
+int kube_check_former_hosts(json_t *resource, int64_t generation, struct error *error);
 
 /* Merges the reports into {"lapses", "notes", "nodes", "hosts", "links", "faults", "contacts"}. The
  * first three are as in GET /v1/adopted, where a node also has "host", "uid", "process" and
@@ -86,7 +89,8 @@ json_t *kube_merge_reports(json_t *resource, json_t *pods);
 bool kube_selects_address(json_t *reports, const char *address);
 
 /* The "contacts" of a report, merged or not, map "direct", "untracked", "unverified" and "matched"
- * to arrays of addresses (packet/contacts.h). "*" stands for any address. */
+ * to arrays of addresses (packet/contacts.h). "*" stands for any address. After a merge, "unlisted"
+ * has the hosts whose severd is too old to list contacts, and which may have had any. */
 void kube_add_contact(json_t *contacts, const char *kind, const char *address);
 void kube_merge_contacts(json_t *contacts, json_t *report);
 /* If `address` is NULL, returns whether there is any contact of this kind. */

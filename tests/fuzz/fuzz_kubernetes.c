@@ -10,6 +10,7 @@ static void read_resource(json_t *resource, json_t *pods)
     struct kube_spec spec;
     fuzz_is_read(kube_check_selectors(resource, &fuzz_error));
     fuzz_is_read(kube_check_reports(resource, pods, 2, &fuzz_error));
+    fuzz_is_read(kube_check_former_hosts(resource, 2, &fuzz_error));
     json_t *merged = kube_merge_reports(resource, pods);
     require(json_array_size(kube_at(merged, "nodes")) == json_array_size(pods));
     require(kube_number(merged, "lapses") >= 0);

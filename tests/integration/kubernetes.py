@@ -42,7 +42,8 @@ def report(resource, host):
     pods = [{"name": key[2], "uid": pod["metadata"]["uid"], "state": "adopted",
              "process": "running"} for key, pod in store.objects.items()
             if key[0] == "pods" and pod["spec"]["nodeName"] == host]
-    return {"generation": resource["metadata"]["generation"], "pods": pods, **hosts[host],
+    return {"generation": resource["metadata"]["generation"], "pods": pods, "contacts": {},
+            **hosts[host],
             "refresh": resource["metadata"].get("annotations", {}).get(
                 "sever.internal/refresh", "")}
 
@@ -138,6 +139,20 @@ def test_commands_change_the_resource_and_show_all_hosts():
     ctl("partitions", "no partitions")
     ctl("release")
     assert KEY not in store.objects
+
+
+def test_an_old_daemon_set_matters_only_with_a_rule_and_a_service():
+    store.put(("endpointslices", "shop", "db"), {
+        "metadata": {"labels": {"kubernetes.io/service-name": "db"}},
+        "addressType": "IPv4", "endpoints": [{"addresses": ["10.0.0.1"]}]})
+    store.put(("services", "shop", "db"), {"metadata": {}, "spec": {"clusterIPs": ["10.96.0.5"]}})
+    hosts["h2"]["contacts"] = None
+    ctl("adopt statefulset/db")
+    assert "too old" not in ctl("status")
+    ctl("isolate db-0")
+    ctl("status", "severd on host h2 is too old")
+    store.put(("endpointslices", "shop", "db"), None)
+    assert "too old" not in ctl("status")
 
 
 def test_targets_are_adopted_released_or_refused():

@@ -62,6 +62,7 @@ class Cluster:
         self.temporary = tempfile.TemporaryDirectory()
         self.path = path = pathlib.Path(self.temporary.name)
         self.store, self.tamper, self.dropped = kubernetes_mock.Store(), tamper, 0
+        self.other_hosts = {}
         (path / 'client').mkdir()
         (path / 'e.yaml').write_text(EXPERIMENT % (duration, timeline))
         for name, text in [('kubectl', KUBECTL),
@@ -118,14 +119,16 @@ class Cluster:
         refresh = meta.get('annotations', {}).get('sever.internal/refresh', '')
         self.dropped += bool(refresh and spec.get('partitions') and not self.dropped)
         report = {'generation': meta['generation'], 'refresh': refresh, 'lapses': 0, 'notes': [],
+                  'contacts': {},
                   'links': [{'link': 'db-0->db-1', 'dropped': {'cut': self.dropped}}]}
         report['pods'] = [
             {'name': key[2], 'uid': pod['metadata']['uid'], 'state': 'adopted', 'process': next(
                 (word for word in ('killed', 'paused') if key[2] in spec.get(word, [])), 'running')}
             for key, pod in self.store.objects.items() if key[0] == 'pods']
         self.tamper(self, spec, report)
-        if self.key in self.store.objects and ruleset.get('status') != {'hosts': {'h1': report}}:
-            self.store.put(self.key, {**ruleset, 'status': {'hosts': {'h1': report}}})
+        status = {'hosts': {'h1': report, **self.other_hosts}}
+        if self.key in self.store.objects and ruleset.get('status') != status:
+            self.store.put(self.key, {**ruleset, 'status': status})
 
     def start(self, *words):
         return subprocess.Popen(
@@ -141,11 +144,16 @@ class Cluster:
         return output
 
 
+def await_answers(cluster, spec, _):
+    """Delays a partition until the clients have had answers, without which no run passes."""
+    if spec.get('partitions'):
+        await_true(lambda: len(cluster.lines('addresses')) > 4)
+
+
 def test_a_run_passes_and_follows_a_replaced_pod():
     def replace(cluster, spec, report):
         """The host confirms the first and the last step only when the clients have caught up."""
-        if spec.get('partitions'):
-            await_true(lambda: len(cluster.lines('addresses')) > 4)
+        await_answers(cluster, spec, report)
         if spec.get('paused'):
             await_true(lambda: '127.0.0.12' in cluster.lines('addresses'))
         if spec.get('killed') and report['pods'][1]['uid'] == '127.0.0.11':
@@ -170,7 +178,8 @@ def test_a_run_passes_and_follows_a_replaced_pod():
 
 
 def test_clients_can_use_services():
-    def await_clients(cluster, spec, _):
+    def await_clients(cluster, spec, report):
+        await_answers(cluster, spec, report)
         if spec.get('partitions'):
             await_true(lambda: len(set(cluster.lines('addresses'))) > 1)
 
@@ -464,6 +473,32 @@ def test_the_host_reports_the_crash_of_an_added_pod_before_the_kubelet_does():
                 'containerStatuses': [{'name': 'main', 'state': {'running': {}}}]})
 
     Cluster('{at: 0s, cut: app=db->world}', '1s', scale_up).expect(2, 'containers has exited')
+
+
+def test_a_run_needs_the_last_report_of_a_host_that_has_lost_its_pods():
+    for pods, status, text in [([], 0, 'verdict: pass'),
+                               ([{'name': 'gone'}], 2, 'h2 has not reported')]:
+        cluster = Cluster(duration='1s', tamper=await_answers)
+        cluster.other_hosts['h2'] = {'generation': 1, 'pods': pods, 'contacts': {}}
+        cluster.expect(status, text)
+
+
+def test_a_crash_during_a_restart_is_not_mistaken_for_the_kill():
+    def exit_twice(cluster, spec, report):
+        await_answers(cluster, spec, report)
+        if spec.get('killed') and cluster.exit:
+            cluster.exit = cluster.put_pod('db-1', '127.0.0.11', status={'containerStatuses': [{
+                'name': 'main', 'restartCount': 2, 'state': {'running': {}},
+                'lastState': {'terminated': cluster.exit}}]})
+
+    for code, reason, year, crashed in [
+        (128, 'StartError', 2100, False), (128, 'Error', 2000, True),
+        (137, 'Error', 2000, False), (137, 'Error', 2100, True), (137, 'OOMKilled', 2000, True),
+    ]:
+        cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}', '1s', exit_twice)
+        cluster.exit = {'exitCode': code, 'reason': reason, 'finishedAt': f'{year}-01-01T00:00:00Z'}
+        cluster.edit('echoes match', 'no node crashes')
+        cluster.expect(int(crashed), f'exited with status {code}' if crashed else 'verdict: pass')
 
 
 globals()[sys.argv[1]]()

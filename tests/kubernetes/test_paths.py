@@ -79,6 +79,19 @@ def test_the_port_of_an_unselected_pod_is_not_a_node_port(each_trio):
     assert not any(pod['bypass'] for report in each_trio.reports() for pod in report['pods'])
 
 
+def test_a_bypass_just_before_a_host_loses_its_last_pod_is_reported(trio):
+    def last_report():
+        report = trio.api('GET', f'{trio.rulesets}/test')['status']['hosts']['h2']
+        return not report['pods'] and report
+
+    trio.set_rules(partitions=[{'name': 'alone', 'isolate': 'b'}])
+    assert trio.lapses() == 0  # The next sample is now a second away.
+    with trio.b.socket() as client:
+        client.sendto(b'?', (HOSTS['h2'], 4318))
+    trio.write_rules(pods=[{'name': 'a'}, {'name': 'c'}])
+    assert until(last_report, 'h2 has released its pod')['lapses'] == 1
+
+
 def test_a_run_passes_only_if_it_names_the_port_of_the_host(api, tmp_path):
     with Namespace(api, 'host-ports') as namespace:
         namespace.create_pod('a', 'h1', [HOSTS['h1'] + ':4318'])

@@ -96,6 +96,19 @@ def test_the_backoff_of_one_container_is_not_charged_to_the_server(shop):
     shop.run(PASS, '{at: 1s, kill: db-0, for: 1s}')
 
 
+@pytest.mark.parametrize('status', [128, 137])
+def test_a_crash_during_a_restart_fails_whatever_its_status(shop, status):
+    """The sidecar's backoff keeps the restart waiting while the server crashes once."""
+    is_second_start = '! mkdir /dev/shm/1 && mkdir /dev/shm/2'
+    main = container('main', f'{is_second_start} && sleep 1 && exit {status}; {SERVE}')
+    mesh = container('mesh', 'mkdir /dev/shm/mesh || sleep 9999')
+    shop.create('statefulset', 'db', 1, containers=[main, mesh])
+    until(lambda: shop.get_pod('db-0')['status']['containerStatuses'][1]['restartCount'],
+          'the sidecar has been restarted')
+    assert f'main exited with status {status}' in shop.run(
+        FAIL, '{at: 1s, kill: db-0, for: 1s}', ['no node crashes'])
+
+
 @pytest.mark.parametrize('kind', ['statefulset', 'deployment'])
 def test_pods_are_replaced_in_a_run_and_in_its_replay(shop, kind):
     shop.create(kind, 'api', 2)

@@ -35,6 +35,7 @@ static int connect_gateway(struct real_cluster *cluster, const struct cluster_se
                                             .name = setup->ruleset,
                                             .lease_ns = LEASE_NS,
                                             .timeout_ns = HOST_TIMEOUT_NS,
+                                            .awaits_former_hosts = true,
                                             .trusts_groups = true};
     int code = gateway_start(&options, &pods_of(cluster)->gateway, error);
     if (code == 0)

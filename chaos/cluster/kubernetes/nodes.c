@@ -75,13 +75,19 @@ int pods_attach(struct real_cluster *cluster, size_t i, struct error *error)
     return code;
 }
 
-/* The kubelet also counts the starts that fail or are killed while a step keeps a pod down. */
+/* The kubelet also counts the starts that fail or are killed while a step keeps a pod down. Their
+ * statuses can be a program's own, so the reason or the time has to tell them apart. */
 static bool has_crashed_on_start(const struct pod *pod, json_t *reported)
 {
-    int64_t status = kube_number(reported, "last_exit.status");
-    return kube_number(reported, "exits") > pod->exits &&
-           ((status != STATUS_START_ERROR && status != STATUS_KILLED) ||
-            strcmp(kube_text(reported, "last_exit.reason"), "OOMKilled") == 0);
+    int64_t status = kube_number(reported, "last_exit.status"), seconds;
+    const char *reason = kube_text(reported, "last_exit.reason");
+    if (kube_number(reported, "exits") <= pod->exits)
+        return false;
+    if (status == STATUS_START_ERROR)
+        return strcmp(reason, "Error") == 0 || strcmp(reason, "OOMKilled") == 0;
+    return status != STATUS_KILLED || strcmp(reason, "OOMKilled") == 0 ||
+           date_parse(kube_text(reported, "last_exit.at"), &seconds, NULL) < 0 ||
+           seconds > pod->released_ns / (int64_t)NS_PER_S;
 }
 
 /* Each container has its own backoff. If there are several, the kubelet has to confirm the start,
@@ -300,7 +306,8 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     int code = send_list(cluster, "killed", &pods->killed, error);
     if (code == 0)
         code = send_list(cluster, "paused", &pods->paused, error);
-    if (code == 0 && action == EXPERIMENT_RESTART) {
+    if (code == 0 && action == EXPERIMENT_RESTART && node_set_has(pods->killed.wanted, i)) {
+        pods->nodes[i].released_ns = wall_now_ns();
         pods->killed.wanted &= ~node_set_of(i);
         code = send_list(cluster, "killed", &pods->killed, error);
     }

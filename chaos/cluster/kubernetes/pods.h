@@ -18,6 +18,7 @@ struct pod {
     char workload[320]; /* its controller, such as "deployment/api", or "" */
     char old_name[RULESET_NAME_MAX], old_uid[64]; /* the pod that a step has last replaced */
     int64_t exits;            /* This many exits of its containers are accounted for. */
+    int64_t released_ns;      /* the wall-clock time at which a step last let it start again */
     bool was_complete;        /* Its host has seen all its containers run since its last start. */
     uint64_t incomplete_ns;   /* when its host last reported that a container had yet to start */
     struct cluster_wait wait; /* the wait for the pod to start */

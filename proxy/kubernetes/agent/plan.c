@@ -120,6 +120,14 @@ static void await_zones(struct plan *plan, uint64_t now_ns)
         plan->stamp = json_pack("{s:i, s:s}", "generation", 0, "refresh", "");
 }
 
+/* The child may have counted lapses and contacts since its previous sample. Only the end of the
+ * Ruleset or of this process does not wait for those, because no run can pass after that. */
+static bool awaits_last_sample(const struct plan *plan)
+{
+    return plan->child == PLAN_CHILD_RUNNING && plan->applied && !plan->ended && !plan->expired &&
+           plan->last_sample != PLAN_LAST_TAKEN;
+}
+
 void plan_decide(struct plan *plan, uint64_t now_ns)
 {
     bool needed = false;
@@ -142,7 +150,11 @@ void plan_decide(struct plan *plan, uint64_t now_ns)
         }
     if (needed && plan->child == PLAN_CHILD_NONE && now_ns >= plan->restart_ns)
         plan->child = PLAN_CHILD_RUNNING;
-    if (!needed && plan->child == PLAN_CHILD_RUNNING)
+    if (needed || !awaits_last_sample(plan))
+        plan->last_sample = PLAN_LAST_NOT_DUE;
+    else if (plan->last_sample == PLAN_LAST_NOT_DUE)
+        plan->last_sample = PLAN_LAST_DUE;
+    if (!needed && plan->child == PLAN_CHILD_RUNNING && !plan->last_sample)
         plan->child = PLAN_CHILD_STOPPING;
     if (!needed && plan->child == PLAN_CHILD_NONE)
         plan->failure[0] = '\0';
@@ -186,7 +198,10 @@ static json_t *request_pod(struct plan *plan, uint64_t now_ns)
 static json_t *request_counters(struct plan *plan, uint64_t now_ns)
 {
     plan_replace(&plan->sampling, is_complete(plan) ? current_stamp(plan) : NULL);
-    if (now_ns < plan->sample_ns && (!plan->sampling || json_equal(plan->sampling, plan->stamp)))
+    if (plan->last_sample == PLAN_LAST_DUE)
+        plan->last_sample = PLAN_LAST_REQUESTED;
+    else if (now_ns < plan->sample_ns &&
+             (!plan->sampling || json_equal(plan->sampling, plan->stamp)))
         return NULL;
     uint64_t hosts = MAX(json_object_size(plan->peers) + 1, SAMPLES_PER_S);
     plan->sample_ns = now_ns + hosts * NS_PER_S / SAMPLES_PER_S;
@@ -197,7 +212,8 @@ static json_t *request_counters(struct plan *plan, uint64_t now_ns)
 
 json_t *plan_request(struct plan *plan, enum plan_channel channel, uint64_t now_ns)
 {
-    if (plan->child != PLAN_CHILD_RUNNING || (channel != PLAN_RULES && !plan->applied))
+    if (plan->child != PLAN_CHILD_RUNNING || (channel != PLAN_RULES && !plan->applied) ||
+        (channel != PLAN_COUNTERS && plan->last_sample))
         return NULL;
     if (channel != PLAN_RULES)
         return channel == PLAN_PODS ? request_pod(plan, now_ns) : request_counters(plan, now_ns);
@@ -261,6 +277,8 @@ void plan_respond(struct plan *plan, enum plan_channel channel, json_t *response
     } else {
         plan_count(plan, responses);
         plan_replace(&plan->stamp, json_incref(plan->sampling ?: plan->stamp));
+        if (plan->last_sample == PLAN_LAST_REQUESTED)
+            plan->last_sample = PLAN_LAST_TAKEN;
     }
 }
 

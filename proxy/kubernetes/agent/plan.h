@@ -43,6 +43,8 @@ struct plan {
     bool inherited;        /* The resource is older than this process. */
     int64_t changes_at_ns; /* plan_read is due again at this time of the API server's clock. */
     enum { PLAN_CHILD_NONE, PLAN_CHILD_RUNNING, PLAN_CHILD_STOPPING } child;
+    /* A child that has lost its last pod is sampled once more before it stops. */
+    enum { PLAN_LAST_NOT_DUE, PLAN_LAST_DUE, PLAN_LAST_REQUESTED, PLAN_LAST_TAKEN } last_sample;
     struct plan_pod *pods; /* These are the selected pods of this host. */
     size_t pod_count;
     json_t *zone;         /* The caller sets this host's zone, which may be "", once it is known. */

@@ -226,6 +226,8 @@ json_t *plan_report(const struct plan *plan)
                     kube_number(last, "lapses") < plan->lapses;
     if (!plan->stamp || !(plan->concerned || obsolete) || (plan->is_reading_zone && !plan->ended))
         return NULL;
+    if (plan->last_sample) /* Clients take a report without pods to be complete. */
+        return NULL;
     const char *problem = !plan->concerned        ? ""
                           : plan->ended           ? "severd has stopped"
                           : plan->invalid[0]      ? plan->invalid
@@ -242,8 +244,7 @@ json_t *plan_report(const struct plan *plan)
                                "known", json_incref(known) ?: json_array(), "lapses",
                                (json_int_t)plan->lapses, "notes", json_copy(plan->notes));
     json_object_set(report, "zone", plan->zone);
-    if (json_object_size(plan->contacts))
-        json_object_set_new(report, "contacts", json_deep_copy(plan->contacts));
+    json_object_set_new(report, "contacts", json_deep_copy(plan->contacts));
     json_object_update(report, plan->stamp);
     json_object_update(report, plan->counters);
     json_object_set_new(report, "warning",

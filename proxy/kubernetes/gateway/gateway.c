@@ -125,6 +125,10 @@ bool gateway_update(struct gateway *gateway)
     gateway->resource = resource;
     gateway->pods = pods;
     gateway->reports = kube_merge_reports(resource, pods);
+    gateway->has_had_rules |= json_array_size(kube_at(resource, "spec.partitions")) ||
+                              json_array_size(kube_at(resource, "spec.faults"));
+    if (!gateway->has_had_rules) /* No host can have contacts then, however old it is. */
+        json_object_del(kube_at(gateway->reports, "contacts"), "unlisted");
     gateway->problem = problem;
     check_writers(gateway);
     if (gateway->options.trusts_groups)
@@ -139,6 +143,16 @@ static bool is_at_least(json_t *resource, json_t *stored)
     return json_equal(kube_at(resource, "metadata.uid"), kube_at(stored, "metadata.uid")) &&
            kube_number(resource, "metadata.generation") >=
                kube_number(stored, "metadata.generation");
+}
+
+static int check_hosts(const struct gateway *gateway, json_t *stored, json_t *pods,
+                       struct error *error)
+{
+    int64_t generation = kube_number(stored, "metadata.generation");
+    int code = kube_check_reports(gateway->resource, pods ?: gateway->pods, generation, error);
+    if (code == 0 && gateway->options.awaits_former_hosts)
+        code = kube_check_former_hosts(gateway->resource, generation, error);
+    return code;
 }
 
 /* Unless `old_refresh` is NULL, also waits until the refresh annotation differs from it. */
@@ -157,9 +171,7 @@ static int await(struct gateway *gateway, json_t *stored, json_t *pods, const ch
         if (seen && gateway->problem.code && !pods)
             return error_set_at(error, -EIO, gateway->problem.place, "%s",
                                 gateway->problem.message);
-        if (seen &&
-            kube_check_reports(gateway->resource, pods ?: gateway->pods,
-                               kube_number(stored, "metadata.generation"), &why) != -EINPROGRESS)
+        if (seen && check_hosts(gateway, stored, pods, &why) != -EINPROGRESS)
             return why.code ? error_set(error, why.code, "%s", why.message) : 0;
         if (monotonic_now_ns() < deadline_ns)
             continue;

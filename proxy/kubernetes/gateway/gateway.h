@@ -23,6 +23,7 @@ struct gateway_options {
     uint64_t timeout_ns; /* The hosts have this long to report. The default is 5 s. */
     /* The Services in spec.groups have been looked up, and a rule may name an empty group. */
     bool trusts_groups;
+    bool awaits_former_hosts; /* A host that has lost its last pod must report, too. */
     /* An adoption also stores these, unless they are empty. The group consists of its target. */
     char group[RULESET_NAME_MAX];
     struct ruleset_ports host_ports;

@@ -22,6 +22,7 @@ struct gateway {
     json_t *uncovered; /* This says which of them has escaped the rules, or is NULL. */
     json_t *service_warnings;  /* These are the results of the last check of the Services. */
     uint64_t service_check_ns; /* The next one is due at this time. */
+    bool has_had_rules;        /* The gateway has seen a partition or a fault in the resource. */
     struct kube_call *renewal;
     uint64_t renew_ns;
     int64_t written;       /* This is the generation of this gateway's last write, or 0. */

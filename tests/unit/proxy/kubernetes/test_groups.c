@@ -312,6 +312,8 @@ static void an_untracked_service_that_leads_around_a_rule_is_noticed(void **stat
          "no packet has had an address in 10.96.0.6"},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.5") "}", "hides which pod replies"},
         {"[]", "{" SELECTED CONTACT("unverified", "10.96.0.10") "}", NULL},
+        {"[]", "{" SELECTED CONTACT("unlisted", "h1") "}", "severd on host h1 is too old"},
+        {"[]", "{" CONTACT("unlisted", "h1") "}", NULL},
         {"[]", "{" CONTACT("unverified", "10.96.0.5") "}", NULL}};
     const struct kube_lookup lookup = {.get = get_with_cluster_ip, .namespace = "data"};
     (void)state;

@@ -222,6 +222,19 @@ static void counters_are_summed_over_all_hosts(void **state)
     json_decref(merged);
 }
 
+static void a_host_that_lists_no_contacts_may_have_had_any(void **state)
+{
+    static const char *const texts[] = {
+        RESOURCE("", "", "'h1': {'contacts': {}, " ADOPTED("a") "}, 'former': {}"),
+        RESOURCE("", "", "'h1': {" ADOPTED("a") "}")};
+    (void)state;
+    for (int is_old = 0; is_old < 2; is_old++) {
+        json_t *merged = kube_merge_reports(use(texts[is_old]), pods);
+        assert_int_equal(kube_has_contact(merged, "direct", "10.9.0.5"), is_old);
+        json_decref(merged);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -232,6 +245,7 @@ int main(void)
         TEST(an_invalid_resource_is_refused_with_a_location),
         TEST(every_host_with_a_selected_pod_must_report),
         TEST(counters_are_summed_over_all_hosts),
+        TEST(a_host_that_lists_no_contacts_may_have_had_any),
     };
     return cmocka_run_group_tests_name("kubernetes resource", tests, NULL, NULL);
 }

@@ -460,6 +460,60 @@ static void a_new_selection_discards_unverified_contacts_until_they_recur(void *
     expect(report("contacts.unverified"), "['10.96.0.5']");
 }
 
+static void delete_a(void)
+{
+    processes.program = false;
+    settle();
+    remove_pod("a");
+    settle();
+}
+
+static void the_traffic_of_the_last_pod_is_reported_before_the_child_stops(void **state)
+{
+    (void)state;
+    start(CUT);
+    expect(report("contacts"), "{}");
+    child.slow[PLAN_COUNTERS] = true;
+    pass_ms(1000);
+    delete_a();
+    child.slow[PLAN_COUNTERS] = false;
+    take_turn(); /* This sample began before the deletion, so it cannot be the last one. */
+    assert_int_equal(json_array_size(report("pods")), 1);
+    child.lapses = 1;
+    child.contacts = parse("{'direct': {'10.3.0.1': 1}}");
+    plan_replace(&child.links, parse("[{'link': 'b->a', 'units': 5}]"));
+    settle();
+    expect_lapses(1, "packets may have bypassed the rules");
+    expect(report("contacts"), "{'direct': ['10.3.0.1']}");
+    expect(report("links"), "[{'link': 'b->a', 'units': 5}]");
+    expect(report("pods"), "[]");
+    assert_int_equal(plan.child, PLAN_CHILD_NONE);
+}
+
+static void a_missing_last_sample_is_a_lapse(void **state)
+{
+    (void)state;
+    start(CUT);
+    child.errors[PLAN_COUNTERS].code = -ETIMEDOUT;
+    delete_a();
+    expect_lapses(1, "it stopped responding");
+    assert_int_equal(plan.child, PLAN_CHILD_NONE);
+}
+
+static void a_new_pod_does_not_wait_for_the_last_sample(void **state)
+{
+    (void)state;
+    start("");
+    child.slow[PLAN_COUNTERS] = true;
+    delete_a();
+    replace_a();
+    child.slow[PLAN_COUNTERS] = false;
+    assert_string_equal(reported_a("uid"), "a2");
+    pass_ms(1000);
+    assert_string_equal(reported_a("state"), "adopted");
+    expect_lapses(0, "");
+}
+
 static void a_restart_without_rules_is_not_reported(void **state)
 {
     (void)state;
@@ -759,6 +813,9 @@ int main(void)
         TEST(a_lease_expires_while_the_api_server_is_unreachable),
         TEST(a_restart_is_reported_and_keeps_counters_and_deadlines),
         TEST(a_new_selection_discards_unverified_contacts_until_they_recur),
+        TEST(the_traffic_of_the_last_pod_is_reported_before_the_child_stops),
+        TEST(a_missing_last_sample_is_a_lapse),
+        TEST(a_new_pod_does_not_wait_for_the_last_sample),
         TEST(a_restart_without_rules_is_not_reported),
         TEST(a_pod_that_started_while_severd_was_down_is_reported),
         TEST(a_failed_child_is_reported_and_replaced),
