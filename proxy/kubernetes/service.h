@@ -49,7 +49,8 @@ bool kube_service_may_miss(json_t *definition, json_t *reports, const char *endp
 int kube_service_verify(const struct kube_lookup *lookup, json_t *definition, json_t *reports,
                         json_t *slices, struct error *error);
 /* Fails if a pod has used a Service that the hosts cannot see through, and that has selected
- * pods or an address in one of these groups. They have the form of spec.groups. */
+ * pods or an address in one of these groups. They have the form of spec.groups. If a host is too
+ * old to list contacts, every such Service counts as used. */
 int kube_check_detours(const struct kube_lookup *lookup, json_t *groups, json_t *reports,
                        struct error *error);
 

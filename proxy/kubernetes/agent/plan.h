@@ -88,8 +88,8 @@ json_t *plan_request(struct plan *plan, enum plan_channel channel, uint64_t now_
 void plan_respond(struct plan *plan, enum plan_channel channel, json_t *responses,
                   const struct error *error, uint64_t now_ns);
 void plan_child_ended(struct plan *plan, const char *why, uint64_t now_ns);
-/* Returns this host's report as a new reference, or NULL if `reported` is still accurate. The
- * caller stores it there and then makes sure that it reaches the status. */
+/* Returns this host's report as a new reference, or NULL if `reported` is still accurate or the
+ * last sample is pending. The caller stores it there and makes sure it reaches the status. */
 json_t *plan_report(const struct plan *plan);
 
 /* The rest is shared by the files that implement the plan. */

@@ -56,7 +56,8 @@ bool gateway_update(struct gateway *gateway);
 /* Makes this the ruleset that the API sees, and leaves the argument empty. */
 void gateway_show(struct gateway *gateway, struct ruleset *ruleset);
 /* Waits until the watches have caught up with `stored`, which the API server has returned, and the
- * hosts of `pods` have reported. With NULL, those are the hosts of the selected pods. */
+ * hosts of `pods` have reported. With NULL, those are the hosts of the selected pods.
+ * The option awaits_former_hosts adds the hosts whose reports still list a pod. */
 int gateway_await(struct gateway *gateway, json_t *stored, json_t *pods, struct error *error);
 /* Replaces the spec, or creates the resource. Returns -ESTALE if another client wrote first. */
 int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct error *error);
