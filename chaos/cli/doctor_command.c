@@ -1,14 +1,17 @@
 /* `sever doctor` runs `severctl doctor` against a private severd, which has the same permissions as
  * the severd of a run. */
 #include <errno.h>
+#include <net/if.h>
 #include <spawn.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
 #include "chaos/cluster/severd.h"
+#include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 
@@ -28,6 +31,19 @@ static const struct command_line doctor_line = {
     .options = {doctor_options},
     .notes = "exit status: 0 Sever can run here, 2 an essential requirement is missing\n",
 };
+
+/* severd can listen on a loopback device that is down, but nothing can connect to it. */
+static int check_loopback(struct error *error)
+{
+    struct ifreq request = {.ifr_name = "lo"};
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool is_down =
+        fd >= 0 && ioctl(fd, SIOCGIFFLAGS, &request) == 0 && !(request.ifr_flags & IFF_UP);
+    kernel_close(&fd);
+    return is_down
+               ? error_set(error, -ENETDOWN, "the loopback device is down: run ip link set lo up")
+               : 0;
+}
 
 static int run_severctl(char *url, bool json, int *status, struct error *error)
 {
@@ -54,6 +70,8 @@ int cli_doctor(int argc, char **argv)
     struct severd_setup setup = {
         .options = {"--listen=127.0.0.1:0"}, .token = token, .cleans_up = true, .abort_fd = -1};
     int status = 0, code = command_parse(&doctor_line, argc, argv, &arguments, &words, &error);
+    if (code == 0)
+        code = check_loopback(&error);
     if (code == 0)
         code = wire_token_make(token, &error);
     if (code == 0)

@@ -40,6 +40,13 @@ def wrap(name):
                    'sleep', '600')
 
 
+def test_doctor_says_that_the_loopback_device_is_down():
+    if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
+        sys.exit(SKIPPED)
+    done = subprocess.run(['sever', 'doctor'], text=True, capture_output=True)
+    assert done.returncode == 2 and 'ip link set lo up' in done.stderr, done
+
+
 def test_severctl_finds_the_only_wrap():
     """This needs a network namespace, because it uses severd's default address."""
     if ctypes.CDLL(None).unshare(CLONE_NEWNET) != 0:
