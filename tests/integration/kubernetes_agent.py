@@ -21,6 +21,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(__file__), '..', 'lib'))
 import kubernetes_mock  # noqa: E402
 
 LIBC = ctypes.CDLL(None, use_errno=True)
+CLONE_NEWNS = 0x20000
 CLONE_NEWNET = 0x40000000
 store = kubernetes_mock.Store()
 started = []
@@ -68,6 +69,10 @@ def ip(pid, *lines):
 
 def state_of(pid):
     return pathlib.Path(f'/proc/{pid}/stat').read_text().rpartition(') ')[2][0]
+
+
+def runs_cat(process):
+    return pathlib.Path(f'/proc/{process.pid}/comm').read_text() == 'cat\n'
 
 
 class Host:
@@ -134,7 +139,8 @@ class Pod:
                              'spec': {'nodeName': host.name}, 'status': status})
 
     def show(self, pid):
-        self.host.show(pid, self.cgroup, f'/pods/{self.uid}/containers/main/1 /dev/termination-log')
+        log = f'/pods/{self.uid}/containers/main/{pid:08x}'
+        self.host.show(pid, self.cgroup, f'{log} /dev/termination-log')
 
     def prepare_container(self):
         """Starts a process that waits before its exec, as a container runtime does."""
@@ -143,6 +149,7 @@ class Pod:
             pid = os.fork()
             if pid == 0:
                 try:
+                    assert LIBC.unshare(CLONE_NEWNS) == 0
                     os.dup2(reading, 0)
                     os.closerange(3, 1024)
                     os.read(0, 1)
@@ -293,6 +300,42 @@ def a_killed_pod_stays_down(a, b):
     wait_for(lambda: a.reported('running') == [])
 
 
+def a_hook_of_the_runtime_is_not_a_container(a, b):
+    pid, go = a.prepare_container()
+    wait_for(lambda: not os.path.samefile(f'/proc/{pid}/ns/mnt', '/proc/self/ns/mnt'))
+    hook = start('nsenter', f'--target={pid}', '--mount', '--net', 'cat')
+    wait_for(lambda: runs_cat(hook))
+    a.show(hook.pid)
+    apply(partitions=CUT, paused=['a'])
+    wait_for(lambda: state_of(hook.pid) == 't')
+    apply(partitions=CUT)
+    assert (a.reported('process'), a.reported('running')) == ('stopped', [])
+    hook.communicate()
+    os.write(go, b'x')
+    wait_for(lambda: a.reported('running') == ['main'])
+    os.close(go)
+    os.waitpid(pid, 0)
+    wait_for(lambda: a.reported('running') == [])
+
+
+def a_start_during_a_slow_kill_is_a_lapse(a, b):
+    """A process that is listed under an impossible PID survives, like one that is slow to exit."""
+    with inside(a.sandbox.pid):
+        slow, first, second = (start('unshare', '--mount', 'cat') for _ in range(3))
+    wait_for(lambda: all(map(runs_cat, (slow, first, second))))
+    h1.show(slow.pid, a.cgroup, number=2**23)
+    a.show(first.pid)
+    wait_for(lambda: a.reported('running') == ['main'])
+    apply(hosts=[h2], partitions=CUT, killed=['a'])
+    wait_for(lambda: a.reported('running') == [])
+    assert not noted(h1, 'started again')
+    a.show(second.pid)
+    assert first.wait() == second.wait() == -signal.SIGKILL
+    slow.kill()
+    wait_for(lambda: noted(h1, 'started again') and a.reported('process') == 'killed')
+    apply(partitions=CUT)
+
+
 def a_replaced_pod_waits_for_the_other_host(a, b):
     a.sandbox.kill()
     a.socket.close()
@@ -412,7 +455,8 @@ def run_steps():
     for step in (a_ruleset_affects_only_its_own_namespace, a_younger_ruleset_does_not_get_the_pods,
                  pause_ends_when_severd_is_killed, a_dead_child_is_replaced,
                  a_watchdog_can_end_a_stopped_severd, the_hosts_learn_zones_from_each_other,
-                 a_killed_pod_stays_down, a_replaced_pod_waits_for_the_other_host,
+                 a_killed_pod_stays_down, a_hook_of_the_runtime_is_not_a_container,
+                 a_start_during_a_slow_kill_is_a_lapse, a_replaced_pod_waits_for_the_other_host,
                  a_ruleset_that_is_created_again_starts_afresh, a_misspelled_selector_has_a_warning,
                  an_older_resource_definition_is_enough, a_large_ruleset_has_a_collector,
                  a_replaced_pod_waits_for_the_other_host, a_dead_collector_is_replaced,

@@ -97,6 +97,8 @@ END
 }
 
 configure_daemons() {
+    # kind runs a hook in each new container. The runtime handler "hooked" has a slow one.
+    ctr oci spec | sed '1a"hooks": {"createContainer": [{"path": "/bin/sleep", "args": ["sleep", "1"]}]},' >hooked.json
     cat >containerd.toml <<END
 version = 2
 disabled_plugins = ["io.containerd.snapshotter.v1.aufs", "io.containerd.snapshotter.v1.btrfs",
@@ -106,6 +108,9 @@ sandbox_image = "busybox:latest"
 restrict_oom_score_adj = true # Lowering the score would need CAP_SYS_RESOURCE.
 disable_apparmor = true
 cni = {bin_dir = "$PWD/cni/bin", conf_dir = "$PWD/cni"}
+[plugins."io.containerd.grpc.v1.cri".containerd.runtimes]
+runc = {runtime_type = "io.containerd.runc.v2"}
+hooked = {runtime_type = "io.containerd.runc.v2", base_runtime_spec = "$PWD/hooked.json"}
 END
     cat >kubelet.yaml <<END
 apiVersion: kubelet.config.k8s.io/v1beta1

@@ -78,10 +78,12 @@ static void choose_hold(struct plan *plan, struct plan_pod *pod, uint64_t now_ns
     bool waiting =
         pod->newcomer && pod->affected && (!pod->network || now_ns < pod->since_ns + HOLD_NS);
     pod->down = killed && (pod->down || pod->view.hold == HOLD_KILL);
-    if (pod->down && pod->view.program && !pod->escaped)
+    if ((pod->down && pod->view.program && !pod->escaped) ||
+        (killed && pod->view.late_starts > pod->late_starts))
         plan_note(
             plan, 1,
             plan_sentence("the killed pod %s started again before it could be paused", pod->name));
+    pod->late_starts = pod->view.late_starts;
     pod->escaped = pod->down && pod->view.program;
     pod->hold = killed && (!pod->down || pod->terminating)                            ? HOLD_KILL
                 : killed || waiting || kube_lists(kube_at(spec, "paused"), pod->name) ? HOLD_PAUSE

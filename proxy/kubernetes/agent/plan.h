@@ -30,6 +30,7 @@ struct plan_pod {
     bool excused;              /* It may have been running before the Ruleset selected it. */
     bool settled;              /* Its rules are active at both ends. */
     bool down, escaped;        /* It has been killed, and its program has started again anyway. */
+    unsigned late_starts;      /* This many of the view's late starts have been reported. */
     pid_t network, adopted, adopting;
     unsigned failures;
     uint64_t since_ns, retry_ns;

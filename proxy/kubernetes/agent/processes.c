@@ -40,13 +40,16 @@ struct follower {
     _Atomic enum hold hold;
     atomic_bool urgent, stop;
     struct pod_view view;
-    int pidfds[POD_CONTAINERS_MAX]; /* Each is the first process of one of view.containers. */
+    int pidfds[POD_CONTAINERS_MAX];      /* Each is the first process of one of view.containers. */
+    unsigned starts[POD_CONTAINERS_MAX]; /* Each identifies a start, and outlasts its container. */
+    bool is_killing;                     /* The previous examination has sent SIGKILL. */
 };
 
 struct program {
     pid_t pid;
     unsigned long long start;
     ino_t mounts;
+    bool has_executed;
 };
 
 struct processes {
@@ -148,25 +151,25 @@ static size_t list_pod(const struct follower *follower, uint64_t age_ns, pid_t *
     return count;
 }
 
-/* Returns the start time, or ULLONG_MAX if the process has not called exec. That is true of a
- * container's first process while the runtime is still preparing it. */
-static unsigned long long program_start(const struct processes *all, pid_t pid)
+/* If the process has exited, the result has not executed and sorts last. */
+static struct program read_program(const struct processes *all, pid_t pid)
 {
     char line[1024];
-    unsigned flags = 0;
+    unsigned flags = FORKED_WITHOUT_EXEC;
     unsigned long long start = ULLONG_MAX;
     const char *rest = strrchr(kernel_file_read(PATH_OF(all, pid, "stat"), line, 1024), ')');
     sscanf(rest ?: "",
            ") %*s %*s %*s %*s %*s %*s %u %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s %*s "
            "%*s %llu",
            &flags, &start);
-    return flags & FORKED_WITHOUT_EXEC ? ULLONG_MAX : start;
+    return (struct program){pid, start, inode_of(PATH_OF(all, pid, "ns/mnt")),
+                            !(flags & FORKED_WITHOUT_EXEC)};
 }
 
 /* kubelet mounts a termination log into each container, but not into the sandbox. Its path has the
- * container's name. */
+ * container's name, and a random number that differs with each start. */
 static bool find_container(const struct follower *follower, pid_t pid,
-                           char name[CONTAINER_NAME_MAX])
+                           char name[CONTAINER_NAME_MAX], unsigned *start)
 {
     char log[64];
     struct text mounts = {0};
@@ -174,7 +177,7 @@ static bool find_container(const struct follower *follower, pid_t pid,
     snprintf(log, sizeof(log), "/%s/containers/", follower->uid);
     text_file_read(PATH_OF(follower->processes, pid, "mountinfo"), 1 << 20, &mounts, &ignored);
     const char *at = strstr(text_get(&mounts), log);
-    bool found = at && sscanf(at + strlen(log), "%63[a-z0-9-]", name) == 1;
+    bool found = at && sscanf(at + strlen(log), "%63[a-z0-9-]/%x", name, start) >= 1;
     text_free(&mounts);
     return found;
 }
@@ -187,10 +190,47 @@ static size_t index_of(const struct pod_view *view, const char *container)
     return i;
 }
 
+static bool is_known_start(const struct follower *follower, unsigned start)
+{
+    for (size_t i = 0; i < POD_CONTAINERS_MAX; i++)
+        if (start && follower->starts[i] == start)
+            return true;
+    return false;
+}
+
 static int compare_programs(const void *a, const void *b)
 {
     const struct program *one = a, *other = b;
     return (one->start > other->start) - (one->start < other->start) ?: one->pid - other->pid;
+}
+
+static size_t find_oldest(const struct program *programs, ino_t mounts)
+{
+    size_t i = 0;
+    while (programs[i].mounts != mounts)
+        i++;
+    return i;
+}
+
+/* Lists the processes that run a program, oldest first. A container has none until its first
+ * process calls exec. Before that, the runtime may run hooks in it, as it does on kind. */
+static size_t list_programs(const struct processes *all, const pid_t *pids, size_t count,
+                            struct program **programs)
+{
+    struct program *found = NULL;
+    size_t found_count = 0, program_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        const struct program program = read_program(all, pids[i]);
+        if (program.mounts)
+            ARRAY_APPEND(found, found_count, program);
+    }
+    if (found_count)
+        qsort(found, found_count, sizeof(*found), compare_programs);
+    for (size_t i = 0; i < found_count; i++)
+        if (found[i].has_executed && found[find_oldest(found, found[i].mounts)].has_executed)
+            ARRAY_APPEND(*programs, program_count, found[i]);
+    free(found);
+    return program_count;
 }
 
 /* A container runs as long as the oldest process of its mount namespace. Others may outlive that
@@ -201,13 +241,16 @@ static void update_containers(struct follower *follower, const struct program *p
     memcpy(view->containers, follower->view.containers, sizeof(view->containers));
     for (size_t i = 0, slot; i < count && (slot = index_of(view, "")) < POD_CONTAINERS_MAX; i++) {
         char name[CONTAINER_NAME_MAX] = "";
-        size_t first = 0;
-        while (programs[first].mounts != programs[i].mounts)
-            first++;
-        if (first == i && find_container(follower, programs[i].pid, name) &&
-            index_of(view, name) == POD_CONTAINERS_MAX &&
-            (follower->pidfds[slot] = kernel_open_process(programs[i].pid)) >= 0)
-            memcpy(view->containers[slot], name, sizeof(name));
+        unsigned start = 0;
+        if (find_oldest(programs, programs[i].mounts) != i ||
+            !find_container(follower, programs[i].pid, name, &start) ||
+            index_of(view, name) < POD_CONTAINERS_MAX ||
+            (follower->is_killing && is_known_start(follower, start)) ||
+            (follower->pidfds[slot] = kernel_open_process(programs[i].pid)) < 0)
+            continue;
+        memcpy(view->containers[slot], name, sizeof(name));
+        follower->starts[slot] = start;
+        view->late_starts += follower->is_killing;
     }
     for (size_t i = 0; i < POD_CONTAINERS_MAX; i++) {
         struct pollfd exit = {.fd = follower->pidfds[i], .events = POLLIN};
@@ -239,23 +282,18 @@ static struct pod_view examine(struct follower *follower, uint64_t age_ns)
 {
     const struct processes *all = follower->processes;
     enum hold hold = follower->hold;
-    struct pod_view view = {.valid = true};
+    struct pod_view view = {.valid = true, .late_starts = follower->view.late_starts};
     pid_t *pids = NULL;
     struct program *programs = NULL;
-    size_t count = list_pod(follower, age_ns, &pids), program_count = 0;
-    for (size_t i = 0; i < count; i++) {
-        const struct program program = {pids[i], program_start(all, pids[i]),
-                                        inode_of(PATH_OF(all, pids[i], "ns/mnt"))};
-        if (program.start != ULLONG_MAX)
-            ARRAY_APPEND(programs, program_count, program);
-    }
-    if (program_count) {
-        qsort(programs, program_count, sizeof(*programs), compare_programs);
+    /* An older list cannot show that a hold is complete, because a process may have forked. */
+    size_t count = list_pod(follower, hold == follower->view.hold ? age_ns : 0, &pids);
+    size_t program_count = list_programs(all, pids, count, &programs);
+    if (program_count)
         view.network = programs[0].pid;
-    }
     char name[CONTAINER_NAME_MAX];
-    pid_t sandbox =
-        view.network && !find_container(follower, view.network, name) ? view.network : 0;
+    pid_t sandbox = view.network && !find_container(follower, view.network, name, &(unsigned){0})
+                        ? view.network
+                        : 0;
     view.program = program_count > (sandbox != 0);
     update_containers(follower, sandbox ? programs + 1 : programs, program_count - (sandbox != 0),
                       &view);
@@ -268,6 +306,7 @@ static struct pod_view examine(struct follower *follower, uint64_t age_ns)
         if (hold == HOLD_KILL && kill(pids[i], SIGKILL) && errno != ESRCH)
             view.error = errno;
     }
+    follower->is_killing = hold == HOLD_KILL;
     view.hold = complete && !view.error ? hold : follower->view.hold;
     free(pids);
     return view;
@@ -306,7 +345,7 @@ static void end_thread(struct follower *follower)
     if (follower->nudge >= 0 && eventfd_write(follower->nudge, 1) == 0)
         pthread_join(follower->thread, NULL);
     kernel_close(&follower->nudge);
-    follower->stop = false;
+    follower->stop = follower->is_killing = false;
 }
 
 struct pod_view processes_follow(struct processes *all, const char *uid, enum hold hold,

@@ -21,6 +21,7 @@ struct pod_view {
     bool program;   /* The program of a container has started, and has not exited. */
     enum hold hold; /* This hold has taken full effect. */
     int error;      /* the errno with which the requested hold failed, or 0 */
+    unsigned late_starts; /* This counts the containers that have started during a kill. */
     char containers[POD_CONTAINERS_MAX][CONTAINER_NAME_MAX]; /* Each is a running one, or "". */
 };
 
