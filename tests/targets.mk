@@ -109,7 +109,7 @@ $(foreach kind,$(TEST_KINDS),$(eval \
     $(kind)_ALL := $(sort $(foreach part,$(ONLY),$(call having,$(part),$($(kind)_ALL))))))
 endif
 # The slowest programs start first, so that none of them runs alone at the end.
-SLOW_TESTS := documents truth clusters clients lab clusters_redis run run_lab clock_vdso workloads lessons routed maelstrom \
+SLOW_TESTS := documents truth run_kubernetes clusters clients lab clusters_redis run run_lab clock_vdso workloads lessons routed maelstrom \
     clusters_postgres run_adopt lab_cleanup adopt wrap severctl with scene live filters filter ends apkv_sim faults raft_sim
 slow_first = $(foreach name,$(SLOW_TESTS),$(filter %/test_$(name),$(1))) \
     $(filter-out $(addprefix %/test_,$(SLOW_TESTS)),$(1))

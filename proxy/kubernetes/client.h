@@ -59,6 +59,9 @@ json_t *kube_watch_objects(const struct kube_watch *watch);
 const struct error *kube_watch_problem(const struct kube_watch *watch);
 /* Returns a number that grows whenever the objects or the problem of any watch change. */
 uint64_t kube_client_changes(const struct kube_client *client);
+/* Shows the observer each version of an object that a watch receives, even that of its deletion. */
+typedef void (*kube_observer_fn)(void *context, json_t *object);
+void kube_client_observe(struct kube_client *client, kube_observer_fn observer, void *context);
 
 /* Watches the pods that a Ruleset selects. Zero-initialise it. */
 enum { KUBE_SELECTORS_MAX = 16 };
@@ -71,6 +74,10 @@ struct kube_selection {
  * are complete, or the reason why one cannot be. A selection serves only one namespace. */
 int kube_selection_pods(struct kube_selection *selection, struct kube_client *client,
                         json_t *resource, json_t **pods, struct error *error);
+/* Lists the pods again, because a watch can lag or stall without a sign. The selection keeps its
+ * old pods meanwhile, and kube_selection_check_listed fails. */
+void kube_selection_list_again(struct kube_selection *selection);
+int kube_selection_check_listed(const struct kube_selection *selection, struct error *error);
 void kube_selection_free(struct kube_selection *selection); /* It can be used again afterwards. */
 
 #endif

@@ -13,6 +13,8 @@ struct kube_client {
     struct text base, socket, account;
     struct kube_call *calls;
     struct kube_watch *watches;
+    kube_observer_fn observer;
+    void *observer_context;
     struct random_stream random;
     int64_t clock_offset_ns;
     uint64_t changes, due_ns;

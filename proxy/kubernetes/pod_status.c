@@ -1,6 +1,7 @@
 #include "proxy/kubernetes/pod_status.h"
 
 #include <ctype.h>
+#include <signal.h>
 #include <string.h>
 
 #include "proxy/kubernetes/resource.h"
@@ -39,10 +40,66 @@ static json_t *describe_last_exit(json_t *containers)
     }
     if (!last)
         return NULL;
-    return json_pack("{s:s, s:I, s:s, s:s}", "container", kube_text(last, "name"), "status",
+    return json_pack("{s:s, s:I, s:s}", "container", kube_text(last, "name"), "status",
                      (json_int_t)kube_number(last_exit_of(last), "exitCode"), "reason",
-                     kube_text(last_exit_of(last), "reason"), "at",
-                     kube_text(last_exit_of(last), "finishedAt"));
+                     kube_text(last_exit_of(last), "reason"));
+}
+
+/* A container can also terminate without having started. Its start time is then absent or the
+ * epoch, except with Docker. */
+static bool has_run(json_t *exit)
+{
+    return strcmp(kube_text(exit, "startedAt"), "1971") > 0 &&
+           strcmp(kube_text(exit, "reason"), "ContainerCannotRun") != 0;
+}
+
+static json_t *describe_instance(json_t *container, json_t *exit)
+{
+    return json_pack("{s:s, s:s, s:O*}", "id", kube_text(exit ?: container, "containerID"),
+                     "container", kube_text(container, "name"), "status",
+                     kube_at(exit, "exitCode"));
+}
+
+static json_t *list_instances(json_t *containers)
+{
+    json_t *instances = json_array(), *container;
+    size_t i;
+    json_array_foreach(containers, i, container)
+    {
+        json_t *exits[] = {kube_at(container, "lastState.terminated"),
+                           kube_at(container, "state.terminated")};
+        for (size_t k = 0; k < sizeof(exits) / sizeof(exits[0]); k++)
+            if (has_run(exits[k]))
+                json_array_append_new(instances, describe_instance(container, exits[k]));
+        if (kube_at(container, "state.running"))
+            json_array_append_new(instances, describe_instance(container, NULL));
+    }
+    return instances;
+}
+
+/* A shutdown can end with a status of the program's choice, its stop signal or SIGKILL. */
+static bool is_fatal(json_t *exit)
+{
+    static const int signals[] = {SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS};
+    for (size_t i = 0; i < sizeof(signals) / sizeof(signals[0]); i++)
+        if (kube_number(exit, "exitCode") == 128 + signals[i])
+            return true;
+    return kube_number(exit, "exitCode") == 128 + SIGKILL &&
+           strcmp(kube_text(exit, "reason"), "OOMKilled") == 0;
+}
+
+json_t *kube_find_shutdown_crash(json_t *pod)
+{
+    if (!kube_at(pod, "metadata.deletionTimestamp"))
+        return NULL;
+    json_t *containers = list_containers(pod), *crash = NULL;
+    for (size_t i = 0; !crash && i < json_array_size(containers); i++) {
+        json_t *exit = kube_at(json_array_get(containers, i), "state.terminated");
+        if (is_fatal(exit))
+            crash = describe_instance(json_array_get(containers, i), exit);
+    }
+    json_decref(containers);
+    return crash;
 }
 
 static const char *find_missing(json_t *containers, json_t *running)
@@ -104,6 +161,7 @@ json_t *kube_add_pod_status(json_t *node, json_t *pod)
     json_object_update_new(node,
                            json_pack("{s:b, s:b, s:b, s:o}", "settled", settled, "ready", ready,
                                      "deleted", deleted, "workload", find_workload(pod)));
+    json_object_set_new(node, "instances", list_instances(containers));
     json_object_set_new(node, "missing",
                         json_string(find_missing(containers, kube_at(node, "running"))));
     json_decref(containers);

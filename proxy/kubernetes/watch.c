@@ -29,12 +29,14 @@ static int malformed(struct error *error)
     return error_set(error, -EPROTO, "the Kubernetes API server sent a malformed list or event");
 }
 
-static bool store(json_t *objects, json_t *object, bool deleted)
+static bool store(const struct kube_client *client, json_t *objects, json_t *object, bool deleted)
 {
     char key[512];
     const char *name = kube_text(object, "metadata.name");
     snprintf(key, sizeof(key), "%s/%s", kube_text(object, "metadata.namespace"), name);
     json_object_del(json_object_get(object, "metadata"), "managedFields");
+    if (client->observer)
+        client->observer(client->observer_context, object);
     if (deleted)
         json_object_del(objects, key);
     return name[0] && (deleted || json_object_set(objects, key, object) == 0);
@@ -48,7 +50,7 @@ int kube_watch_take_page(struct kube_watch *watch, json_t *page, struct error *e
         return malformed(error);
     watch->listed = watch->listed ?: json_object();
     for (size_t i = 0; i < json_array_size(items); i++)
-        if (!store(watch->listed, json_array_get(items, i), false))
+        if (!store(watch->client, watch->listed, json_array_get(items, i), false))
             return malformed(error);
     set_text(&watch->next_page, kube_text(page, "metadata.continue"));
     if (watch->next_page.length)
@@ -70,7 +72,8 @@ static int take_event(struct kube_watch *watch, json_t *event, struct error *err
     bool change = deleted || strcmp(type, "ADDED") == 0 || strcmp(type, "MODIFIED") == 0;
     if (strcmp(type, "ERROR") == 0)
         return kube_refusal(kube_number(object, "code"), object, error);
-    if (!version[0] || !(bookmark || (change && store(watch->objects, object, deleted))))
+    if (!version[0] ||
+        !(bookmark || (change && store(watch->client, watch->objects, object, deleted))))
         return malformed(error);
     set_text(&watch->version, version);
     watch->client->changes += change;
@@ -138,6 +141,13 @@ static void back_off(struct kube_watch *watch, bool streamed)
     watch->failures++;
 }
 
+static void forget_position(struct kube_watch *watch)
+{
+    text_clear(&watch->version);
+    text_clear(&watch->next_page);
+    json_object_clear(watch->listed);
+}
+
 static void advance_call(struct kube_watch *watch)
 {
     struct error error = {0};
@@ -154,11 +164,8 @@ static void advance_call(struct kube_watch *watch)
     json_decref(page);
     if (code && code != -ESTALE) /* An expired resourceVersion is routine. */
         set_problem(watch, &error);
-    if (code && code != -ECONNREFUSED) {
-        text_clear(&watch->version);
-        text_clear(&watch->next_page);
-        json_object_clear(watch->listed);
-    }
+    if (code && code != -ECONNREFUSED)
+        forget_position(watch);
     if (code || !listing)
         back_off(watch, streamed);
     kube_call_free(watch->call);
@@ -221,12 +228,38 @@ uint64_t kube_client_changes(const struct kube_client *client)
     return client->changes;
 }
 
+void kube_client_observe(struct kube_client *client, kube_observer_fn observer, void *context)
+{
+    client->observer = observer;
+    client->observer_context = context;
+}
+
 void kube_selection_free(struct kube_selection *selection)
 {
     for (size_t i = 0; i < KUBE_SELECTORS_MAX; i++)
         kube_watch_free(selection->watches[i]);
     json_decref(selection->entries);
     *selection = (struct kube_selection){0};
+}
+
+void kube_selection_list_again(struct kube_selection *selection)
+{
+    for (size_t i = 0; i < KUBE_SELECTORS_MAX && selection->watches[i]; i++) {
+        kube_call_free(selection->watches[i]->call);
+        forget_position(selection->watches[i]);
+        begin_call(selection->watches[i]);
+    }
+}
+
+int kube_selection_check_listed(const struct kube_selection *selection, struct error *error)
+{
+    for (size_t i = 0; i < KUBE_SELECTORS_MAX && selection->watches[i]; i++) {
+        const struct error *problem = kube_watch_problem(selection->watches[i]);
+        if (!selection->watches[i]->version.length)
+            return error_set(error, -ETIMEDOUT, "the pods cannot be listed: %s",
+                             problem ? problem->message : "the API server is slow");
+    }
+    return 0;
 }
 
 static struct kube_watch *watch_pods(struct kube_client *client, json_t *resource, json_t *entry)

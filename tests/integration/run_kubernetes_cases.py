@@ -45,6 +45,7 @@ workload: {kind: echo, clients: 2, rate: 10, timeout: 20s}
 timeline: [%s]
 expect: [echoes match]
 '''
+DELETED = {'deletionTimestamp': '2030-01-01T00:00:00Z'}
 CUT = '{at: 0s, isolate: db-0}'
 
 
@@ -85,7 +86,8 @@ class Cluster:
         self.store.put(('pods', 'shop', name), kubernetes_mock.merge({
             'metadata': {'labels': {'app': 'db'}, 'uid': address}, 'spec': {'nodeName': 'h1'},
             'status': {'phase': 'Running', 'podIPs': [{'ip': address}], 'containerStatuses': [
-                {'restartCount': restarts, 'state': {'running': {}}}]}}, patch))
+                {'restartCount': restarts, 'containerID': f'{address}/{restarts}',
+                 'state': {'running': {}}}]}}, patch))
 
     def edit(self, old, new):
         path = self.path / 'e.yaml'
@@ -207,7 +209,10 @@ def test_doubtful_reports_never_allow_a_pass():
         (2, 'bypass the faults: NodePort', late(lambda r: r['pods'][0].update(bypass='NodePort'))),
         (2, 'severd has stopped', late(lambda r: r.update(problem='severd has stopped'))),
         (2, 'expired', late(lambda r: r.update(expired=True))),
-        (2, 'db-1 was deleted or replaced', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),
+        (2, 'db-1 was deleted or replaced', once(lambda c: c.put_pod(
+            'db-1', '127.0.0.11', metadata=DELETED))),
+        # The wording depends on whether the watch or the host reports the new pod first.
+        (2, 'CANNOT RUN', once(lambda c: c.put_pod('db-1', '127.0.0.12'))),
         (2, 'db-2 has appeared', once(lambda c: c.put_pod('db-2', '127.0.0.12'))),
         (2, 'containers has exited', once(lambda c: c.put_pod('db-2', '127.0.0.12', restarts=1))),
         (2, 'db-1', once(lambda c: c.put_pod('db-1', '127.0.0.11', restarts=1))),
@@ -395,7 +400,7 @@ def test_the_limits_of_the_pod_fit_the_namespace():
 def test_neither_a_terminating_pod_nor_the_pod_of_the_run_becomes_a_node():
     cluster = Cluster('{at: 0s, run: [sh]}')
     cluster.edit('echoes match', 'no node crashes')
-    cluster.put_pod('old', '127.0.0.9', metadata={'deletionTimestamp': '2030-01-01T00:00:00Z'})
+    cluster.put_pod('old', '127.0.0.9', metadata=DELETED)
     process = cluster.start('run', 'e.yaml')
     assert any('to terminate old' in line for line in process.stdout)
     with cluster.store.changed:
@@ -440,7 +445,7 @@ def test_a_crash_next_to_a_step_or_at_the_very_end_fails():
             report['pods'][1]['process'] = 'stopped'
             if not hasattr(cluster, 'done'):
                 cluster.done = cluster.put_pod('db-1', '127.0.0.11', status={'containerStatuses': [
-                    {'restartCount': 1, 'state': {'terminated': {'exitCode': 3}}}]})
+                    {'restartCount': 1, 'state': ended('new', 3)}]})
 
     def report_only_on_request(cluster, spec, report):
         if report['refresh']:
@@ -483,22 +488,138 @@ def test_a_run_needs_the_last_report_of_a_host_that_has_lost_its_pods():
         cluster.expect(status, text)
 
 
-def test_a_crash_during_a_restart_is_not_mistaken_for_the_kill():
-    def exit_twice(cluster, spec, report):
-        await_answers(cluster, spec, report)
-        if spec.get('killed') and cluster.exit:
-            cluster.exit = cluster.put_pod('db-1', '127.0.0.11', status={'containerStatuses': [{
-                'name': 'main', 'restartCount': 2, 'state': {'running': {}},
-                'lastState': {'terminated': cluster.exit}}]})
+def ended(container_id, status=137, started='2026-01-01T00:00:00Z', reason='Error'):
+    return {'terminated': {'containerID': container_id, 'exitCode': status, 'startedAt': started,
+                           'reason': reason}}
 
-    for code, reason, year, crashed in [
-        (128, 'StartError', 2100, False), (128, 'Error', 2000, True),
-        (137, 'Error', 2000, False), (137, 'Error', 2100, True), (137, 'OOMKilled', 2000, True),
-    ]:
-        cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}', '1s', exit_twice)
-        cluster.exit = {'exitCode': code, 'reason': reason, 'finishedAt': f'{year}-01-01T00:00:00Z'}
+
+def restarted(count, last, name='main', **more):
+    return {'name': name, 'restartCount': count, 'containerID': f'{name}-{count}',
+            'state': {'running': {}}, 'lastState': last, **more}
+
+
+KILLED, CRASHED = ended('main-0'), ended('new')
+NOT_STARTED = ended('held', 128, '1970-01-01T00:00:00Z', 'StartError')
+
+
+def expect_restart(status, text, *containers, address='127.0.0.11', is_late=False):
+    """The kubelet reports these containers once db-1 may restart, or only at the end of the run."""
+    def put(address, statuses):
+        cluster.put_pod('db-1', address, status={'containerStatuses': statuses})
+
+    def restart(cluster, spec, report):
+        await_answers(cluster, spec, report)
+        if spec.get('killed') == [] and not hasattr(cluster, 'done'):
+            cluster.done = put(address, list(containers))
+            report['pods'][1]['process'] = 'stopped'
+
+    cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}', '1s', restart)
+    put('127.0.0.11', [restarted(0, {}, one['name']) for one in containers])
+    cluster.store.stalled_kinds = {'pods'} if is_late else set()
+    cluster.edit('echoes match', 'no node crashes')
+    cluster.expect(status, text)
+
+
+def test_a_crash_during_a_restart_is_not_mistaken_for_the_kill():
+    for is_late in False, True:
+        expect_restart(1, 'main exited with status 137', restarted(2, CRASHED), is_late=is_late)
+    expect_restart(1, 'status 128', restarted(2, ended('new', 128)))
+    expect_restart(1, 'main exited', restarted(1, CRASHED))  # The count had returned to zero.
+    expect_restart(1, 'main exited', restarted(2, CRASHED), restarted(2, NOT_STARTED, 'mesh'))
+    expect_restart(1, 'main exited', restarted(1, CRASHED), address='127.0.0.12')
+
+
+def test_the_kill_and_a_failed_start_are_not_crashes():
+    """The counts in the last case are those of a real kubelet after a kill of five minutes."""
+    for last in KILLED, ended('held', 0, None, ''), ended('held', 128, reason='ContainerCannotRun'):
+        expect_restart(0, 'verdict: pass', restarted(2, last))
+    expect_restart(0, 'verdict: pass', restarted(2, NOT_STARTED), is_late=True)
+    expect_restart(0, 'verdict: pass', restarted(0, {}, containerID='new'),
+                   restarted(3, NOT_STARTED, 'mesh'))
+
+
+def test_a_kill_waits_for_the_id_of_a_restarted_container():
+    cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}, {at: 600ms, restart: db-1}', '2s',
+                      await_answers)
+    cluster.edit('echoes match', 'no node crashes')
+    process = cluster.start('run', 'e.yaml')
+    assert any('to start db-1' in line for line in process.stdout)
+    cluster.put_pod('db-1', '127.0.0.11', restarts=1)
+    cluster.expect(0, 'verdict: pass', process=process)
+
+
+def test_a_restart_waits_for_a_sidecar_that_only_the_kubelet_sees_running():
+    def put(**mesh):
+        cluster.put_pod('db-1', '127.0.0.11', status={'containerStatuses': [
+            restarted(restarts, {}), restarted(restarts, {}, 'mesh', **mesh)]})
+
+    def lose_sidecar(cluster, spec, report):
+        nonlocal restarts
+        if spec.get('killed') == [] and not restarts:
+            restarts = 1
+            put()
+        report['pods'][1]['running'] = ['main'] if restarts else ['main', 'mesh']
+
+    cluster, restarts = Cluster('{at: 0s, restart: db-1}', tamper=lose_sidecar), 0
+    put()
+    cluster.edit('echoes match', 'no node crashes')
+    process = cluster.start('run', 'e.yaml')
+    assert any('to start db-1' in line for line in process.stdout)
+    put(state=ended('mesh-1'))
+    cluster.expect(1, 'mesh exited with status 137', process=process)
+
+
+def test_a_pod_that_stays_killed_hides_no_earlier_crash():
+    def report_late(cluster, spec, _):
+        if spec.get('killed') and not hasattr(cluster, 'done'):
+            cluster.done = cluster.put_pod('db-1', '127.0.0.11', status={
+                'containerStatuses': [{'restartCount': 1, 'state': CRASHED}]})
+
+    Cluster('{at: 0s, kill: db-1}', tamper=report_late).expect(2, 'more often than')
+
+
+def test_an_exit_during_a_rollout_is_a_crash_unless_the_pod_was_deleted():
+    def stop(cluster, _, report):
+        if 'template' in cluster.store.objects[cluster.KEY]['spec']:
+            next(pod for pod in report['pods'] if 'old' in pod['name'])['process'] = 'stopped'
+            if not hasattr(cluster, 'done'):
+                cluster.done = cluster.put_pod('api-f0-old', '127.0.0.20',
+                                               metadata={**cluster.OWNED, **metadata})
+
+    for metadata, status, text in [({}, 1, 'api-0 crashed'), (DELETED, 2, 'not complete within')]:
+        cluster = Deployment('{at: 0s, rollout: {workload: deployment/api, within: 3s}}')
+        cluster.tamper, cluster.store.stalled_kinds = stop, {'pods'}
+        cluster.expect(status, text)
+
+
+def test_only_a_fatal_end_of_an_old_pod_is_a_crash():
+    def shut_down(cluster, spec, report):
+        objects = cluster.store.objects
+        if cluster.OLD in objects and 'template' in objects[cluster.KEY]['spec']:
+            cluster.put_pod(
+                'api-f0-old', '127.0.0.20', metadata={**cluster.OWNED, **DELETED},
+                status={'phase': 'Failed', 'containerStatuses': [
+                    {'state': {'terminated': {'exitCode': code, 'reason': reason}}}]})
+        cluster.control(spec, report)
+
+    for code, reason, status in (139, 'Error', 1), (137, 'OOMKilled', 1), (137, 'Error', 0):
+        cluster = Deployment('{at: 0s, rollout: deploy/api}, {at: 200ms, isolate: db-0}')
+        cluster.tamper = shut_down
+        cluster.expect(status, f'exited with status {code}' if status else 'verdict: pass')
+
+
+def test_a_stalled_watch_of_the_pods_hides_no_crash():
+    def crash(cluster, spec, _):
+        if spec.get('paused') and not hasattr(cluster, 'done'):
+            cluster.done = cluster.put_pod('db-1', '127.0.0.11', restarts=1)
+            cluster.store.failures += [{'match': '/pods?', 'status': 500}] * failures
+
+    for failures, status, text in [(0, 1, 'db-1 crashed'), (1, 1, 'db-1 crashed'),
+                                   (1000, 2, 'the pods cannot be listed')]:
+        cluster = Cluster('{at: 0s, pause: db-0, for: 100ms}', tamper=crash)
+        cluster.store.stalled_kinds = {'pods'}
         cluster.edit('echoes match', 'no node crashes')
-        cluster.expect(int(crashed), f'exited with status {code}' if crashed else 'verdict: pass')
+        cluster.expect(status, text)
 
 
 globals()[sys.argv[1]]()

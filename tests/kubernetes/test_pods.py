@@ -10,6 +10,7 @@ from cluster import BUILD, Namespace, run, until
 
 PASS, FAIL, CANNOT_RUN = range(3)
 SERVE = 'trap exit TERM; echo ok >/tmp/index.html; httpd -f -p 8080 -h /tmp & wait'
+IS_SECOND_START = '! mkdir /dev/shm/1 && mkdir /dev/shm/2'
 HEALTHY = ['no node crashes', 'all nodes come back', 'recovers within 5s']
 
 
@@ -99,14 +100,47 @@ def test_the_backoff_of_one_container_is_not_charged_to_the_server(shop):
 @pytest.mark.parametrize('status', [128, 137])
 def test_a_crash_during_a_restart_fails_whatever_its_status(shop, status):
     """The sidecar's backoff keeps the restart waiting while the server crashes once."""
-    is_second_start = '! mkdir /dev/shm/1 && mkdir /dev/shm/2'
-    main = container('main', f'{is_second_start} && sleep 1 && exit {status}; {SERVE}')
+    main = container('main', f'{IS_SECOND_START} && exit {status}; {SERVE}')
     mesh = container('mesh', 'mkdir /dev/shm/mesh || sleep 9999')
     shop.create('statefulset', 'db', 1, containers=[main, mesh])
     until(lambda: shop.get_pod('db-0')['status']['containerStatuses'][1]['restartCount'],
           'the sidecar has been restarted')
     assert f'main exited with status {status}' in shop.run(
         FAIL, '{at: 1s, kill: db-0, for: 1s}', ['no node crashes'])
+
+
+@pytest.mark.parametrize('step', ['restart: db-0', 'kill: db-0, for: 2s',
+                                  'restart: db-0}, {at: 1100ms, restart: db-0'])
+def test_a_sidecar_that_exits_at_once_after_a_kill_fails(shop, step):
+    shop.create('statefulset', 'db', 1, initContainers=[
+        container('mesh', f'{IS_SECOND_START} && exit 137; sleep 9999', restartPolicy='Always')])
+    output = shop.run(FAIL, f'{{at: 1s, {step}}}', ['no node crashes'])
+    assert 'container mesh exited' in output and 'not started in time' not in output
+
+
+def test_a_kill_catches_new_processes_that_outlive_their_container(shop):
+    """In a shared PID namespace, the death of a container's first process ends no other."""
+    main = container('main', f'while :; do /bin/sleep 0.1 & usleep 3000; done & {SERVE}')
+    shop.create('statefulset', 'db', 6, main, shareProcessNamespace=True)
+    shop.run(PASS, '{at: 1s, kill: statefulset/db, for: 500ms}', ['no node crashes'])
+
+
+def test_a_hook_of_the_runtime_is_not_taken_for_the_server(shop):
+    shop.api('POST', '/apis/node.k8s.io/v1/runtimeclasses',
+             {'metadata': {'name': shop.name}, 'handler': 'hooked'})
+    shop.create('statefulset', 'db', 2, runtimeClassName=shop.name)
+    shop.run(PASS, '{at: 1s, restart: db-0}, {at: 2s, kill: db-1, for: 2s}, {at: 5s, delete: db-0}',
+             duration='8s')
+
+
+@pytest.mark.parametrize('kind, name', [('statefulset', 'main'), ('deployment', 'mesh')])
+def test_a_segmentation_fault_during_a_shutdown_fails(shop, kind, name):
+    scripts = {'main': SERVE, 'mesh': 'trap exit TERM; sleep 9999 & wait'}
+    scripts[name] = scripts[name].replace('trap exit', "trap 'exit 139'")
+    shop.create(kind, 'api', 1, container('main', scripts['main']),
+                initContainers=[container('mesh', scripts['mesh'], restartPolicy='Always')])
+    assert f'container {name} of its old pod' in shop.run(
+        FAIL, f'{{at: 1s, rollout: {kind}/api}}', ['no node crashes'])
 
 
 @pytest.mark.parametrize('kind', ['statefulset', 'deployment'])

@@ -89,6 +89,7 @@ class Store:
         self.oldest = self.drops = 0
         self.failures, self.requests = [], []
         self.settings = {"page": 1000, "token": None, "skew": 0, "brief": True}
+        self.stalled_kinds = set()  # Their watches stay open, but get no events.
 
     def put(self, key, new):
         """Stores an object under (kind, namespace, name), or deletes it if `new` is None."""
@@ -204,7 +205,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 if store.drops > drops:
                     return
                 event = store.event(version, kind, matches)
-            if event:
+            if event and kind not in store.stalled_kinds:
                 self.send_event({**event, "object": self.convert(event["object"])})
 
     def decide(self, store, path, query, body):

@@ -61,6 +61,8 @@ static void release(struct real_cluster *cluster)
     gateway_stop(pods_of(cluster)->gateway);
     kube_client_destroy(pods_of(cluster)->api);
     json_decref(pods_of(cluster)->complete);
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        json_decref(pods_of(cluster)->nodes[i].ended);
     adopted_release(cluster);
 }
 
@@ -86,6 +88,12 @@ static int check_pod(const struct real_cluster *cluster, size_t node, struct err
     if (*problem)
         return error_set(error, -EREMOTE, "the faults of %s may not be in force on host %s: %s",
                          name, host, problem);
+    if (cluster_node_state(cluster, node) == CLUSTER_DOWN &&
+        pods_find_shutdown_crash(cluster, node))
+        return error_set(error, -ECHILD,
+                         "the old pod of %s crashed while it shut down: to see why, follow the "
+                         "logs of a pod while you delete it",
+                         cluster_node_name(cluster, node));
     if (cluster_node_state(cluster, node) == CLUSTER_DOWN &&
         !*adopted_text(cluster, node, "missing") &&
         strcmp(adopted_text(cluster, node, "process"), "running") == 0)
@@ -179,7 +187,7 @@ static int leave(struct real_cluster *cluster, struct error *error)
     if (pods_of(cluster)->is_sound && (code = refresh(cluster, error)) == 0)
         code = check_interception(cluster, true, error);
     for (size_t i = 0; pods_of(cluster)->is_sound && code == 0 && i < cluster->node_count; i++)
-        code = pods_check_exit(cluster, i, error);
+        code = pods_check_exit(cluster, i, error) ?: pods_check_killed(cluster, i, error);
     if (pods_of(cluster)->is_sound && code == 0)
         code = save_reports(cluster, error);
     wire_client_request(cluster->client, "DELETE", "/v1/adopted", NULL, NULL, NULL);

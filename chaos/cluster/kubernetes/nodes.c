@@ -3,12 +3,10 @@
 #include <ctype.h>
 #include <errno.h>
 #include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-#include <sys/wait.h>
 
 #include "chaos/cluster/kubernetes/pods.h"
 #include "chaos/cluster/nodes.h"
@@ -18,9 +16,9 @@
 #define RESTART_TIMEOUT_NS (330 * NS_PER_S) /* The kubelet's backoff grows to five minutes. */
 #define REPORT_DELAY_NS (2 * NS_PER_S)      /* The kubelet may report a start this late. */
 #define HOST_DELAY_NS (300 * NS_PER_MS)     /* A pod's host usually reports it sooner than this. */
-enum { POLL_MS = 50, STATUS_START_ERROR = 128, STATUS_KILLED = 128 + SIGKILL };
+enum { POLL_MS = 50 };
 
-static bool has_process(const struct real_cluster *cluster, size_t i, const char *state)
+bool pods_has_process(const struct real_cluster *cluster, size_t i, const char *state)
 {
     return strcmp(adopted_text(cluster, i, "process"), state) == 0;
 }
@@ -75,34 +73,20 @@ int pods_attach(struct real_cluster *cluster, size_t i, struct error *error)
     return code;
 }
 
-/* The kubelet also counts the starts that fail or are killed while a step keeps a pod down. Their
- * statuses can be a program's own, so the reason or the time has to tell them apart. */
-static bool has_crashed_on_start(const struct pod *pod, json_t *reported)
-{
-    int64_t status = kube_number(reported, "last_exit.status"), seconds;
-    const char *reason = kube_text(reported, "last_exit.reason");
-    if (kube_number(reported, "exits") <= pod->exits)
-        return false;
-    if (status == STATUS_START_ERROR)
-        return strcmp(reason, "Error") == 0 || strcmp(reason, "OOMKilled") == 0;
-    return status != STATUS_KILLED || strcmp(reason, "OOMKilled") == 0 ||
-           date_parse(kube_text(reported, "last_exit.at"), &seconds, NULL) < 0 ||
-           seconds > pod->released_ns / (int64_t)NS_PER_S;
-}
-
 /* Each container has its own backoff. If there are several, the kubelet has to confirm the start,
  * in a status that already includes the restarts. The counts of a pod that is new to the run can
  * also be trusted only once the kubelet has seen it run. */
 static bool has_started(const struct real_cluster *cluster, size_t i)
 {
     json_t *reported = adopted_reported(cluster, i);
+    const struct pod *pod = &pods_of(cluster)->nodes[i];
     bool settled = json_is_true(kube_at(reported, "settled"));
-    if (!has_process(cluster, i, "running") || adopted_require(cluster, i, NULL) < 0)
+    if (!pods_has_process(cluster, i, "running") || pods_lacks_container(pod, reported) ||
+        adopted_require(cluster, i, NULL) < 0)
         return false;
     if (pods_is_replaced(cluster, i))
         return settled;
-    return kube_number(reported, "containers") == 1 ||
-           (settled && kube_number(reported, "restarts") >= pods_of(cluster)->nodes[i].exits);
+    return kube_number(reported, "containers") == 1 || (settled && !pod->is_restarting);
 }
 
 /* Returns how long ago the last container may have started. The kubelet rounds the time down to a
@@ -176,7 +160,7 @@ static int settle(struct real_cluster *cluster, struct error *error)
 }
 
 /* Returns -EAGAIN until the pod runs, and then points the clients to its address. A crash also
- * ends the wait, and has_ended then reports it. */
+ * ends the wait, and pods_has_ended then reports it. */
 static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_ns,
                       struct error *error)
 {
@@ -185,15 +169,14 @@ static int poll_start(struct real_cluster *cluster, size_t i, uint64_t timeout_n
     if (code < 0 || strcmp(adopted_text(cluster, i, "state"), "failed") == 0)
         return code < 0 ? code : adopted_require(cluster, i, error);
     json_t *reported = adopted_reported(cluster, i);
-    bool is_new = pods_is_replaced(cluster, i);
-    bool crashed = !is_new && has_crashed_on_start(pod, reported);
-    if (!has_process(cluster, i, "running") || *kube_text(reported, "missing"))
+    if (!*pod->uid)
+        pods_ignore_earlier_exits(pod, reported);
+    bool crashed = pods_poll_crash(cluster, i);
+    if (!pods_has_process(cluster, i, "running") || *kube_text(reported, "missing"))
         pod->incomplete_ns = monotonic_now_ns();
     if (!crashed && !has_started(cluster, i))
         return keep_waiting(cluster, &pod->wait, adopted_name(cluster, i), timeout_ns, error);
     pod->wait = (struct cluster_wait){0};
-    if (is_new || (!crashed && kube_number(reported, "exits") > pod->exits))
-        pod->exits = kube_number(reported, "exits");
     cluster->nodes[i].earliest_ns = monotonic_now_ns() - time_since_start(pod, reported);
     return pods_attach(cluster, i, error);
 }
@@ -211,49 +194,24 @@ static int prepare(struct real_cluster *cluster, struct error *error)
     return code;
 }
 
-/* The host reports an exit at once. The kubelet does so later, but misses none, and knows the exit
- * status. A host may report the end of a pod before its deletion is known. */
-static bool has_ended(struct real_cluster *cluster, size_t i, char *what, size_t size)
-{
-    json_t *reported = adopted_reported(cluster, i), *exit = kube_at(reported, "last_exit");
-    struct pod *pod = &pods_of(cluster)->nodes[i];
-    bool is_counted = kube_number(reported, "exits") > pod->exits;
-    const char *missing = kube_text(reported, "missing");
-    pod->was_complete |= !*missing;
-    bool has_lost = pod->was_complete && *missing;
-    bool is_stopped =
-        (has_lost || has_process(cluster, i, "stopped")) && !pods_awaits_successor(cluster, i);
-    char details[128] = "";
-    if (adopted_of(cluster)->nodes[i].is_changing || pods_is_replaced(cluster, i) ||
-        !(is_counted || is_stopped))
-        return false;
-    cluster->nodes[i].status = W_EXITCODE(0, SIGKILL); /* No status excuses the exit of a pod. */
-    if (is_counted && exit)
-        snprintf(details, sizeof(details), "container %.63s exited with status %d; ",
-                 kube_text(exit, "container"), (int)kube_number(exit, "status"));
-    else if (has_lost)
-        snprintf(details, sizeof(details), "container %.63s exited; ", missing);
-    snprintf(what, size,
-             "ended by itself, or failed a liveness probe (%ssee kubectl describe pod %s)", details,
-             adopted_name(cluster, i));
-    return true;
-}
-
 /* A failure needs no report here, because the run asks the hosts again when it leaves them. */
-void pods_await_exits(struct real_cluster *cluster)
+static void await_exits(struct real_cluster *cluster)
 {
-    struct error ignored = {0};
-    if (gateway_refresh(pods_of(cluster)->gateway, &ignored) == 0)
-        adopted_refresh(cluster, &ignored);
+    pods_refresh_exits(cluster, &(struct error){0});
 }
 
-int pods_check_exit(struct real_cluster *cluster, size_t i, struct error *error)
+/* A kill needs the IDs of the containers, which the kubelet reports a moment after their start. A
+ * pause could block a postStart hook, and with it that report. */
+static int await_container_ids(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    char what[CLUSTER_EXIT_TEXT_MAX];
-    int code = adopted_refresh(cluster, error);
-    if (code == 0 && cluster_node_state(cluster, i) != CLUSTER_DOWN &&
-        has_ended(cluster, i, what, sizeof(what)))
-        return error_set(error, -ECHILD, "%s had just %s", adopted_name(cluster, i), what);
+    struct cluster_wait wait = {0};
+    int code = 0;
+    while (code == 0 && pods_of(cluster)->nodes[i].is_restarting &&
+           cluster_node_state(cluster, i) != CLUSTER_DOWN) {
+        code = keep_waiting(cluster, &wait, adopted_name(cluster, i), RESTART_TIMEOUT_NS, error);
+        if (code == -EAGAIN)
+            code = await_next_poll(cluster, error) ?: pods_check_exit(cluster, i, error);
+    }
     return code;
 }
 
@@ -267,16 +225,19 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
         return error_set(error, -EBUSY, PODS_BUSY_MESSAGE, cluster_node_name(cluster, i));
     bool kills =
         (action == EXPERIMENT_KILL || action == EXPERIMENT_RESTART) && !(pods->killed.wanted & bit);
-    if (kills && pods->killed.wanted == pods->killed.sent) /* This is the step's first node. */
-        pods_await_exits(cluster);
-    int code = pods_check_exit(cluster, i, error);
+    bool is_first = pods->killed.wanted == pods->killed.sent;
+    int code = kills && is_first ? pods_refresh_exits(cluster, error) : 0;
+    if (code == 0)
+        code = pods_check_exit(cluster, i, error);
+    if (code == 0 && (kills || action == EXPERIMENT_PAUSE))
+        code = await_container_ids(cluster, i, error);
     if (code < 0)
         return code;
     pods->paused.wanted =
         action == EXPERIMENT_PAUSE ? pods->paused.wanted | bit : pods->paused.wanted & ~bit;
     if (kills) {
         pods->killed.wanted |= bit;
-        pods->nodes[i].exits += kube_number(adopted_reported(cluster, i), "containers");
+        pods_expect_kill(&pods->nodes[i], adopted_reported(cluster, i));
     }
     adopted_of(cluster)->nodes[i].is_changing = true;
     return 0;
@@ -307,7 +268,6 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     if (code == 0)
         code = send_list(cluster, "paused", &pods->paused, error);
     if (code == 0 && action == EXPERIMENT_RESTART && node_set_has(pods->killed.wanted, i)) {
-        pods->nodes[i].released_ns = wall_now_ns();
         pods->killed.wanted &= ~node_set_of(i);
         code = send_list(cluster, "killed", &pods->killed, error);
     }
@@ -320,8 +280,8 @@ static int complete(struct real_cluster *cluster, size_t i, enum experiment_acti
     snprintf(node->evidence, sizeof(node->evidence), "host %s reports that pod %s is %s",
              adopted_text(cluster, i, "host"), adopted_name(cluster, i),
              adopted_text(cluster, i, "process"));
-    /* If a restarted pod has already crashed, has_ended reports that. */
-    return action == EXPERIMENT_RESTART || has_process(cluster, i, state)
+    /* If a restarted pod has already crashed, pods_has_ended reports that. */
+    return action == EXPERIMENT_RESTART || pods_has_process(cluster, i, state)
                ? 0
                : error_set(error, -EREMOTE, "%s, but it should be %s", node->evidence, state);
 }
@@ -331,6 +291,6 @@ const struct nodes nodes_kubernetes = {
     .prepare = prepare,
     .begin = begin,
     .complete = complete,
-    .has_ended = has_ended,
-    .await_exits = pods_await_exits,
+    .has_ended = pods_has_ended,
+    .await_exits = await_exits,
 };

@@ -18,7 +18,8 @@ struct pod {
     char workload[320]; /* its controller, such as "deployment/api", or "" */
     char old_name[RULESET_NAME_MAX], old_uid[64]; /* the pod that a step has last replaced */
     int64_t exits;            /* This many exits of its containers are accounted for. */
-    int64_t released_ns;      /* the wall-clock time at which a step last let it start again */
+    json_t *ended;            /* Its keys are the IDs of containers whose exit is not a crash. */
+    bool is_restarting;       /* The kubelet has yet to report new containers after a kill. */
     bool was_complete;        /* Its host has seen all its containers run since its last start. */
     uint64_t incomplete_ns;   /* when its host last reported that a container had yet to start */
     struct cluster_wait wait; /* the wait for the pod to start */
@@ -56,12 +57,32 @@ bool pods_is_covered(const struct real_cluster *cluster, json_t *pod);
 /* Returns whether the last report shows that the pod is being deleted, or that another one has
  * taken its name. */
 bool pods_is_replaced(const struct real_cluster *cluster, size_t node);
+/* Returns whether the host reports this state for the pod's processes, such as "running". */
+bool pods_has_process(const struct real_cluster *cluster, size_t node, const char *state);
 /* Accepts the reported pod as the node's, points the clients to it, and marks it as running. */
 int pods_attach(struct real_cluster *cluster, size_t node, struct error *error);
+
+/* ---- exits.c --------------------------------------------------------------------------------- */
+
+/* Excuses the exits that the reported pod has had so far, because they precede the run. */
+void pods_ignore_earlier_exits(struct pod *pod, json_t *reported);
+/* Excuses the exits of the reported containers, which a step is about to kill. */
+void pods_expect_kill(struct pod *pod, json_t *reported);
+/* Returns whether the kubelet reports a crash in a pod that is not deleted. Otherwise, this clears
+ * `is_restarting` if the restart is complete. */
+bool pods_poll_crash(struct real_cluster *cluster, size_t node);
+/* Returns whether the host misses a container, although it has been able to find them all. */
+bool pods_lacks_container(const struct pod *pod, json_t *reported);
+/* This implements `has_ended` of struct nodes. */
+bool pods_has_ended(struct real_cluster *cluster, size_t node, char *what, size_t size);
 /* Asks the hosts for new reports, so that a step which ends a pod cannot hide an earlier crash. */
-void pods_await_exits(struct real_cluster *cluster);
+int pods_refresh_exits(struct real_cluster *cluster, struct error *error);
 /* Fails if a container of the node has exited, and the timeline has not noticed that yet. */
 int pods_check_exit(struct real_cluster *cluster, size_t node, struct error *error);
+/* Returns the container that crashed while a step replaced the node's last pod, or NULL. */
+json_t *pods_find_shutdown_crash(const struct real_cluster *cluster, size_t node);
+/* Fails if a step keeps the node down, and the kubelet has since reported an earlier crash. */
+int pods_check_killed(struct real_cluster *cluster, size_t node, struct error *error);
 
 /* ---- names.c --------------------------------------------------------------------------------- */
 

@@ -121,7 +121,8 @@ int pods_replace(struct real_cluster *cluster, const struct experiment_step *ste
     if (step->workload[0])
         *nodes = nodes_of_workload(cluster, step->workload);
     int code = pods_check_active_rules(cluster, *nodes, error);
-    pods_await_exits(cluster);
+    if (code == 0)
+        code = pods_refresh_exits(cluster, error);
     for (node_set left = *nodes; code == 0 && left; left &= left - 1)
         code = check_node(cluster, node_set_first(left), error);
     if (code == 0 && step->workload[0])
@@ -203,13 +204,16 @@ static int follow(struct real_cluster *cluster, size_t i, struct error *error)
     json_t *successor = find_successor(cluster, i);
     if (!pods_is_replaced(cluster, i) && rank_of(successor) != RANK_CRASHED)
         return CLUSTER_POD_OLD;
-    if (rank_of(successor) < RANK_RUNNING) {
+    if (rank_of(successor) < RANK_RUNNING ||
+        (rank_of(successor) != RANK_CRASHED &&
+         pods_lacks_container(&pods_of(cluster)->nodes[i], successor))) {
         cluster_set_state(&cluster->nodes[i], CLUSTER_DOWN);
         return CLUSTER_POD_NONE;
     }
     snprintf(adopted_of(cluster)->nodes[i].name, RULESET_NAME_MAX, "%s",
              kube_text(successor, "name"));
     pods_of(cluster)->nodes[i].exits = 0;
+    pods_of(cluster)->nodes[i].is_restarting = false;
     return pods_attach(cluster, i, error) ?: CLUSTER_POD_NEW;
 }
 

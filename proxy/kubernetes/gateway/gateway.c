@@ -15,6 +15,7 @@
 #include "proxy/base/monotonic.h"
 #include "proxy/io/socket.h"
 #include "proxy/kubernetes/gateway/internal.h"
+#include "proxy/kubernetes/pod_status.h"
 
 #define INSTALL "kubectl apply -f examples/kubernetes/sever.yaml"
 
@@ -228,6 +229,16 @@ int gateway_store(struct gateway *gateway, json_t *spec, json_t **stored, struct
     return code;
 }
 
+static int list_pods(struct gateway *gateway, struct error *error)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + gateway->options.timeout_ns;
+    kube_selection_list_again(&gateway->selection);
+    while (kube_selection_check_listed(&gateway->selection, NULL) < 0 &&
+           monotonic_now_ns() < deadline_ns)
+        gateway_wait(gateway, -1, deadline_ns);
+    return kube_selection_check_listed(&gateway->selection, error);
+}
+
 static void do_job(struct gateway *gateway, struct gateway_job *job)
 {
     json_t *before = json_incref(gateway->resource), *stored = NULL;
@@ -236,8 +247,9 @@ static void do_job(struct gateway *gateway, struct gateway_job *job)
                                              job->patch, &stored, &job->result) == 0) {
         if (!refresh)
             note_write(gateway, stored);
-        await(gateway, stored, NULL, refresh ? kube_annotation(before, KUBE_REFRESH) : NULL,
-              &job->result);
+        if (!refresh || list_pods(gateway, &job->result) == 0)
+            await(gateway, stored, NULL, refresh ? kube_annotation(before, KUBE_REFRESH) : NULL,
+                  &job->result);
     }
     json_decref(stored);
     json_decref(before);
@@ -374,9 +386,11 @@ static void destroy(struct gateway *gateway)
     kube_watch_free(gateway->watch);
     kube_client_destroy(gateway->client);
     ruleset_free(&gateway->spec.ruleset);
-    json_t *const values[] = {gateway->resource,  gateway->pods,     gateway->reports,
-                              gateway->status,    gateway->isolated, gateway->announced,
-                              gateway->uncovered, gateway->strays,   gateway->service_warnings};
+    json_t *const values[] = {gateway->resource,         gateway->pods,
+                              gateway->reports,          gateway->status,
+                              gateway->isolated,         gateway->announced,
+                              gateway->uncovered,        gateway->strays,
+                              gateway->service_warnings, gateway->shutdown_crashes};
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
         json_decref(values[i]);
     text_free(&gateway->collection);
@@ -385,6 +399,17 @@ static void destroy(struct gateway *gateway)
     kernel_close(&gateway->wake_fd);
     kernel_close(&gateway->socket_fd);
     free(gateway);
+}
+
+/* A deleted pod has its final status for too short a time to poll for it. */
+static void note_shutdown(void *context, json_t *pod)
+{
+    struct gateway *gateway = context;
+    json_t *crash = kube_find_shutdown_crash(pod);
+    if (!crash)
+        return;
+    gateway->shutdown_crashes = gateway->shutdown_crashes ?: json_object();
+    json_object_set_new(gateway->shutdown_crashes, kube_text(pod, "metadata.uid"), crash);
 }
 
 int gateway_start(const struct gateway_options *options, struct gateway **gateway,
@@ -399,6 +424,8 @@ int gateway_start(const struct gateway_options *options, struct gateway **gatewa
     made->options.timeout_ns = options->timeout_ns ?: 5 * NS_PER_S;
     sem_init(&made->done, 0, 0);
     int code = kube_client_create(options->socket, &made->client, error);
+    if (!code)
+        kube_client_observe(made->client, note_shutdown, made);
     code = code ?: read_resource(made, error) ?: open_api(made, error);
     sigfillset(&all); /* Signals are for the program's own threads. */
     pthread_sigmask(SIG_SETMASK, &all, &before);

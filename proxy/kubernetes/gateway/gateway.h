@@ -51,7 +51,8 @@ int gateway_make_directory(char directory[GATEWAY_PATH_MAX], char socket[GATEWAY
 
 /* Replaces one key of the spec, such as "paused" or "killed". It takes the value's reference. */
 int gateway_set(struct gateway *gateway, const char *key, json_t *value, struct error *error);
-/* Asks every host for a new report, which proves that it is alive and updates the counters. */
+/* Asks every host for a new report, which proves that it is alive and updates the counters.
+ * The pods are then at least as recent as this call. */
 int gateway_refresh(struct gateway *gateway, struct error *error);
 /* Works like gateway_refresh, unless the hosts have already confirmed a change by this gateway. */
 int gateway_confirm(struct gateway *gateway, struct error *error);
