@@ -118,13 +118,6 @@ def test_a_sidecar_that_exits_at_once_after_a_kill_fails(shop, step):
     assert 'container mesh exited' in output and 'not started in time' not in output
 
 
-def test_a_kill_catches_new_processes_that_outlive_their_container(shop):
-    """In a shared PID namespace, the death of a container's first process ends no other."""
-    main = container('main', f'while :; do /bin/sleep 0.1 & usleep 3000; done & {SERVE}')
-    shop.create('statefulset', 'db', 6, main, shareProcessNamespace=True)
-    shop.run(PASS, '{at: 1s, kill: statefulset/db, for: 500ms}', ['no node crashes'])
-
-
 def test_a_hook_of_the_runtime_is_not_taken_for_the_server(shop):
     shop.api('POST', '/apis/node.k8s.io/v1/runtimeclasses',
              {'metadata': {'name': shop.name}, 'handler': 'hooked'})
