@@ -14,6 +14,7 @@
 #include "chaos/cluster/local/one_process.h"
 #include "chaos/cluster/log_reader.h"
 #include "chaos/cluster/membership.h"
+#include "chaos/cluster/nodes.h"
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/array.h"
@@ -242,6 +243,12 @@ static int replace(void *context, const struct experiment_step *step, node_set *
     return cluster_of(context)->backend->replace(cluster_of(context), step, nodes, error);
 }
 
+static int poll_stoppable(void *context, size_t node, struct error *error)
+{
+    const struct nodes *nodes = cluster_of(context)->backend->nodes;
+    return nodes->poll_stoppable ? nodes->poll_stoppable(cluster_of(context), node, error) : 0;
+}
+
 static int poll_replacement(void *context, size_t node, struct error *error)
 {
     return cluster_of(context)->backend->poll_replacement(cluster_of(context), node, error);
@@ -317,6 +324,7 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
         .replace = replace,
         .poll_replacement = poll_replacement,
         .describe_replacement = describe_replacement,
+        .poll_stoppable = poll_stoppable,
         .start_command = start_command,
         .poll_command = poll_command,
         .command_log = command_log,

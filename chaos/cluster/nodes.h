@@ -28,6 +28,8 @@ struct nodes {
     bool (*has_ended)(struct real_cluster *cluster, size_t node, char *what, size_t size);
     /* Waits until has_ended knows of every exit so far. This function is optional. */
     void (*await_exits)(struct real_cluster *cluster);
+    /* chaos/nemesis/cluster.h describes this optional function. */
+    int (*poll_stoppable)(struct real_cluster *cluster, size_t node, struct error *error);
 };
 
 extern const struct nodes nodes_local, nodes_adopted, nodes_kubernetes;

@@ -185,6 +185,9 @@ struct cluster_operations {
     int (*poll_replacement)(void *context, size_t node, struct error *error);
     /* Appends what has become of the node's pod. */
     void (*describe_replacement)(void *context, size_t node, struct text *evidence);
+    /* Returns 0 if a step may stop or restart the node now, -EAGAIN if it has to wait, or another
+     * negative errno. This function is optional. */
+    int (*poll_stoppable)(void *context, size_t node, struct error *error);
 
     /* Starts the command of a step on a node or on CLUSTER_HOST, and does not wait for it.
      * `leader` is the name of the leader if the command mentions it. */

@@ -247,6 +247,20 @@ static enum trigger_state check_first(struct nemesis *nemesis, uint64_t *next_ns
                : TRIGGER_FIRED;
 }
 
+static int poll_stoppable(struct nemesis *nemesis, size_t index, node_set nodes,
+                          struct error *error)
+{
+    enum experiment_action action = nemesis->records[index].step->action;
+    int code = 0;
+    if (!nemesis->cluster->poll_stoppable ||
+        !(step_stops_nodes(action) || step_starts_nodes(action)))
+        return 0;
+    for (size_t i = 0; code == 0 && i < nemesis->state.count; i++)
+        if (node_set_has(nodes, i))
+            code = nemesis->cluster->poll_stoppable(nemesis->context, i, error);
+    return code == 0 || code == -EAGAIN ? code : fail(nemesis, index, code, error);
+}
+
 /* Begins the first step of the queue. Returns -EAGAIN if there is none or it has to wait. */
 static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
@@ -293,7 +307,7 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
              (awaits_removal && nemesis->state.membership[i] == CHECK_MAYBE_MEMBER)))
             return -EAGAIN;
     }
-    return begin(nemesis, index, leader, error);
+    return poll_stoppable(nemesis, index, nodes, error) ?: begin(nemesis, index, leader, error);
 }
 
 /* Begins all steps that can begin now, and lowers *next_ns to the time of the next overtaking. */

@@ -60,7 +60,7 @@ const struct error *kube_watch_problem(const struct kube_watch *watch);
 /* Returns a number that grows whenever the objects or the problem of any watch change. */
 uint64_t kube_client_changes(const struct kube_client *client);
 /* Shows the observer each version of an object that a watch receives, even that of its deletion. */
-typedef void (*kube_observer_fn)(void *context, json_t *object);
+typedef void (*kube_observer_fn)(void *context, json_t *object, bool is_gone);
 void kube_client_observe(struct kube_client *client, kube_observer_fn observer, void *context);
 
 /* Watches the pods that a Ruleset selects. Zero-initialise it. */

@@ -63,11 +63,17 @@ static bool is_outside(const char *name)
     return !strcmp(name, outside[0]) || !strcmp(name, outside[1]) || !strcmp(name, outside[2]);
 }
 
+bool kube_has_pod_ended(json_t *pod)
+{
+    const char *phase = kube_text(pod, "status.phase");
+    return strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
+}
+
 json_t *kube_pod_summary(json_t *pod, bool client)
 {
     const char *name = kube_text(pod, "metadata.name"), *phase = kube_text(pod, "status.phase");
     const char *problem = "";
-    if (strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0)
+    if (kube_has_pod_ended(pod))
         return NULL;
     if (json_is_true(kube_at(pod, "spec.hostNetwork")))
         problem =

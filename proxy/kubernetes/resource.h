@@ -37,6 +37,7 @@ bool kube_lists(json_t *array, const char *text);
  * a pod that has finished. "host" is "" until the pod is scheduled. "problem" is "" or says why the
  * pod must not be adopted, and such a pod is not a node. "pod" is the whole Pod object. */
 json_t *kube_pod_summary(json_t *pod, bool client);
+bool kube_has_pod_ended(json_t *pod); /* Its containers have exited for good. */
 
 /* A target is statefulset/NAME, deployment/NAME, daemonset/NAME, pod/NAME or a label selector. The
  * first function appends the API path of its workload, if it has one. The second converts the

@@ -36,7 +36,7 @@ static bool store(const struct kube_client *client, json_t *objects, json_t *obj
     snprintf(key, sizeof(key), "%s/%s", kube_text(object, "metadata.namespace"), name);
     json_object_del(json_object_get(object, "metadata"), "managedFields");
     if (client->observer)
-        client->observer(client->observer_context, object);
+        client->observer(client->observer_context, object, deleted);
     if (deleted)
         json_object_del(objects, key);
     return name[0] && (deleted || json_object_set(objects, key, object) == 0);

@@ -162,7 +162,7 @@ def test_a_run_passes_and_follows_a_replaced_pod():
             cluster.put_pod('db-1', '127.0.0.12')
 
     cluster = Cluster(CUT + ', {at: 100ms, restart: db-1}, {at: 200ms, pause: db-0, for: 100ms}',
-                      '500ms', replace)
+                      '2s', replace)
     verdict = json.loads(cluster.expect(0, '', ('run', 'e.yaml', '--json', '--out', 'my out')))
     assert (verdict['verdict'], verdict['directory']) == ('pass', 'my out'), verdict
     assert verdict['again'].startswith('sever run e.yaml --seed'), verdict
@@ -337,9 +337,17 @@ def test_a_node_follows_its_pod_to_a_new_name():
 
 
 def test_probes_in_flight_survive_the_move_to_a_new_pod():
+    def await_probe(cluster, spec, report):
+        objects, count = cluster.store.objects, len(cluster.lines('probes'))
+        if cluster.OLD in objects and 'template' in objects[cluster.KEY]['spec']:
+            await_true(lambda: len(cluster.lines('probes')) > count + 1)
+        cluster.control(spec, report)
+
     cluster = Deployment('{at: 300ms, rollout: deployment/api}')
+    cluster.tamper = await_probe
     cluster.edit('expect: [no node crashes]', """expect: [availability of probes at least 100%]
 probes: {slow: {shell: sleep 0.3, nodes: [api-0], timeout: 20s}}""")
+    cluster.edit('sleep 0.3', f'echo >>{cluster.path}/probes; sleep 0.3')
     cluster.expect(0, 'verdict: pass', ('run', 'e.yaml', '--duration', '3s'))
 
 
@@ -398,7 +406,7 @@ def test_the_limits_of_the_pod_fit_the_namespace():
 
 
 def test_neither_a_terminating_pod_nor_the_pod_of_the_run_becomes_a_node():
-    cluster = Cluster('{at: 0s, run: [sh]}')
+    cluster = Cluster('{at: 0s, run: [sh]}', '3s')
     cluster.edit('echoes match', 'no node crashes')
     cluster.put_pod('old', '127.0.0.9', metadata=DELETED)
     process = cluster.start('run', 'e.yaml')
@@ -477,7 +485,7 @@ def test_the_host_reports_the_crash_of_an_added_pod_before_the_kubelet_does():
             cluster.put_pod('db-2', '127.0.0.12', status={
                 'containerStatuses': [{'name': 'main', 'state': {'running': {}}}]})
 
-    Cluster('{at: 0s, cut: app=db->world}', '1s', scale_up).expect(2, 'containers has exited')
+    Cluster('{at: 0s, cut: app=db->world}', '3s', scale_up).expect(2, 'containers has exited')
 
 
 def test_a_run_needs_the_last_report_of_a_host_that_has_lost_its_pods():
@@ -606,6 +614,17 @@ def test_only_a_fatal_end_of_an_old_pod_is_a_crash():
         cluster = Deployment('{at: 0s, rollout: deploy/api}, {at: 200ms, isolate: db-0}')
         cluster.tamper = shut_down
         cluster.expect(status, f'exited with status {code}' if status else 'verdict: pass')
+
+
+def test_a_shutdown_that_the_watch_has_missed_never_allows_a_pass():
+    def expire_watches(cluster, spec, report):
+        cluster.control(spec, report)
+        if cluster.OLD not in cluster.store.objects and not cluster.store.drops:
+            cluster.store.oldest, cluster.store.drops = len(cluster.store.history) - 1, 1
+
+    cluster = Deployment('{at: 0s, rollout: deploy/api}')
+    cluster.tamper = expire_watches
+    cluster.expect(2, 'has not reported how pod api-f0-old ended')
 
 
 def test_a_stalled_watch_of_the_pods_hides_no_crash():

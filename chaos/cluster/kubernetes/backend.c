@@ -9,6 +9,7 @@
 
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/kubernetes/pods.h"
+#include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
@@ -31,11 +32,14 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
 static int connect_gateway(struct real_cluster *cluster, const struct cluster_setup *setup,
                            struct error *error)
 {
+    /* A deleted pod is meant to end, so the way in which it does matters to few experiments. */
+    bool forbids_crashes = expectation_any_demands(cluster->experiment, DEMAND_SURVIVAL);
     const struct gateway_options options = {.namespace = setup->namespace,
                                             .name = setup->ruleset,
                                             .lease_ns = LEASE_NS,
                                             .timeout_ns = HOST_TIMEOUT_NS,
                                             .awaits_former_hosts = true,
+                                            .records_shutdowns = forbids_crashes,
                                             .trusts_groups = true};
     int code = gateway_start(&options, &pods_of(cluster)->gateway, error);
     if (code == 0)

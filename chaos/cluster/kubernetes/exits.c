@@ -12,7 +12,6 @@
 #include <sys/wait.h>
 
 #include "chaos/cluster/kubernetes/pods.h"
-#include "chaos/experiment/expect/type.h"
 
 static void excuse(struct pod *pod, json_t *reported, bool includes_running)
 {
@@ -88,13 +87,11 @@ bool pods_lacks_container(const struct pod *pod, json_t *reported)
     return pod->was_complete && *kube_text(reported, "missing");
 }
 
-/* The pod was meant to end, so this matters only to an experiment that forbids crashes. */
 json_t *pods_find_shutdown_crash(const struct real_cluster *cluster, size_t i)
 {
-    if (!expectation_any_demands(cluster->experiment, DEMAND_SURVIVAL))
-        return NULL;
-    return json_object_get(kube_at(adopted_of(cluster)->status, "shutdown_crashes"),
-                           pods_of(cluster)->nodes[i].old_uid);
+    json_t *shutdown = json_object_get(kube_at(adopted_of(cluster)->status, "shutdowns"),
+                                       pods_of(cluster)->nodes[i].old_uid);
+    return json_object_size(shutdown) ? shutdown : NULL;
 }
 
 static bool has_old_pod_crashed(struct real_cluster *cluster, size_t i, char *what, size_t size)

@@ -202,17 +202,14 @@ static void await_exits(struct real_cluster *cluster)
 
 /* A kill needs the IDs of the containers, which the kubelet reports a moment after their start. A
  * pause could block a postStart hook, and with it that report. */
-static int await_container_ids(struct real_cluster *cluster, size_t i, struct error *error)
+static int poll_stoppable(struct real_cluster *cluster, size_t i, struct error *error)
 {
-    struct cluster_wait wait = {0};
-    int code = 0;
-    while (code == 0 && pods_of(cluster)->nodes[i].is_restarting &&
-           cluster_node_state(cluster, i) != CLUSTER_DOWN) {
-        code = keep_waiting(cluster, &wait, adopted_name(cluster, i), RESTART_TIMEOUT_NS, error);
-        if (code == -EAGAIN)
-            code = await_next_poll(cluster, error) ?: pods_check_exit(cluster, i, error);
-    }
-    return code;
+    struct pod *pod = &pods_of(cluster)->nodes[i];
+    if (pod->is_restarting && cluster_node_state(cluster, i) != CLUSTER_DOWN)
+        return keep_waiting(cluster, &pod->wait, adopted_name(cluster, i), RESTART_TIMEOUT_NS,
+                            error);
+    pod->wait = (struct cluster_wait){0};
+    return 0;
 }
 
 /* This only records the change, so that one request covers all nodes of a step. */
@@ -229,8 +226,6 @@ static int begin(struct real_cluster *cluster, size_t i, enum experiment_action 
     int code = kills && is_first ? pods_refresh_exits(cluster, error) : 0;
     if (code == 0)
         code = pods_check_exit(cluster, i, error);
-    if (code == 0 && (kills || action == EXPERIMENT_PAUSE))
-        code = await_container_ids(cluster, i, error);
     if (code < 0)
         return code;
     pods->paused.wanted =
@@ -293,4 +288,5 @@ const struct nodes nodes_kubernetes = {
     .complete = complete,
     .has_ended = pods_has_ended,
     .await_exits = await_exits,
+    .poll_stoppable = poll_stoppable,
 };

@@ -232,6 +232,12 @@ int pods_poll_replacement(struct real_cluster *cluster, size_t i, struct error *
         return follow(cluster, i, error);
     if (has_old_pod(cluster, i))
         return CLUSTER_POD_NEW;
+    json_t *shutdowns = kube_at(adopted_of(cluster)->status, "shutdowns");
+    if (shutdowns && !json_object_get(shutdowns, pods->nodes[i].old_uid))
+        return error_set(error, -EREMOTE,
+                         "the API server has not reported how pod %s ended, so it may have "
+                         "crashed: run the experiment again",
+                         pods->nodes[i].old_name);
     pods->replacing &= ~node_set_of(i);
     if (!pods->replacing)
         pods->wait = (struct cluster_wait){0};

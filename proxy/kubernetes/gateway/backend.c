@@ -229,11 +229,11 @@ static json_t *describe(void *context)
             json_array_append_new(nodes,
                                   json_pack("{s:s, s:s, s:s, s:s}", "name", ruleset->nodes[i].name,
                                             "state", "absent", "problem", "", "bypass", ""));
-    return json_pack(
-        "{s:s, s:O, s:O, s:o, s:O, s:O, s:O*}", "way", "severd on each host", "lapses",
-        kube_at(gateway->reports, "lapses"), "notes", kube_at(gateway->reports, "notes"), "nodes",
-        nodes, "hosts", kube_at(gateway->reports, "hosts"), "contacts",
-        kube_at(gateway->reports, "contacts"), "shutdown_crashes", gateway->shutdown_crashes);
+    return json_pack("{s:s, s:O, s:O, s:o, s:O, s:O, s:O*}", "way", "severd on each host", "lapses",
+                     kube_at(gateway->reports, "lapses"), "notes",
+                     kube_at(gateway->reports, "notes"), "nodes", nodes, "hosts",
+                     kube_at(gateway->reports, "hosts"), "contacts",
+                     kube_at(gateway->reports, "contacts"), "shutdowns", gateway->shutdowns);
 }
 
 /* Returns a sentence for each thing that is wrong. */

@@ -386,11 +386,10 @@ static void destroy(struct gateway *gateway)
     kube_watch_free(gateway->watch);
     kube_client_destroy(gateway->client);
     ruleset_free(&gateway->spec.ruleset);
-    json_t *const values[] = {gateway->resource,         gateway->pods,
-                              gateway->reports,          gateway->status,
-                              gateway->isolated,         gateway->announced,
-                              gateway->uncovered,        gateway->strays,
-                              gateway->service_warnings, gateway->shutdown_crashes};
+    json_t *const values[] = {gateway->resource,  gateway->pods,     gateway->reports,
+                              gateway->status,    gateway->isolated, gateway->announced,
+                              gateway->uncovered, gateway->strays,   gateway->service_warnings,
+                              gateway->shutdowns};
     for (size_t i = 0; i < sizeof(values) / sizeof(values[0]); i++)
         json_decref(values[i]);
     text_free(&gateway->collection);
@@ -402,14 +401,15 @@ static void destroy(struct gateway *gateway)
 }
 
 /* A deleted pod has its final status for too short a time to poll for it. */
-static void note_shutdown(void *context, json_t *pod)
+static void note_shutdown(void *context, json_t *pod, bool is_gone)
 {
     struct gateway *gateway = context;
+    const char *uid = kube_text(pod, "metadata.uid");
     json_t *crash = kube_find_shutdown_crash(pod);
-    if (!crash)
-        return;
-    gateway->shutdown_crashes = gateway->shutdown_crashes ?: json_object();
-    json_object_set_new(gateway->shutdown_crashes, kube_text(pod, "metadata.uid"), crash);
+    if (crash)
+        json_object_set_new(gateway->shutdowns, uid, crash);
+    else if ((is_gone || kube_has_pod_ended(pod)) && !json_object_get(gateway->shutdowns, uid))
+        json_object_set_new(gateway->shutdowns, uid, json_object());
 }
 
 int gateway_start(const struct gateway_options *options, struct gateway **gateway,
@@ -424,8 +424,10 @@ int gateway_start(const struct gateway_options *options, struct gateway **gatewa
     made->options.timeout_ns = options->timeout_ns ?: 5 * NS_PER_S;
     sem_init(&made->done, 0, 0);
     int code = kube_client_create(options->socket, &made->client, error);
-    if (!code)
+    if (!code && options->records_shutdowns) {
+        made->shutdowns = json_object();
         kube_client_observe(made->client, note_shutdown, made);
+    }
     code = code ?: read_resource(made, error) ?: open_api(made, error);
     sigfillset(&all); /* Signals are for the program's own threads. */
     pthread_sigmask(SIG_SETMASK, &all, &before);

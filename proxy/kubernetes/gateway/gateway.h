@@ -24,6 +24,7 @@ struct gateway_options {
     /* The Services in spec.groups have been looked up, and a rule may name an empty group. */
     bool trusts_groups;
     bool awaits_former_hosts; /* A host that has lost its last pod must report, too. */
+    bool records_shutdowns;   /* GET /v1/adopted then says how deleted pods have ended. */
     /* An adoption also stores these, unless they are empty. The group consists of its target. */
     char group[RULESET_NAME_MAX];
     struct ruleset_ports host_ports;

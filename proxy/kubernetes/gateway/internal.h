@@ -18,7 +18,7 @@ struct gateway {
     struct kube_watch *watch;
     struct kube_selection selection;
     struct kube_selection endpoints; /* These are the pods behind named Services. */
-    json_t *shutdown_crashes; /* This maps pods' UIDs to kube_find_shutdown_crash's results. */
+    json_t *shutdowns; /* This maps ended pods' UIDs to their crashed container, or to {}. */
     json_t *strays;    /* This maps the uncovered ones' addresses to {"definition", "pod"}. */
     json_t *uncovered; /* This says which of them has escaped the rules, or is NULL. */
     json_t *service_warnings;  /* These are the results of the last check of the Services. */
