@@ -546,6 +546,19 @@ static int prepare(struct launch *launch, struct error *error)
     return code < 0 || (launch->program = process_find_program("kubectl", error)) ? code : -ENOENT;
 }
 
+/* A run that has ended early may not have deleted its Ruleset. The garbage collector will, but that
+ * can take half a minute, during which the next run could not have the pods. */
+static void delete_ruleset(const struct launch *launch)
+{
+    struct kubectl kubectl;
+    struct error ignored = {0};
+    spawn(launch,
+          (const char *[]){"delete", "rulesets.sever.internal", launch->name, "--wait=false",
+                           "--request-timeout=5s", NULL},
+          &kubectl, &ignored);
+    finish(&kubectl, 0, &ignored);
+}
+
 enum report_outcome run_on_kubernetes(struct run_context *context, const char *file_directory)
 {
     struct launch launch = {.context = context,
@@ -568,6 +581,8 @@ enum report_outcome run_on_kubernetes(struct run_context *context, const char *f
     if (code >= 0)
         fputs(text_get(&launch.verdict), stdout);
     fflush(stdout);
+    if (launch.job && code != REPORT_PASS)
+        delete_ruleset(&launch);
     if (finish(&cleanup, launch.is_refused ? SIGKILL : 0, &remains) < 0)
         command_print_line(stderr, "sever: warning: the job %s may still exist: %s", launch.name,
                            remains.message);

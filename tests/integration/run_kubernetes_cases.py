@@ -32,7 +32,7 @@ attach)
     echo $$ >inner
     cd "$(mktemp -d -p .)" && SEVER_KUBERNETES_SOCKET=${PWD%/*}/api exec sever --in-pod ;;
 delete)
-    touch deleted ;;
+    echo $2 >>deleted ;;
 esac
 '''
 EXPERIMENT = '''name: pods
@@ -176,7 +176,7 @@ def test_a_run_passes_and_follows_a_replaced_pod():
         'u1'] * 4
     assert dependents['items'][1]['rules'][0]['resourceNames'] == [job['metadata']['name']]
     assert cluster.write_permissions() == []
-    assert (cluster.path / 'deleted').exists() and cluster.key not in cluster.store.objects
+    assert 'job' in cluster.lines('deleted') and cluster.key not in cluster.store.objects
 
 
 def test_clients_can_use_services():
@@ -244,8 +244,14 @@ def test_the_job_is_deleted_however_the_run_ends():
         os.kill(int([outer.pid, inner, run][victim]), number)
         cluster.expect(status, text, process=outer)
         await_true(lambda cluster=cluster, run=run:
-                   (cluster.path / 'deleted').exists() and is_gone(run))
+                   'job' in cluster.lines('deleted') and is_gone(run))
         assert (cluster.path / 'out/history.jsonl').exists() == (number == signal.SIGINT)
+
+
+def test_a_run_with_a_misspelled_node_leaves_no_ruleset_in_the_way_of_the_next():
+    cluster = Cluster('{at: 0s, isolate: bd-0}')
+    cluster.expect(2, 'unknown node')
+    assert cluster.lines('deleted') == ['rulesets.sever.internal', 'job']
 
 
 def test_a_refused_run_creates_no_resources():
@@ -273,7 +279,7 @@ def test_a_refused_run_creates_no_resources():
     cluster = Cluster()
     cluster.set_runner({'waiting': {'reason': 'ErrImagePull', 'message': 'not found'}})
     cluster.expect(2, 'ErrImagePull not found', ['test', '--kubernetes', 'e.yaml'])
-    assert (cluster.path / 'deleted').exists()
+    assert 'job' in cluster.lines('deleted')
 
 
 def test_only_a_native_sidecar_among_the_init_containers_can_crash():
