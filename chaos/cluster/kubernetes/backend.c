@@ -32,7 +32,7 @@ static int acquire(struct real_cluster *cluster, const struct cluster_setup *set
 static int connect_gateway(struct real_cluster *cluster, const struct cluster_setup *setup,
                            struct error *error)
 {
-    /* A deleted pod is meant to end, so the way in which it does matters to few experiments. */
+    /* A deleted pod is meant to end, so its exit status matters only to "no node crashes". */
     bool forbids_crashes = expectation_any_demands(cluster->experiment, DEMAND_SURVIVAL);
     const struct gateway_options options = {.namespace = setup->namespace,
                                             .name = setup->ruleset,

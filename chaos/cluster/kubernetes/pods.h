@@ -71,7 +71,7 @@ void pods_expect_kill(struct pod *pod, json_t *reported);
 /* Returns whether the kubelet reports a crash in a pod that is not deleted. Otherwise, this clears
  * `is_restarting` if the restart is complete. */
 bool pods_poll_crash(struct real_cluster *cluster, size_t node);
-/* Returns whether the host misses a container, although it has been able to find them all. */
+/* Returns whether the host reports a container as missing, after it has seen them all run. */
 bool pods_lacks_container(const struct pod *pod, json_t *reported);
 /* This implements `has_ended` of struct nodes. */
 bool pods_has_ended(struct real_cluster *cluster, size_t node, char *what, size_t size);
