@@ -92,8 +92,8 @@ static const struct command_line line = {
 int cli_check(int argc, char **argv)
 {
     static const int ranks[] = {
-        [REPORT_PASS] = 0, [REPORT_UNKNOWN] = 1, [REPORT_CANNOT_RUN] = 2, [REPORT_FAIL] = 3};
-    enum report_outcome worst = REPORT_PASS;
+        [VERDICT_PASS] = 0, [VERDICT_UNKNOWN] = 1, [VERDICT_CANNOT_RUN] = 2, [VERDICT_FAIL] = 3};
+    enum verdict_outcome worst = VERDICT_PASS;
     struct check_options options = {.model = TXN_STRICT_SERIALIZABLE};
     struct option_words files;
     struct error error = {0};
@@ -104,7 +104,7 @@ int cli_check(int argc, char **argv)
     if (code != 0)
         return command_stop(&line, code, &error);
     for (size_t i = 0; i < files.operand_count; i++) {
-        enum report_outcome outcome = cli_check_supervise(files.operands[i], &options);
+        enum verdict_outcome outcome = cli_check_supervise(files.operands[i], &options);
         worst = ranks[outcome] > ranks[worst] ? outcome : worst;
     }
     return (int)worst;

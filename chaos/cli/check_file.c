@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/check_finding.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
@@ -162,23 +163,23 @@ static void check_both_orders(void *argument, const struct check_settings *setti
     struct history_file *file = &checking->file;
     struct check_outcome *outcome = checking->outcome, other = {0};
     check_parts(checking, settings, outcome);
-    enum report_outcome by_order = cli_check_exit_code(outcome);
-    if (!file->calls.conflict_line || (by_order != REPORT_PASS && by_order != REPORT_FAIL))
+    enum verdict_outcome by_order = cli_check_exit_code(outcome);
+    if (!file->calls.conflict_line || (by_order != VERDICT_PASS && by_order != VERDICT_FAIL))
         return;
     history_file_restart_by_time(file);
     check_parts(checking, settings, &other);
-    enum report_outcome by_time = cli_check_exit_code(&other);
-    if (by_time == REPORT_UNKNOWN && by_order == REPORT_PASS) {
+    enum verdict_outcome by_time = cli_check_exit_code(&other);
+    if (by_time == VERDICT_UNKNOWN && by_order == VERDICT_PASS) {
         check_result_free(&outcome->finding);
         *outcome = other;
         return;
     }
-    if (by_time != REPORT_UNKNOWN && by_time != by_order)
+    if (by_time != VERDICT_UNKNOWN && by_time != by_order)
         event_set_error(&file->source, file->calls.conflict_line,
                         "the :time contradicts the order of the events, and the verdict depends on "
                         "it (%s by order, %s by :time); sort the events by :time, or use "
                         "--ignore-field time",
-                        report_outcome_name(by_order), report_outcome_name(by_time));
+                        verdict_outcome_name(by_order), verdict_outcome_name(by_time));
     check_result_free(&other.finding);
 }
 
@@ -219,7 +220,7 @@ static void print_progress(void *context, double seconds)
 {
     const struct check_job *job = ((struct checking *)context)->job;
     if (isatty(STDERR_FILENO))
-        command_print_line(stderr, "sever: %s: checking for %.0f s", job->path, seconds);
+        terminal_print_line(stderr, "sever: %s: checking for %.0f s", job->path, seconds);
 }
 
 /* Returns 0 only if there is no time limit. */
@@ -250,7 +251,7 @@ void cli_check_file(const struct check_job *job, struct check_outcome *outcome)
             &source, HISTORY_KIND_ANY & ~(has_value ? (unsigned)HISTORY_KIND_STRINGS : 0), file);
     struct check_settings settings = {
         .limits.memory_bytes = options->memory_bytes,
-        .width = command_width(),
+        .width = terminal_width(),
         .model = options->model_name,
         .has_initial = options->has_initial && !file->defines_initial,
         .initial =

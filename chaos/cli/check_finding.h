@@ -39,15 +39,15 @@ enum check_phase { CHECK_READING, CHECK_CHECKING, CHECK_REPORTING, CHECK_STOPPED
 
 /* Checks and reports a file in a child process, which is stopped if it exceeds the options' time or
  * memory. */
-enum report_outcome cli_check_supervise(const char *path, const struct check_options *options);
+enum verdict_outcome cli_check_supervise(const char *path, const struct check_options *options);
 /* Reads a file or directory and checks all of its parts. */
 void cli_check_file(const struct check_job *job, struct check_outcome *outcome);
 /* Reads a directory that has one of Cobra's logs for each session. Returns 0 or -errno; the caller
  * frees the file in either case. */
 int cli_check_read_cobra(int directory_fd, const char *directory, struct history_file *file,
                          struct error *error);
-enum report_outcome cli_check_exit_code(const struct check_outcome *outcome);
+enum verdict_outcome cli_check_exit_code(const struct check_outcome *outcome);
 /* Prints the outcome, frees its finding and returns the exit code. */
-enum report_outcome cli_check_print(const struct check_job *job, struct check_outcome *outcome);
+enum verdict_outcome cli_check_print(const struct check_job *job, struct check_outcome *outcome);
 
 #endif

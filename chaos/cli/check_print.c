@@ -4,12 +4,13 @@
 #include <string.h>
 
 #include "chaos/cli/check_finding.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/plain.h"
 
-enum report_outcome cli_check_exit_code(const struct check_outcome *outcome)
+enum verdict_outcome cli_check_exit_code(const struct check_outcome *outcome)
 {
-    static const enum report_outcome codes[] = {REPORT_PASS, REPORT_FAIL, REPORT_UNKNOWN};
-    return outcome->error.code ? REPORT_CANNOT_RUN : codes[outcome->finding.verdict];
+    static const enum verdict_outcome codes[] = {VERDICT_PASS, VERDICT_FAIL, VERDICT_UNKNOWN};
+    return outcome->error.code ? VERDICT_CANNOT_RUN : codes[outcome->finding.verdict];
 }
 
 /* Bytes that are not UTF-8 are escaped. */
@@ -49,7 +50,7 @@ static void print_json(const char *path, const struct check_outcome *outcome)
     struct text reason = {0};
     append_reason(outcome, &reason);
     set_string(object, "file", path);
-    set_string(object, "verdict", report_outcome_name(cli_check_exit_code(outcome)));
+    set_string(object, "verdict", verdict_outcome_name(cli_check_exit_code(outcome)));
     bool finished = !outcome->error.code && finding->counted;
     if (finished) {
         json_object_set_new(object, finding->counted, json_integer((json_int_t)finding->count));
@@ -57,32 +58,32 @@ static void print_json(const char *path, const struct check_outcome *outcome)
     }
     if (finished && finding->key[0])
         set_string(object, "key", finding->key);
-    if (cli_check_exit_code(outcome) != REPORT_PASS)
+    if (cli_check_exit_code(outcome) != VERDICT_PASS)
         set_string(object, "reason", text_get(&reason));
     if (finished)
         json_object_set_new(object, "counts", counts_to_json(&outcome->counts));
     char *line = memory_must(json_dumps(object, JSON_COMPACT));
-    command_print_line(stdout, "%s", line);
+    terminal_print_line(stdout, "%s", line);
     free(line);
     text_free(&reason);
     json_decref(object);
 }
 
-enum report_outcome cli_check_print(const struct check_job *job, struct check_outcome *outcome)
+enum verdict_outcome cli_check_print(const struct check_job *job, struct check_outcome *outcome)
 {
     struct check_result *finding = &outcome->finding;
-    enum report_outcome code = cli_check_exit_code(outcome);
-    if (code == REPORT_CANNOT_RUN)
-        command_print_error(&outcome->error);
+    enum verdict_outcome code = cli_check_exit_code(outcome);
+    if (code == VERDICT_CANNOT_RUN)
+        terminal_print_error(&outcome->error);
     if (job->options->json) {
         print_json(job->path, outcome);
-    } else if (code != REPORT_CANNOT_RUN) {
+    } else if (code != VERDICT_CANNOT_RUN) {
         char *explanation = plain_copy(text_get(&finding->explanation), PLAIN_LINES);
-        command_print_line(stdout, "%s: %s: %s", job->path, report_outcome_name(code),
-                           finding->summary);
+        terminal_print_line(stdout, "%s: %s: %s", job->path, verdict_outcome_name(code),
+                            finding->summary);
         printf("%s", explanation);
         free(explanation);
     }
     check_result_free(finding);
-    return command_end_output(code);
+    return terminal_end_output(code);
 }

@@ -34,11 +34,11 @@ static _Noreturn void run_child(const struct check_job *job, pid_t parent)
 {
     struct check_outcome outcome = {0};
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
-        _exit(REPORT_CANNOT_RUN);
+        _exit(VERDICT_CANNOT_RUN);
     out_of_memory_catch(NULL, NULL);
     cli_check_file(job, &outcome);
     if (atomic_exchange(job->phase, CHECK_REPORTING) == CHECK_STOPPED)
-        _exit(REPORT_UNKNOWN);
+        _exit(VERDICT_UNKNOWN);
     exit((int)cli_check_print(job, &outcome));
 }
 
@@ -78,14 +78,14 @@ static enum stop watch(const struct check_job *job, pid_t child, int pipe_end, i
     return STOP_NONE;
 }
 
-static enum report_outcome report_unknown(const struct check_job *job, struct text *reason)
+static enum verdict_outcome report_unknown(const struct check_job *job, struct text *reason)
 {
     struct check_outcome outcome = {.finding = {.reason = *reason}};
     check_result_set(&outcome.finding, CAUSE_CHECKER_LIMIT, "%s", text_get(reason));
     return cli_check_print(job, &outcome);
 }
 
-static enum report_outcome await_child(const struct check_job *job, pid_t child, int pipe_end)
+static enum verdict_outcome await_child(const struct check_job *job, pid_t child, int pipe_end)
 {
     char limit[UNITS_TEXT_MAX];
     struct text reason = {0};
@@ -98,8 +98,8 @@ static enum report_outcome await_child(const struct check_job *job, pid_t child,
     if (signal_number == SIGPIPE)
         raise(SIGPIPE);
     if (stop == STOP_NONE && phase == CHECK_REPORTING && !signal_number && !exhausted)
-        return WEXITSTATUS(status) <= REPORT_UNKNOWN ? (enum report_outcome)WEXITSTATUS(status)
-                                                     : REPORT_CANNOT_RUN;
+        return WEXITSTATUS(status) <= VERDICT_UNKNOWN ? (enum verdict_outcome)WEXITSTATUS(status)
+                                                      : VERDICT_CANNOT_RUN;
     if (stop == STOP_TIME)
         text_append(&reason, "ran out of time after %s",
                     units_format_duration(job->options->timeout_ns, limit));
@@ -118,7 +118,7 @@ static enum report_outcome await_child(const struct check_job *job, pid_t child,
     return report_unknown(job, &reason);
 }
 
-enum report_outcome cli_check_supervise(const char *path, const struct check_options *options)
+enum verdict_outcome cli_check_supervise(const char *path, const struct check_options *options)
 {
     struct check_job job = {.path = path, .options = options};
     int ends[2] = {-1, -1};
@@ -136,7 +136,7 @@ enum report_outcome cli_check_supervise(const char *path, const struct check_opt
     if (child < 0)
         text_append(&reason, "cannot start a process for the check: %s", strerror(errno));
     kernel_close(&ends[1]);
-    enum report_outcome outcome =
+    enum verdict_outcome outcome =
         child < 0 ? report_unknown(&job, &reason) : await_child(&job, child, ends[0]);
     kernel_close(&ends[0]);
     if (job.phase != MAP_FAILED)

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/terminal/terminal.h"
 
 enum { HELP_COLUMN = 23 };
 
@@ -45,8 +46,8 @@ int command_stop(const struct command_line *line, int code, const struct error *
 {
     struct text help = {0};
     if (code < 0) {
-        command_print_error(error);
-        return REPORT_CANNOT_RUN;
+        terminal_print_error(error);
+        return VERDICT_CANNOT_RUN;
     }
     text_append(&help, "%s\n", line->usage);
     if (line->append_list)
@@ -57,5 +58,5 @@ int command_stop(const struct command_line *line, int code, const struct error *
         text_append(&help, "%s%s", line->options[0] || line->append_list ? "\n" : "", line->notes);
     fputs(text_get(&help), code == COMMAND_HELP ? stdout : stderr);
     text_free(&help);
-    return (int)command_end_output(code == COMMAND_HELP ? REPORT_PASS : REPORT_CANNOT_RUN);
+    return (int)terminal_end_output(code == COMMAND_HELP ? VERDICT_PASS : VERDICT_CANNOT_RUN);
 }

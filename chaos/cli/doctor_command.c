@@ -83,5 +83,5 @@ int cli_doctor(int argc, char **argv)
     severd_stop(&severd, 5 * NS_PER_S);
     if (code != 0)
         return command_stop(&doctor_line, code, &error);
-    return status == 0 ? REPORT_PASS : REPORT_CANNOT_RUN;
+    return status == 0 ? VERDICT_PASS : VERDICT_CANNOT_RUN;
 }

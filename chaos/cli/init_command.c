@@ -11,6 +11,7 @@
 #include "chaos/cli/wrap_options.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/run/directory.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/text.h"
 
 static void append_choices(struct text *out)
@@ -68,10 +69,10 @@ static int write_files(const char *out, const char *name, const struct init_file
     for (size_t i = 0; code == 0 && i < count; i++) {
         code = init_write_file(directory_fd, &all[i], error);
         if (code == 0)
-            command_print_line(stdout, "%s/%s", shown, all[i].name);
+            terminal_print_line(stdout, "%s/%s", shown, all[i].name);
     }
     if (code == 0)
-        command_print_line(stdout, "Run it with: sever run %s/%s", shown, files[0].name);
+        terminal_print_line(stdout, "Run it with: sever run %s/%s", shown, files[0].name);
     if (directory_fd >= 0)
         close(directory_fd);
     free(shown);
@@ -255,5 +256,5 @@ int cli_init(int argc, char **argv)
         code = write_for_command(&options, client, &error);
     for (size_t i = 0; i < EXPERIMENT_FILES_MAX; i++)
         free(files[i]);
-    return code ? command_stop(&line, code, &error) : (int)command_end_output(REPORT_PASS);
+    return code ? command_stop(&line, code, &error) : (int)terminal_end_output(VERDICT_PASS);
 }

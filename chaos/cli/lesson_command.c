@@ -12,6 +12,7 @@
 #include "chaos/cli/lessons.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/run.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/safe_path.h"
 
 static struct lesson_list lessons;
@@ -35,11 +36,11 @@ static const struct command_line command_line = {
 /* Prints text, wrapped to the width of the terminal. */
 static void print_paragraph(const char *text)
 {
-    size_t width = command_width();
+    size_t width = terminal_width();
     while (*text) {
         const char *gap = strlen(text) > width ? memrchr(text, ' ', width) : NULL;
         size_t length = gap ? (size_t)(gap - text) : strlen(text);
-        command_print_line(stdout, "%.*s", (int)length, text);
+        terminal_print_line(stdout, "%.*s", (int)length, text);
         text += length + (gap != NULL);
     }
 }
@@ -60,7 +61,7 @@ static const char *print_comment(const char *at, const char *until)
         }
         print_paragraph(text_get(&paragraph));
         text_clear(&paragraph);
-        command_print_line(stdout, "%.*s", length, line);
+        terminal_print_line(stdout, "%.*s", length, line);
     }
     print_paragraph(text_get(&paragraph));
     text_free(&paragraph);
@@ -79,7 +80,7 @@ static void ask(const struct lesson *lesson)
 }
 
 /* Runs the lesson's experiment, and puts the results into the subdirectory `run`. */
-static enum report_outcome play(const struct lesson *lesson, const char *directory)
+static enum verdict_outcome play(const struct lesson *lesson, const char *directory)
 {
     struct text file = {0}, out = {0};
     text_append(&file, "%s/%s", directory, lesson->files[0].name);
@@ -88,7 +89,7 @@ static enum report_outcome play(const struct lesson *lesson, const char *directo
         .file = file.data, .out = out.data, .extra = (char **)(uintptr_t)lesson->arguments};
     while (lesson->arguments[options.extra_count])
         options.extra_count++;
-    enum report_outcome outcome = run_experiment(&options);
+    enum verdict_outcome outcome = run_experiment(&options);
     text_free(&file);
     text_free(&out);
     return outcome;
@@ -111,10 +112,10 @@ static int make_directory(const struct lesson *lesson, char **shown, char **abso
     snprintf(name, sizeof(name), "/tmp/sever-lesson-%s-XXXXXX", lesson->name);
     if (!mkdtemp(name) || chmod(name, 0755) < 0) /* the nodes may run as another user */
         return error_set_at(error, -errno, name, "%s", strerror(errno));
-    command_print_line(stderr,
-                       "sever: another user could replace files in the current directory, so this "
-                       "lesson uses %s",
-                       name);
+    terminal_print_line(stderr,
+                        "sever: another user could replace files in the current directory, so this "
+                        "lesson uses %s",
+                        name);
     return directory_make(name, NULL, shown, absolute, error);
 }
 
@@ -132,19 +133,19 @@ static int write_files(const struct lesson *lesson, char **shown, struct error *
 }
 
 /* Adds the question and the answer to the run's HTML report. */
-static enum report_outcome add_to_page(const struct lesson *lesson, const char *directory)
+static enum verdict_outcome add_to_page(const struct lesson *lesson, const char *directory)
 {
     struct text run = {0}, file = {0};
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     json_t *json = json_pack("{s:s, s:s}", "question", lesson->question, "answer", lesson->answer);
     text_append(&run, "%s/run", directory);
     text_append(&file, "%s/run/lesson.json", directory);
     if (json_dump_file(json, text_get(&file), JSON_INDENT(1)) == 0) {
         char name[] = "report", *argv[] = {name, run.data, NULL};
         printf("\nOpen in a browser: ");
-        outcome = (enum report_outcome)cli_report(2, argv);
+        outcome = (enum verdict_outcome)cli_report(2, argv);
     } else {
-        command_print_line(stderr, "sever: cannot write %s: %s", text_get(&file), strerror(errno));
+        terminal_print_line(stderr, "sever: cannot write %s: %s", text_get(&file), strerror(errno));
     }
     json_decref(json);
     text_free(&run);
@@ -153,18 +154,18 @@ static enum report_outcome add_to_page(const struct lesson *lesson, const char *
 }
 
 /* The header from "The lesson" on gives the answer away, so it is printed after the run. */
-static enum report_outcome teach(const struct lesson *lesson, const char *directory)
+static enum verdict_outcome teach(const struct lesson *lesson, const char *directory)
 {
     const char *rest = print_comment(lesson->files[0].content, "The lesson");
     ask(lesson);
     printf("\n");
-    enum report_outcome outcome = play(lesson, directory);
-    if (outcome == REPORT_CANNOT_RUN)
+    enum verdict_outcome outcome = play(lesson, directory);
+    if (outcome == VERDICT_CANNOT_RUN)
         return outcome;
     printf("\n");
     if (outcome != lesson->outcome) {
         print_paragraph("The lesson expected a different verdict. See the run's report.html.");
-        return REPORT_FAIL;
+        return VERDICT_FAIL;
     }
     print_comment(rest, NULL);
     printf("\n");
@@ -173,13 +174,13 @@ static enum report_outcome teach(const struct lesson *lesson, const char *direct
     return add_to_page(lesson, directory);
 }
 
-static enum report_outcome give(const struct lesson *lesson)
+static enum verdict_outcome give(const struct lesson *lesson)
 {
     struct error error = {0};
     char *directory = NULL;
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     if (write_files(lesson, &directory, &error) < 0)
-        command_print_error(&error);
+        terminal_print_error(&error);
     else
         outcome = teach(lesson, directory);
     free(directory);
@@ -187,13 +188,13 @@ static enum report_outcome give(const struct lesson *lesson)
 }
 
 /* Continues after a lesson that cannot run, for example because its database is missing. */
-static enum report_outcome give_all(void)
+static enum verdict_outcome give_all(void)
 {
-    enum report_outcome worst = REPORT_PASS;
+    enum verdict_outcome worst = VERDICT_PASS;
     for (size_t i = 0; i < lessons.count; i++) {
         printf("%sLesson %zu of %zu: %s\n\n", i ? "\n" : "", i + 1, lessons.count,
                lessons.items[i].name);
-        enum report_outcome outcome = give(&lessons.items[i]);
+        enum verdict_outcome outcome = give(&lessons.items[i]);
         worst = outcome > worst ? outcome : worst;
     }
     return worst;
@@ -204,8 +205,8 @@ static int give_named(const char *name)
     const struct lesson *lesson = lessons_find(&lessons, name);
     if (lesson || strcmp(name, "all") == 0)
         return (int)(lesson ? give(lesson) : give_all());
-    command_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list", name);
-    return REPORT_CANNOT_RUN;
+    terminal_print_line(stderr, "sever: unknown lesson '%s'; run `sever lesson` for a list", name);
+    return VERDICT_CANNOT_RUN;
 }
 
 int cli_lesson(int argc, char **argv)

@@ -99,8 +99,8 @@ static int read_terminal(const struct reader *reader, const struct document_node
     lesson->summary = document_get(terminal, "summary")->text;
     lesson->question = document_get(terminal, "question")->text;
     lesson->answer = document_get(terminal, "answer")->text;
-    lesson->outcome = strcmp(verdict->text, "pass") == 0 ? REPORT_PASS : REPORT_FAIL;
-    if (lesson->outcome == REPORT_FAIL && strcmp(verdict->text, "fail") != 0)
+    lesson->outcome = strcmp(verdict->text, "pass") == 0 ? VERDICT_PASS : VERDICT_FAIL;
+    if (lesson->outcome == VERDICT_FAIL && strcmp(verdict->text, "fail") != 0)
         return refuse(reader, verdict, "verdict", "must be pass or fail");
     if (files && files->count >= INIT_FILES_MAX)
         return refuse(reader, files, "files", "can have at most 5 entries");

@@ -14,7 +14,7 @@ struct lesson {
     const char *summary, *question, *answer;
     struct init_file files[INIT_FILES_MAX];          /* The experiment comes first. */
     const char *arguments[LESSON_ARGUMENTS_MAX + 1]; /* Every node's command gets these. */
-    enum report_outcome outcome;                     /* This is the expected verdict. */
+    enum verdict_outcome outcome;                    /* This is the expected verdict. */
     struct document document; /* The lesson's strings point into this document. */
 };
 

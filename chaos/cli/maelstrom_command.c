@@ -9,10 +9,11 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/maelstrom/live/live.h"
+#include "chaos/process/process.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/signals.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/random.h"
@@ -60,7 +61,7 @@ static void print_log(void *context, const char *line)
 {
     (void)context;
     if (signals_count() == 0) /* a full pipe must not keep the nodes alive */
-        command_print_line(stderr, "%s", line);
+        terminal_print_line(stderr, "%s", line);
 }
 
 static void print_progress(void *context, double seconds)
@@ -87,8 +88,8 @@ static void save(const struct attempt *attempt, const char *name,
         FILE *file = fd < 0 ? NULL : memory_must(fdopen(fd, "w"));
         bool written = file && fwrite(content.data, content.length, 1, file) == 1;
         if ((file && fclose(file) != 0) || !written) {
-            command_print_line(stderr, "sever: can't write %s/%s: %s", attempt->shown, name,
-                               strerror(errno));
+            terminal_print_line(stderr, "sever: can't write %s/%s: %s", attempt->shown, name,
+                                strerror(errno));
             if (file) /* a part of it could be mistaken for the whole */
                 unlinkat(attempt->directory_fd, name, 0);
         }
@@ -108,7 +109,7 @@ static void print_results(const struct attempt *attempt, const struct maelstrom_
     if (out.length)
         fprintf(people, "\nthe last lines of its standard error:\n%s", text_get(&out));
     fputs("\n", people);
-    command_print_line(people, "logs, messages and results are in %s", attempt->shown);
+    terminal_print_line(people, "logs, messages and results are in %s", attempt->shown);
     if (attempt->verdict != MAELSTROM_VALID)
         fprintf(people, "to reproduce the faults and requests, add --seed %" PRIu64 "\n",
                 options->seed);
@@ -163,7 +164,7 @@ static enum maelstrom_verdict run_once(const struct maelstrom_live_setup *setup,
     if (attempt.directory_fd >= 0)
         attempt.logs = make_logs_directory(&attempt, &error);
     if (attempt.logs < 0)
-        command_print_error(&error);
+        terminal_print_error(&error);
     else
         play(&attempt, *setup);
     if (attempt.logs >= 0)
@@ -215,7 +216,7 @@ static enum maelstrom_verdict run_all(struct maelstrom_options *options, char *p
     arguments[0] = program;
     memcpy(arguments + 1, options->arguments, options->argument_count * sizeof(*arguments));
     if (setup.stop_fd < 0 || process_init(-1, &error) < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         verdict = MAELSTROM_CRASHED;
     }
     if (!options->seeded)
@@ -225,7 +226,7 @@ static enum maelstrom_verdict run_all(struct maelstrom_options *options, char *p
     free(arguments);
     signals_die();
     signals_close();
-    bool untold = command_end_output(REPORT_PASS) != REPORT_PASS;
+    bool untold = terminal_end_output(VERDICT_PASS) != VERDICT_PASS;
     return untold && verdict == MAELSTROM_VALID ? MAELSTROM_CRASHED : verdict;
 }
 
@@ -233,10 +234,10 @@ static int serve(void)
 {
     struct error error = {0};
     if (cli_maelstrom_serve(&error) < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         return MAELSTROM_CRASHED;
     }
-    return command_end_output(REPORT_PASS) == REPORT_PASS ? 0 : MAELSTROM_CRASHED;
+    return terminal_end_output(VERDICT_PASS) == VERDICT_PASS ? 0 : MAELSTROM_CRASHED;
 }
 
 int cli_maelstrom(int argc, char **argv)
@@ -248,10 +249,10 @@ int cli_maelstrom(int argc, char **argv)
     if (argc < 2 || strcmp(argv[1], "test") != 0) {
         bool asked = argc > 1 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0);
         if (argc > 1 && !asked)
-            command_print_line(stderr,
-                               "sever: maelstrom does not accept %s: the commands are test and "
-                               "serve, and serve has no options",
-                               argv[argc > 2 && strcmp(argv[1], "serve") == 0 ? 2 : 1]);
+            terminal_print_line(stderr,
+                                "sever: maelstrom does not accept %s: the commands are test and "
+                                "serve, and serve has no options",
+                                argv[argc > 2 && strcmp(argv[1], "serve") == 0 ? 2 : 1]);
         else
             print_usage(asked ? stdout : stderr);
         return asked ? 0 : MAELSTROM_BAD_ARGUMENTS;
@@ -263,7 +264,7 @@ int cli_maelstrom(int argc, char **argv)
     } else if (code == 0 && options.help) {
         print_usage(stdout);
     } else {
-        command_print_error(&error);
+        terminal_print_error(&error);
         code = MAELSTROM_BAD_ARGUMENTS;
     }
     free(program);

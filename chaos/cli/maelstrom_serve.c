@@ -12,6 +12,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/report/html/html.h"
 #include "chaos/run/directory.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/sorted.h"
 #include "proxy/base/text_file.h"
@@ -106,7 +107,7 @@ int cli_maelstrom_serve(struct error *error)
     globfree(&found);
     if (code == 0) {
         command_open_browser(path);
-        command_print_line(stdout, "%s", path);
+        terminal_print_line(stdout, "%s", path);
     }
     return code;
 }

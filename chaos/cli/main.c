@@ -7,8 +7,9 @@
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/report/report.h"
-#include "chaos/run/kubernetes.h"
-#include "chaos/run/virtual.h"
+#include "chaos/run/guest/virtual.h"
+#include "chaos/run/pod/kubernetes.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/virtual/guest.h"
 #include "chaos/virtual/layout.h"
 #include "proxy/base/kernel.h"
@@ -75,7 +76,7 @@ int main(int argc, char **argv)
     kernel_let_libc_fall_back();
     if (argc < 2) {
         print_usage(stderr);
-        return REPORT_CANNOT_RUN;
+        return VERDICT_CANNOT_RUN;
     }
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 ||
         strcmp(argv[1], "help") == 0) {
@@ -99,6 +100,6 @@ int main(int argc, char **argv)
         if (strcmp(argv[1], subcommands[i].name) == 0)
             return subcommands[i].run(argc - 1, argv + 1);
     }
-    command_print_line(stderr, "sever: unknown command %s: %s", argv[1], advice_for(argv[1]));
-    return REPORT_CANNOT_RUN;
+    terminal_print_line(stderr, "sever: unknown command %s: %s", argv[1], advice_for(argv[1]));
+    return VERDICT_CANNOT_RUN;
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/text_file.h"
 
 enum { PAGE_BYTES_MAX = 16 << 20 };
@@ -73,13 +74,13 @@ void command_open_browser(char *path)
     char *argv[] = {chosen && *chosen ? chosen : desktop, path, NULL};
     pid_t pid;
     if (argv[0] == desktop && !getenv("DISPLAY") && !getenv("WAYLAND_DISPLAY")) {
-        command_print_line(stderr, "sever: no desktop was found; open this file in a browser");
+        terminal_print_line(stderr, "sever: no desktop was found; open this file in a browser");
         return;
     }
     int code = posix_spawnp(&pid, argv[0], NULL, NULL, argv, environ);
     if (code != 0)
-        command_print_line(stderr, "sever: %s: %s; open this file in a browser", argv[0],
-                           strerror(code));
+        terminal_print_line(stderr, "sever: %s: %s; open this file in a browser", argv[0],
+                            strerror(code));
 }
 
 int cli_page(int argc, char **argv)
@@ -97,9 +98,9 @@ int cli_page(int argc, char **argv)
     else if (code == 0)
         command_open_browser(path.data);
     if (code == 0)
-        command_print_line(stdout, "%s", out ? out : text_get(&path));
+        terminal_print_line(stdout, "%s", out ? out : text_get(&path));
     else
-        command_print_error(&error);
+        terminal_print_error(&error);
     text_free(&path);
-    return (int)command_end_output(code == 0 ? REPORT_PASS : REPORT_CANNOT_RUN);
+    return (int)terminal_end_output(code == 0 ? VERDICT_PASS : VERDICT_CANNOT_RUN);
 }

@@ -7,6 +7,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/report/html/html.h"
 #include "chaos/report/report.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/safe_path.h"
 
 static const struct command_line report_line = {
@@ -63,7 +64,7 @@ static int rebuild_report(const char *path, struct error *error)
 
 int cli_report(int argc, char **argv)
 {
-    enum report_outcome outcome = REPORT_PASS;
+    enum verdict_outcome outcome = VERDICT_PASS;
     struct option_words runs;
     struct error error = {0};
     int code = command_parse(&report_line, argc, argv, NULL, &runs, &error);
@@ -71,13 +72,13 @@ int cli_report(int argc, char **argv)
         return command_stop(&report_line, code, &error);
     for (size_t i = 0; i < runs.operand_count; i++) {
         if (rebuild_report(runs.operands[i], &error) < 0) {
-            command_print_error(&error);
-            outcome = REPORT_CANNOT_RUN;
+            terminal_print_error(&error);
+            outcome = VERDICT_CANNOT_RUN;
         } else {
-            command_print_line(stdout, "%s/report.html", runs.operands[i]);
+            terminal_print_line(stdout, "%s/report.html", runs.operands[i]);
         }
     }
-    return (int)command_end_output(outcome);
+    return (int)terminal_end_output(outcome);
 }
 
 int cli_diff(int argc, char **argv)
@@ -97,11 +98,11 @@ int cli_diff(int argc, char **argv)
     if (code == 0)
         code = html_compare(compared, &out, &error);
     if (code < 0)
-        command_print_error(&error);
+        terminal_print_error(&error);
     for (const char *line = text_get(&out); *line; line += strcspn(line, "\n") + 1)
-        command_print_line(stdout, "%.*s", (int)strcspn(line, "\n"), line);
+        terminal_print_line(stdout, "%.*s", (int)strcspn(line, "\n"), line);
     text_free(&out);
     free_run(&runs[0]);
     free_run(&runs[1]);
-    return (int)command_end_output(code < 0 ? REPORT_CANNOT_RUN : REPORT_PASS);
+    return (int)terminal_end_output(code < 0 ? VERDICT_CANNOT_RUN : VERDICT_PASS);
 }

@@ -3,9 +3,10 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
-#include "chaos/run/signals.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 
 struct options {
@@ -57,9 +58,9 @@ int cli_shrink(int argc, char **argv)
     else if (summary && json_dumpf(summary, stdout, JSON_INDENT(2)) == 0)
         printf("\n");
     bool reproduced = json_is_true(json_object_get(summary, "reproduced"));
-    enum report_outcome outcome = command_end_output(reproduced ? REPORT_PASS
-                                                     : summary  ? REPORT_UNKNOWN
-                                                                : REPORT_CANNOT_RUN);
+    enum verdict_outcome outcome = terminal_end_output(reproduced ? VERDICT_PASS
+                                                       : summary  ? VERDICT_UNKNOWN
+                                                                  : VERDICT_CANNOT_RUN);
     json_decref(summary);
     signals_close();
     signals_die();

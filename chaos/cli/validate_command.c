@@ -2,6 +2,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/run/context.h"
 #include "chaos/search/suite.h"
+#include "chaos/terminal/terminal.h"
 
 #define AT(member) OPTION_FIELD(struct suite_options, member)
 static const struct option_row validate_options[] = {
@@ -22,7 +23,7 @@ static const struct command_line validate_line = {
     .maximum = SIZE_MAX,
 };
 
-static enum report_outcome print_results(const struct suite *suite, bool as_json)
+static enum verdict_outcome print_results(const struct suite *suite, bool as_json)
 {
     enum { VALID, INVALID, IGNORED, KINDS };
     static const char *const names[KINDS] = {"valid", "invalid", "ignored"};
@@ -37,13 +38,13 @@ static enum report_outcome print_results(const struct suite *suite, bool as_json
                                                suite_encode_text(test->file), "result", names[kind],
                                                "reason", suite_encode_text(test->reason)));
         if (!as_json)
-            command_print_line(stdout, "%-8s %s", names[kind], test->label);
+            terminal_print_line(stdout, "%-8s %s", names[kind], test->label);
         if (!as_json && test->reason)
-            command_print_line(stdout, "           %s", test->reason);
+            terminal_print_line(stdout, "           %s", test->reason);
     }
-    enum report_outcome outcome =
-        counts[VALID] && !counts[INVALID] ? REPORT_PASS : REPORT_CANNOT_RUN;
-    json_t *all = json_pack("{s:s, s:o}", "verdict", report_outcome_name(outcome), "tests", tests);
+    enum verdict_outcome outcome =
+        counts[VALID] && !counts[INVALID] ? VERDICT_PASS : VERDICT_CANNOT_RUN;
+    json_t *all = json_pack("{s:s, s:o}", "verdict", verdict_outcome_name(outcome), "tests", tests);
     if (as_json)
         json_dumpf(all, stdout, JSON_INDENT(2));
     else if (counts[VALID] || counts[INVALID])
@@ -66,11 +67,11 @@ int cli_validate(int argc, char **argv)
         return command_stop(&validate_line, code, &error);
     options.paths = words.operands;
     options.path_count = words.operand_count;
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     if (suite_plan(&options, &suite, &error) < 0)
         run_context_refuse(&(struct run_context){.options = options.run}, &error);
     else
         outcome = print_results(&suite, options.run.json);
     suite_free(&suite);
-    return (int)command_end_output(outcome);
+    return (int)terminal_end_output(outcome);
 }

@@ -2,7 +2,7 @@
  *
  * Theory of operation. It starts what a run starts: severd, the lab and the nodes' commands. Then
  * it stays in the foreground and supervises them (wrap_watch.h), because they all end with this
- * process (chaos/cluster/process). The user injects faults with severctl, through severd's socket
+ * process (chaos/process). The user injects faults with severctl, through severd's socket
  * in the output directory. The first signal asks the nodes to exit, and a second one kills them. */
 #include <errno.h>
 #include <fcntl.h>
@@ -17,13 +17,14 @@
 #include "chaos/cli/wrap_options.h"
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/cluster.h"
-#include "chaos/cluster/process/postgres_path.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/postgres_path.h"
+#include "chaos/process/process.h"
 #include "chaos/run/command.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/signals.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/address.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab.h"
@@ -339,8 +340,8 @@ static void create_record(struct wrap *wrap)
     struct error error = {0};
     text_append(&socket_path, "%s/severd.sock", wrap->absolute);
     if (wrap_record_create(text_get(&socket_path), &wrap->record, &error) < 0)
-        command_print_line(stdout, "warning: severctl will need SEVER_URL, because %s",
-                           error.message);
+        terminal_print_line(stdout, "warning: severctl will need SEVER_URL, because %s",
+                            error.message);
     text_free(&socket_path);
 }
 
@@ -389,23 +390,23 @@ static int bring_up(struct wrap *wrap, struct error *error)
     return code == 0 ? print_lab(wrap, error) : code;
 }
 
-static enum report_outcome perform(struct wrap *wrap)
+static enum verdict_outcome perform(struct wrap *wrap)
 {
     struct error error = {0};
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     create_record(wrap);
     int code = bring_up(wrap, &error);
     if (wrap->options.json)
         close(wrap->json_fd);
     if (code < 0)
-        command_print_error(&error);
+        terminal_print_error(&error);
     else
         outcome =
             wrap_watch(wrap->cluster, wrap->options.page_port ? &wrap->experiment.cluster : NULL,
                        &wrap->disks, wrap->abort_fd);
     wrap_disks_close(&wrap->disks, wrap->directory_fd);
     wrap_record_remove(&wrap->record);
-    if (outcome != REPORT_PASS && wrap->begun)
+    if (outcome != VERDICT_PASS && wrap->begun)
         directory_print_if_closed(wrap->absolute, wrap->experiment.cluster.user);
     if (wrap->cluster) {
         wrap_stop_nodes(wrap->cluster);
@@ -420,7 +421,7 @@ int cli_wrap(int argc, char **argv)
 {
     struct wrap wrap = {.disks.listener = -1};
     struct error error = {0};
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     int code = wrap_parse_options(&wrap_command_line, argc, argv, &wrap.options, &error);
     if (code != 0)
         return command_stop(&wrap_command_line, code, &error);
@@ -434,7 +435,7 @@ int cli_wrap(int argc, char **argv)
     if (code == 0)
         code = make_directory(&wrap, &error);
     if (code < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
     } else {
         signals_catch(true);
         outcome = perform(&wrap);
@@ -446,5 +447,5 @@ int cli_wrap(int argc, char **argv)
     free(wrap.directory);
     free(wrap.absolute);
     free(wrap.file_directory);
-    return (int)command_end_output(outcome);
+    return (int)terminal_end_output(outcome);
 }

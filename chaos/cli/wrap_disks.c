@@ -12,7 +12,7 @@
 
 #include "chaos/cli/wrap_watch.h"
 #include "chaos/cluster/local/disks.h"
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"
@@ -141,7 +141,7 @@ static json_t *respond(struct wrap_disks *disks, struct real_cluster *cluster, j
             describe(disks, cluster, i, &outcome.evidence);
         else if (node_set_has(request.nodes, i) &&
                  apply(disks, cluster, i, &request, &outcome, &error) == 0)
-            command_print_line(stdout, "%s", text_get(&outcome.evidence));
+            terminal_print_line(stdout, "%s", text_get(&outcome.evidence));
         char *line = plain_copy(text_get(&outcome.evidence), PLAIN_LINE);
         if (*line)
             json_object_set_new(response, cluster_node_name(cluster, i), json_string(line));

@@ -18,8 +18,8 @@
 
 #include "chaos/cluster/observer.h"
 #include "chaos/nemesis/verdict.h"
-#include "chaos/run/command.h"
-#include "chaos/run/signals.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_process.h"
 
@@ -115,7 +115,7 @@ static void restart_requested(struct real_cluster *cluster)
         if (code == 0)
             printf("%s was restarted (pid %d)\n", name, (int)cluster_node_pid(cluster, i));
         else
-            command_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
+            terminal_print_line(stdout, "%s could not be restarted: %s", name, failure.message);
         wrap_report_process(cluster, i, false, code == 0 ? "" : failure.message, NULL);
     }
     json_decref(response);
@@ -142,19 +142,19 @@ static int get_partitions(struct real_cluster *cluster, bool *partitioned, struc
     return code;
 }
 
-static enum report_outcome outcome_of_exits(const struct real_cluster *cluster)
+static enum verdict_outcome outcome_of_exits(const struct real_cluster *cluster)
 {
     for (size_t i = 0; i < cluster_node_count(cluster); i++) {
         if (cluster_node_status(cluster, i) != 0)
-            return REPORT_FAIL;
+            return VERDICT_FAIL;
     }
-    return REPORT_PASS;
+    return VERDICT_PASS;
 }
 
 static void print_warnings(const char *lines)
 {
     for (const char *end; (end = strchr(lines, '\n')); lines = end + 1)
-        command_print_line(stdout, "warning: %.*s", (int)(end - lines), lines);
+        terminal_print_line(stdout, "warning: %.*s", (int)(end - lines), lines);
     fflush(stdout);
 }
 
@@ -206,8 +206,8 @@ static void report_leaders(struct real_cluster *cluster, struct leaders *leaders
     }
 }
 
-static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey,
-                                 struct leaders *leaders, struct wrap_disks *disks)
+static enum verdict_outcome watch(struct real_cluster *cluster, int abort_fd, struct survey *survey,
+                                  struct leaders *leaders, struct wrap_disks *disks)
 {
     struct error error = {0};
     for (;;) {
@@ -218,8 +218,8 @@ static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, str
         int code = exited ? get_partitions(cluster, &partitioned, &error)
                           : cluster_check_severd(cluster, &error);
         if (code < 0) {
-            command_print_error(&error);
-            return REPORT_CANNOT_RUN;
+            terminal_print_error(&error);
+            return VERDICT_CANNOT_RUN;
         }
         if (exited && count_running(cluster) == 0) {
             if (!partitioned) {
@@ -236,13 +236,13 @@ static enum report_outcome watch(struct real_cluster *cluster, int abort_fd, str
         survey_when_due(cluster, survey);
         fflush(stdout);
         if (poll(wait, 2, WATCH_PAUSE_MS) > 0 && wait[0].revents)
-            return REPORT_PASS;
+            return VERDICT_PASS;
     }
 }
 
-enum report_outcome wrap_watch(struct real_cluster *cluster,
-                               const struct experiment_cluster *section, struct wrap_disks *disks,
-                               int abort_fd)
+enum verdict_outcome wrap_watch(struct real_cluster *cluster,
+                                const struct experiment_cluster *section, struct wrap_disks *disks,
+                                int abort_fd)
 {
     uint64_t intact_bytes[EXPERIMENT_NODES_MAX];
     struct survey survey = {.last_ns = monotonic_now_ns(), .pause_ns = NS_PER_S / 2};
@@ -251,8 +251,8 @@ enum report_outcome wrap_watch(struct real_cluster *cluster,
     struct error error = {0};
     if (section && section->leader_line &&
         observer_start(cluster, section->system, note_role, &leaders, &observer, &error) < 0)
-        command_print_line(stdout, "warning: the web UI can't show the leader: %s", error.message);
-    enum report_outcome outcome = watch(cluster, abort_fd, &survey, &leaders, disks);
+        terminal_print_line(stdout, "warning: the web UI can't show the leader: %s", error.message);
+    enum verdict_outcome outcome = watch(cluster, abort_fd, &survey, &leaders, disks);
     if (observer)
         observer_stop(observer);
     text_clear(&survey.warnings);

@@ -14,9 +14,9 @@ int wrap_report_process(struct real_cluster *cluster, size_t node, bool leads, c
 /* Prints and reports exits, and restarts nodes on request. Returns when abort_fd is readable, when
  * severd has ended, or when the last node exits while no partition is active. If `section` is not
  * NULL and has a `leader` line, it also reports which nodes claim to be the leader. */
-enum report_outcome wrap_watch(struct real_cluster *cluster,
-                               const struct experiment_cluster *section, struct wrap_disks *disks,
-                               int abort_fd);
+enum verdict_outcome wrap_watch(struct real_cluster *cluster,
+                                const struct experiment_cluster *section, struct wrap_disks *disks,
+                                int abort_fd);
 /* Asks the nodes to exit. Waits until they have, until 10 s have passed, or for another signal. */
 void wrap_stop_nodes(struct real_cluster *cluster);
 

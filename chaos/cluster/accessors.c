@@ -9,8 +9,8 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/log_tail.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/log_tail.h"
 
 static uint16_t find_port(const struct experiment_cluster *cluster, const char *name)
 {

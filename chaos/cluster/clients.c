@@ -16,11 +16,11 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/log_tail.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/log_tail.h"
 
 enum { CLIENT_SETS = 1 + EXPERIMENT_PROBES_MAX };
 

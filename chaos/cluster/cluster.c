@@ -16,10 +16,10 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/postgres_path.h"
-#include "chaos/cluster/process/proc.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/postgres_path.h"
+#include "chaos/process/proc.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 

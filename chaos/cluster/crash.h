@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "chaos/cluster/process/proc.h"
+#include "chaos/process/proc.h"
 
 enum { CRASH_WATCHED_MAX = 256 }; /* Further processes are not watched. */
 

@@ -7,10 +7,10 @@
 
 #include "chaos/cluster/cluster.h"
 #include "chaos/cluster/crash.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/cluster/severd.h"
 #include "chaos/driver/external/programs.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/process/process.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/token.h"
 

@@ -6,7 +6,7 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/log_file.h"
+#include "chaos/process/log_file.h"
 #include "proxy/base/safe_path.h"
 
 enum { LINE_MAX_BYTES = 64 * 1024 }; /* An unfinished line of this length counts as complete. */

@@ -4,9 +4,9 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/log_file.h"
-#include "chaos/cluster/process/log_tail.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/log_file.h"
+#include "chaos/process/log_tail.h"
 #include "proxy/base/safe_path.h"
 
 /* Returns whether the middle of the log was dropped. `name` is relative to the run's directory. */

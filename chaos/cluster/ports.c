@@ -4,9 +4,9 @@
 
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
-#include "chaos/cluster/process/proc.h"
 #include "chaos/driver/resp.h"
 #include "chaos/experiment/experiment.h"
+#include "chaos/process/proc.h"
 #include "proxy/base/array.h"
 #include "proxy/base/sock_diag.h"
 

@@ -9,9 +9,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/log_file.h"
-#include "chaos/cluster/process/log_tail.h"
 #include "chaos/experiment/placeholders.h"
+#include "chaos/process/log_file.h"
+#include "chaos/process/log_tail.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"

@@ -3,7 +3,7 @@
 #ifndef SEVER_CHAOS_CLUSTER_SEVERD_H
 #define SEVER_CHAOS_CLUSTER_SEVERD_H
 
-#include "chaos/cluster/process/process.h"
+#include "chaos/process/process.h"
 
 enum { SEVERD_OPTIONS_MAX = 6, SEVERD_URL_MAX = 128 };
 

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
-#include "chaos/cluster/process/postgres_path.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/postgres_path.h"
 
 /* A name with a placeholder may refer to a file that exists only during the run. */
 static bool names_program(const struct experiment_words *command)

@@ -292,7 +292,7 @@ json_t *report_verdict_json(const struct report *report)
     json_object_set_new(verdict, "name", clean_string(report->experiment->name));
     json_object_set_new(verdict, "seed", json_integer((json_int_t)report->options.seed));
     json_object_set_new(verdict, "verdict",
-                        json_string(report_outcome_name(report_decide(report))));
+                        json_string(verdict_outcome_name(report_decide(report))));
     json_object_set_new(verdict, "expectations", encode_expectations(report));
     json_object_set_new(verdict, "faults_without_effect",
                         json_integer((json_int_t)report_count_unproved(report)));

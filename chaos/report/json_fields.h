@@ -21,9 +21,9 @@ static inline uint64_t number_of(const json_t *object, const char *key)
 }
 
 /* Tests the field "verdict" of a run or of one expectation. */
-static inline bool has_verdict(const json_t *object, enum report_outcome outcome)
+static inline bool has_verdict(const json_t *object, enum verdict_outcome outcome)
 {
-    return strcmp(string_of(object, "verdict"), report_outcome_name(outcome)) == 0;
+    return strcmp(string_of(object, "verdict"), verdict_outcome_name(outcome)) == 0;
 }
 
 #endif

@@ -14,12 +14,6 @@
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"
 
-const char *report_outcome_name(enum report_outcome outcome)
-{
-    static const char *const names[] = {"pass", "fail", "cannot run", "unknown"};
-    return names[outcome];
-}
-
 void report_verdicts_free(struct report_verdicts *verdicts)
 {
     for (size_t i = 0; i < verdicts->result_count; i++)
@@ -88,19 +82,19 @@ bool report_step_obstructs(const struct report *report, const struct nemesis_rec
     return false;
 }
 
-enum report_outcome report_decide(const struct report *report)
+enum verdict_outcome report_decide(const struct report *report)
 {
     enum check_verdict worst = report->verdicts.results ? CHECK_PASS : CHECK_UNKNOWN;
     for (size_t i = 0; report->verdicts.results && i < report->experiment->expectation_count; i++)
         worst = check_worse(worst, report->verdicts.results[i].verdict);
     if (worst == CHECK_FAIL)
-        return REPORT_FAIL;
+        return VERDICT_FAIL;
     if (report->verdicts.run_error[0] || !report->verdicts.results)
-        return REPORT_CANNOT_RUN;
+        return VERDICT_CANNOT_RUN;
     for (size_t i = 0; i < report->observed.record_count; i++)
         if (report_step_obstructs(report, &report->observed.records[i]))
-            return REPORT_CANNOT_RUN;
-    return worst == CHECK_PASS ? REPORT_PASS : REPORT_UNKNOWN;
+            return VERDICT_CANNOT_RUN;
+    return worst == CHECK_PASS ? VERDICT_PASS : VERDICT_UNKNOWN;
 }
 
 void report_append_overrides(const struct experiment *experiment, struct text *out)
@@ -264,14 +258,14 @@ static void append_membership(const struct report *report, struct text *out)
 }
 
 /* Says how many seeds were tried, and why this one is reported. */
-static void append_search(const struct report *report, enum report_outcome outcome,
+static void append_search(const struct report *report, enum verdict_outcome outcome,
                           struct text *out)
 {
     static const char *const found[] = {
-        [REPORT_PASS] = "all pass",
-        [REPORT_FAIL] = "this is the first that fails",
-        [REPORT_CANNOT_RUN] = "none fails, but this one could not be run",
-        [REPORT_UNKNOWN] = "none fails, but this one is unknown",
+        [VERDICT_PASS] = "all pass",
+        [VERDICT_FAIL] = "this is the first that fails",
+        [VERDICT_CANNOT_RUN] = "none fails, but this one could not be run",
+        [VERDICT_UNKNOWN] = "none fails, but this one is unknown",
     };
     if (report->search.seeds)
         plain_append_line(out, "seeds:   %llu tried, starting at %llu: %s",
@@ -297,7 +291,7 @@ static void append_commands(const struct report *report, struct text *out)
 void report_append_verdict(const struct report *report, struct text *out)
 {
     static const char *const marks[] = {"PASS   ", "FAIL   ", "UNKNOWN"};
-    enum report_outcome outcome = report_decide(report);
+    enum verdict_outcome outcome = report_decide(report);
     append_counts(report, out);
     append_probe_counts(report, out);
     append_harmless(report, out);
@@ -318,10 +312,10 @@ void report_append_verdict(const struct report *report, struct text *out)
     append_unproved(report, out);
     if (report->verdicts.run_error[0])
         plain_append_line(out, "CANNOT RUN  %s", report->verdicts.run_error);
-    if (outcome != REPORT_PASS)
+    if (outcome != VERDICT_PASS)
         plain_append(out, text_get(&report->observed.clients), report->observed.clients.length,
                      PLAIN_LINES);
-    plain_append_line(out, "verdict: %s (seed %llu)", report_outcome_name(outcome),
+    plain_append_line(out, "verdict: %s (seed %llu)", verdict_outcome_name(outcome),
                       (unsigned long long)report->options.seed);
     append_search(report, outcome, out);
     if (report->options.virtual.enabled)
@@ -330,7 +324,7 @@ void report_append_verdict(const struct report *report, struct text *out)
         plain_append_line(out, "files:   %s", report->directory);
     if (report->has_html)
         plain_append_line(out, "page:    %s/report.html", report->directory);
-    if (outcome != REPORT_PASS)
+    if (outcome != VERDICT_PASS)
         append_commands(report, out);
 }
 
@@ -413,7 +407,7 @@ static void append_other_causes(struct cases *cases)
 {
     const struct report *report = cases->report;
     const json_t *causes = json_object_get(report->search.details, "causes");
-    for (size_t i = 0; report_decide(report) != REPORT_PASS && i < json_array_size(causes); i++) {
+    for (size_t i = 0; report_decide(report) != VERDICT_PASS && i < json_array_size(causes); i++) {
         const char *verdict, *cause, *summary;
         json_int_t seed;
         if (json_unpack(json_array_get(causes, i), "{s:s, s:s, s:s, s:[I]}", "verdict", &verdict,
@@ -422,7 +416,7 @@ static void append_other_causes(struct cases *cases)
             continue;
         struct text name = {0};
         text_append(&name, "seed %lld: %s", seed, cause);
-        bool failed = strcmp(verdict, report_outcome_name(REPORT_FAIL)) == 0;
+        bool failed = strcmp(verdict, verdict_outcome_name(VERDICT_FAIL)) == 0;
         append_case(cases, text_get(&name), failed ? CHECK_FAIL : CHECK_UNKNOWN,
                     *summary ? summary : cause, "");
         text_free(&name);

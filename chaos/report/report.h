@@ -14,19 +14,11 @@
 #include "chaos/experiment/virtual.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/observations.h"
+#include "chaos/verdict/outcome.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
 struct experiment;
-
-/* The exit codes of `sever`. */
-enum report_outcome {
-    REPORT_PASS = 0,
-    REPORT_FAIL = 1,
-    REPORT_CANNOT_RUN = 2,
-    REPORT_UNKNOWN = 3,
-};
-const char *report_outcome_name(enum report_outcome outcome); /* "pass", ... "cannot run" */
 
 enum { REPORT_FILE_MAX = 1 << 30 };
 
@@ -85,7 +77,7 @@ void report_set_broken_test(struct report *report, const struct error *error);
 /* A failed expectation decides the outcome, whatever else happened. Otherwise a run error or an
  * obstructing step means that the run has shown nothing. Only then does an unknown verdict
  * count. */
-enum report_outcome report_decide(const struct report *report);
+enum verdict_outcome report_decide(const struct report *report);
 /* Counts the faults that should have had an effect and show none. A restart is not a fault. */
 size_t report_count_unproved(const struct report *report);
 /* Returns whether the step prevents a pass, because it failed or had no effect. */

@@ -21,7 +21,7 @@ const char *run_result_find_failure(const json_t *verdict, const char *wanted)
     const json_t *expectations = json_object_get(verdict, "expectations");
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
-        if (has_verdict(item, REPORT_FAIL) &&
+        if (has_verdict(item, VERDICT_FAIL) &&
             (!wanted || strcmp(wanted, string_of(item, "expectation")) == 0))
             return string_of(item, "expectation");
     }
@@ -42,13 +42,13 @@ bool run_result_is_excusable(const json_t *verdict)
     const json_t *expectations = json_object_get(verdict, "expectations");
     for (size_t i = 0; i < json_array_size(expectations); i++) {
         const json_t *item = json_array_get(expectations, i);
-        if (has_verdict(item, REPORT_UNKNOWN) &&
+        if (has_verdict(item, VERDICT_UNKNOWN) &&
             check_cause_parse(string_of(item, "cause")) != CAUSE_DRAWN_FAULTS)
             return false;
     }
-    if (has_verdict(verdict, REPORT_CANNOT_RUN))
+    if (has_verdict(verdict, VERDICT_CANNOT_RUN))
         return check_cause_parse(string_of(verdict, "obstacle_cause")) == CAUSE_DRAWN_FAULTS;
-    return has_verdict(verdict, REPORT_UNKNOWN);
+    return has_verdict(verdict, VERDICT_UNKNOWN);
 }
 
 const char *run_result_obstacle(const json_t *verdict)

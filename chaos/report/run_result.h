@@ -6,9 +6,9 @@
 
 struct run_result {
     uint64_t number; /* Runs are numbered from 0, in the order in which they were started. */
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     /* The object that --json prints. If the run crashed, hung or could not be started, the outcome
-     * is REPORT_CANNOT_RUN, and the field "obstacle" says what happened. */
+     * is VERDICT_CANNOT_RUN, and the field "obstacle" says what happened. */
     json_t *verdict;
     bool cancelled;     /* The run was cut short on purpose. */
     struct text errors; /* what the run wrote to standard error */

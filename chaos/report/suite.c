@@ -14,17 +14,17 @@
 
 static const struct {
     const char *name;
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     const char *junit_element;
 } results[SUITE_RESULTS] = {
-    [SUITE_IGNORED] = {"ignored", REPORT_PASS, NULL},
-    [SUITE_SKIPPED] = {"skipped", REPORT_PASS, "skipped"},
-    [SUITE_PASS] = {"pass", REPORT_PASS, NULL},
-    [SUITE_EXPECTED_FAIL] = {"expected fail", REPORT_PASS, NULL},
-    [SUITE_UNKNOWN] = {"unknown", REPORT_UNKNOWN, "error"},
-    [SUITE_CANNOT_RUN] = {"cannot run", REPORT_CANNOT_RUN, "error"},
-    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", REPORT_FAIL, "failure"},
-    [SUITE_FAIL] = {"fail", REPORT_FAIL, "failure"},
+    [SUITE_IGNORED] = {"ignored", VERDICT_PASS, NULL},
+    [SUITE_SKIPPED] = {"skipped", VERDICT_PASS, "skipped"},
+    [SUITE_PASS] = {"pass", VERDICT_PASS, NULL},
+    [SUITE_EXPECTED_FAIL] = {"expected fail", VERDICT_PASS, NULL},
+    [SUITE_UNKNOWN] = {"unknown", VERDICT_UNKNOWN, "error"},
+    [SUITE_CANNOT_RUN] = {"cannot run", VERDICT_CANNOT_RUN, "error"},
+    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", VERDICT_FAIL, "failure"},
+    [SUITE_FAIL] = {"fail", VERDICT_FAIL, "failure"},
 };
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
@@ -37,10 +37,10 @@ static bool is_complete(const struct suite_run *run)
 enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run)
 {
     const struct run_result *result = &run->result;
-    if (!is_complete(run) || result->outcome == REPORT_CANNOT_RUN)
+    if (!is_complete(run) || result->outcome == VERDICT_CANNOT_RUN)
         return SUITE_CANNOT_RUN;
-    if (result->outcome != REPORT_FAIL)
-        return result->outcome == REPORT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
+    if (result->outcome != VERDICT_FAIL)
+        return result->outcome == VERDICT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
     bool is_expected =
         test->expected_to_fail && run_result_find_failure(result->verdict, test->expected_failure);
     return is_expected ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
@@ -104,7 +104,7 @@ static const char *find_run_error(const struct suite *suite)
     return skipped && suite->forbids_skips ? "--no-skips forbids skipped experiments" : NULL;
 }
 
-enum report_outcome suite_decide(const struct suite *suite)
+enum verdict_outcome suite_decide(const struct suite *suite)
 {
     enum suite_result worst = find_run_error(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
     for (size_t i = 0; i < suite->count; i++)
@@ -125,7 +125,7 @@ static void append_run(const struct run_result *run, const char *indent, struct 
             plain_append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
                               string_of(expectation, "summary"));
     }
-    if (*string_of(run->verdict, "obstacle") || run->outcome == REPORT_CANNOT_RUN)
+    if (*string_of(run->verdict, "obstacle") || run->outcome == VERDICT_CANNOT_RUN)
         plain_append_line(out, "%s%s", indent, run_result_obstacle(run->verdict));
     report_append_repeatability(run->verdict, indent, out);
     if (*string_of(run->verdict, "again"))
@@ -197,7 +197,7 @@ static void append_summary(const struct suite *suite, struct text *out)
     size_t listed = 0;
     if (find_run_error(suite))
         plain_append_line(out, "CANNOT RUN  %s", find_run_error(suite));
-    text_append(out, "verdict: %s", report_outcome_name(suite_decide(suite)));
+    text_append(out, "verdict: %s", verdict_outcome_name(suite_decide(suite)));
     for (enum suite_result result = SUITE_RESULTS; result-- > 0;)
         if (count_result(suite, result))
             text_append(out, "%s%zu %s", listed++ ? ", " : " (", count_result(suite, result),
@@ -256,7 +256,7 @@ void suite_append_json(const struct suite *suite, struct text *out)
                                                (json_int_t)count_excused(test), "runs", runs));
     }
     json_t *all =
-        json_pack("{s:s, s:o, s:o, s:o}", "verdict", report_outcome_name(suite_decide(suite)),
+        json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),
                   "obstacle", suite_encode_text(find_run_error(suite)), "directory",
                   suite_encode_text(suite->directory), "tests", tests);
     char *json = memory_must(json_dumps(all, JSON_INDENT(2)));
@@ -313,8 +313,8 @@ static void append_row(const struct suite_test *test, struct text *out)
     append_details(test, "", &details);
     append_warnings(test, "", &details);
     text_append(out, "<tr><td class=\"%s\"><%s>%s</%s></td><td>",
-                results[result].outcome == REPORT_PASS ? "good" : "bad", mark, results[result].name,
-                mark);
+                results[result].outcome == VERDICT_PASS ? "good" : "bad", mark,
+                results[result].name, mark);
     html_append_text(out, test->label);
     text_append(out, "<pre>");
     html_append_text(out, text_get(&details));
@@ -322,7 +322,7 @@ static void append_row(const struct suite_test *test, struct text *out)
     for (size_t i = 0; i < test->run_count; i++)
         if (test->runs[i].report) /* The name has only characters that need no escaping. */
             text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
-                        test->first_seed + i, report_outcome_name(test->runs[i].result.outcome));
+                        test->first_seed + i, verdict_outcome_name(test->runs[i].result.outcome));
     text_append(out, "</td></tr>\n");
     text_free(&details);
 }
@@ -344,7 +344,7 @@ void suite_append_index(const struct suite *suite, struct text *out)
         "pre { margin: 0; white-space: pre-wrap; } a, .good, .bad { white-space: nowrap; }\n"
         ".good strong { color: #1a7f37; } .bad { color: #cf222e; }\n"
         "</style></head>\n<body>\n<h1>Test results</h1>\n<pre>",
-        report_outcome_name(suite_decide(suite)));
+        verdict_outcome_name(suite_decide(suite)));
     html_append_text(out, text_get(&summary));
     text_append(out,
                 "</pre>\n<table>\n<tr><th>Result</th><th>Experiment</th><th>Reports</th></tr>\n");

@@ -52,7 +52,7 @@ void suite_free(struct suite *suite);
 enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run);
 /* Returns whether an expected failure has not occurred, but might with other random faults. */
 bool suite_test_needs_another_seed(const struct suite_test *test);
-enum report_outcome suite_decide(const struct suite *suite);
+enum verdict_outcome suite_decide(const struct suite *suite);
 
 /* Returns a JSON string with invalid bytes and control characters escaped, or null for NULL. */
 json_t *suite_encode_text(const char *text);

@@ -1,19 +1,14 @@
-/* Prints to the terminal, and runs long computations in a thread that can be stopped. */
+/* Runs long computations in a thread that can be stopped. */
 #include <errno.h>
 #include <pthread.h>
-#include <stdio.h>
-#include <string.h>
-#include <sys/ioctl.h>
-#include <unistd.h>
 
 #include "chaos/run/command.h"
 #include "chaos/run/workers.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/plain.h"
 #include "proxy/base/text.h"
 #include "proxy/base/text_file.h"
 
-enum { PROGRESS_S = 2, WIDTH_DEFAULT = 100 };
+enum { PROGRESS_S = 2 };
 
 int command_read_file(const char *path, size_t limit, char **content, size_t *length,
                       struct error *error)
@@ -25,45 +20,6 @@ int command_read_file(const char *path, size_t limit, char **content, size_t *le
     *length = text.length;
     *content = text.data ? text.data : memory_copy_text("");
     return 0;
-}
-
-void command_print_line(FILE *out, const char *format, ...)
-{
-    struct text message = {0}, line = {0};
-    va_list args;
-    va_start(args, format);
-    text_append_va(&message, format, args);
-    va_end(args);
-    plain_append(&line, text_get(&message), message.length, PLAIN_LINE);
-    fprintf(out, "%s\n", text_get(&line));
-    text_free(&message);
-    text_free(&line);
-}
-
-void command_print_error(const struct error *error)
-{
-    char text[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
-    command_print_line(stderr, "sever: %s", error_text(error, text, sizeof(text)));
-}
-
-enum report_outcome command_end_output(enum report_outcome outcome)
-{
-    bool before = ferror(stdout);
-    errno = 0;
-    bool now = fflush(stdout) != 0;
-    if (!before && !now)
-        return outcome;
-    fprintf(stderr, "sever: can't write to standard output%s%s\n", errno ? ": " : "",
-            errno ? strerror(errno) : "");
-    return outcome == REPORT_FAIL ? REPORT_FAIL : REPORT_CANNOT_RUN;
-}
-
-unsigned command_width(void)
-{
-    struct winsize size;
-    if (isatty(STDOUT_FILENO) && ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col >= 40)
-        return size.ws_col;
-    return WIDTH_DEFAULT;
 }
 
 bool command_run_bounded(void *(*run)(void *), void *argument, atomic_bool *stop,

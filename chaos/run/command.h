@@ -1,4 +1,4 @@
-/* Provides what a run and the subcommands of `sever` both need: output to the terminal, and long
+/* Provides what a run and the subcommands of `sever` both need: reading a file, and long
  * computations that report their progress. */
 #ifndef SEVER_CHAOS_RUN_COMMAND_H
 #define SEVER_CHAOS_RUN_COMMAND_H
@@ -13,16 +13,6 @@
 /* Reads a whole file, at most limit bytes, as text_file_read does. */
 int command_read_file(const char *path, size_t limit, char **content, size_t *length,
                       struct error *error);
-/* Prints one line and its newline. Control characters are escaped (see proxy/base/plain.h). */
-void command_print_line(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/* Prints "sever: place: message" on standard error. */
-void command_print_error(const struct error *error);
-/* Flushes standard output and returns the outcome. If the output could not be written, it prints an
- * error, and any outcome other than a failure becomes REPORT_CANNOT_RUN. */
-enum report_outcome command_end_output(enum report_outcome outcome);
-/* Returns the width of the terminal on standard output, or 100 if there is no terminal. */
-unsigned command_width(void);
-
 /* This is called every two seconds with the elapsed time. If it is NULL, the work is done on the
  * caller's thread without progress reports. */
 typedef void (*command_progress_fn)(void *context, double seconds);

@@ -11,16 +11,16 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
-#include "chaos/run/command.h"
 #include "chaos/run/details.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
+#include "chaos/run/guest/virtual.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/project.h"
 #include "chaos/run/replay_file.h"
-#include "chaos/run/signals.h"
 #include "chaos/run/verdicts.h"
-#include "chaos/run/virtual.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
@@ -67,9 +67,9 @@ static void print_combination(const struct run_context *context)
     if (experiment->combination_count < 2 || context->options.json || context->options.origin)
         return;
     report_append_overrides(experiment, &values);
-    command_print_line(stderr,
-                       "sever: running one combination of the matrix (%s); sever test runs all",
-                       text_get(&values) + (values.length > 0));
+    terminal_print_line(stderr,
+                        "sever: running one combination of the matrix (%s); sever test runs all",
+                        text_get(&values) + (values.length > 0));
     text_free(&values);
 }
 
@@ -298,11 +298,11 @@ static void warn_of_large_reads(const struct run_context *context)
     double per_weight = workload->rate_per_s * seconds / (adds + reads + removals);
     double millions = reads * per_weight * (adds - removals) * per_weight / 2 / 1e6;
     if (millions >= 100)
-        command_print_line(stderr,
-                           "sever: warning: each read returns the whole set, so the work of this "
-                           "run grows with the square of its duration (about %.0f million "
-                           "elements); use a shorter duration, a lower rate or fewer reads",
-                           millions);
+        terminal_print_line(stderr,
+                            "sever: warning: each read returns the whole set, so the work of this "
+                            "run grows with the square of its duration (about %.0f million "
+                            "elements); use a shorter duration, a lower rate or fewer reads",
+                            millions);
 }
 
 void run_context_begin(struct run_context *context)
@@ -353,7 +353,7 @@ static void write_before_checking(struct run_context *context)
     if (is_complete)
         report->verdicts.run_error[0] = '\0';
     if (history < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         report_set_run_error(&context->report, &error);
     }
     (void)preliminary; /* write_verdict tries again, and reports a failure. */
@@ -378,7 +378,7 @@ static void write_verdict(struct run_context *context)
     context->report.has_html = true;
     if (write_files(context, &error) == 0)
         return;
-    command_print_error(&error);
+    terminal_print_error(&error);
     report_set_run_error(&context->report, &error);
     write_files(context, &error);
 }
@@ -417,7 +417,7 @@ uint64_t run_context_show_progress(const struct run_context *context, const char
     FILE *out = context->event_log.out;
     bool replaces = context->event_log.colour;
     if (out && replaces)
-        fprintf(out, "\r\033[K%.*s", (int)command_width() - 1, line ? line : "");
+        fprintf(out, "\r\033[K%.*s", (int)terminal_width() - 1, line ? line : "");
     else if (out && line)
         fprintf(out, "%s\n", line);
     fflush(stdout);
@@ -434,11 +434,11 @@ static void print_warnings(struct run_context *context)
         event_log_print(&context->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
                         length, line);
         if (context->options.quiet && !context->options.json)
-            command_print_line(stderr, "sever: warning: %.*s", length, line);
+            terminal_print_line(stderr, "sever: warning: %.*s", length, line);
     }
 }
 
-enum report_outcome run_context_close(struct run_context *context)
+enum verdict_outcome run_context_close(struct run_context *context)
 {
     struct report *report = &context->report;
     bool written = context->directory != NULL;
@@ -457,7 +457,7 @@ enum report_outcome run_context_close(struct run_context *context)
     run_context_print_verdict(context, context->options.is_seed_of_search
                                            ? details_describe_run(report)
                                            : report_verdict_json(report));
-    if (command_end_output(REPORT_PASS) != REPORT_PASS) {
+    if (terminal_end_output(VERDICT_PASS) != VERDICT_PASS) {
         struct error error = {0};
         error_set(&error, -EIO, "the verdict could not be written to standard output");
         report_set_run_error(report, &error);
@@ -488,24 +488,24 @@ int run_context_close_without_memory(void *argument)
              OUT_OF_MEMORY_MESSAGE);
     run_context_show_progress(context, NULL, 0);
     if (context->directory &&
-        !(context->has_verdict_files && report_decide(&report) == REPORT_FAIL)) {
+        !(context->has_verdict_files && report_decide(&report) == VERDICT_FAIL)) {
         release_space(context);
         report_remove_verdict(&report);
         report_write_files(&report, "", NULL);
     }
     run_context_print_verdict(&(struct run_context){.options = context->options, .report = report},
                               report_verdict_json(&report));
-    return (int)command_end_output(report_decide(&report));
+    return (int)terminal_end_output(report_decide(&report));
 }
 
 void run_context_refuse(const struct run_context *context, const struct error *error)
 {
-    command_print_error(error);
+    terminal_print_error(error);
     if (!context->options.json)
         return;
     char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
     char *run_error = plain_copy(error_text(error, message, sizeof(message)), PLAIN_LINE);
-    print_json(json_pack("{s:s, s:[], s:s}", "verdict", report_outcome_name(REPORT_CANNOT_RUN),
+    print_json(json_pack("{s:s, s:[], s:s}", "verdict", verdict_outcome_name(VERDICT_CANNOT_RUN),
                          "expectations", "obstacle", run_error));
     free(run_error);
 }

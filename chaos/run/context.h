@@ -47,7 +47,7 @@ int run_context_make_directory(struct run_context *context, struct error *error)
 void run_context_begin(struct run_context *context);
 /* Writes the history, checks it, and writes and prints the verdict. A signal during the check ends
  * the program, unless `defers_signals` is set. */
-enum report_outcome run_context_close(struct run_context *context);
+enum verdict_outcome run_context_close(struct run_context *context);
 /* Writes and prints a short verdict for a struct run_context, and returns the exit status. It is
  * meant for out_of_memory_catch. */
 int run_context_close_without_memory(void *argument);

@@ -16,7 +16,7 @@ bool hold_has_failed(const struct report *report)
     trial.verdicts.explanation = trial.verdicts.warnings = (struct text){0};
     verdicts_check_clients(&trial);
     verdicts_check_report(&trial, NULL, NULL);
-    bool failed = report_decide(&trial) == REPORT_FAIL;
+    bool failed = report_decide(&trial) == VERDICT_FAIL;
     report_verdicts_free(&trial.verdicts);
     return failed;
 }

@@ -7,11 +7,11 @@
 
 #include "chaos/check/data/lock.h"
 #include "chaos/cluster/load.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/spans.h"
+#include "chaos/process/process.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"

@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "chaos/check/log_search.h"
-#include "chaos/cluster/process/log_file.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
+#include "chaos/process/log_file.h"
 #include "proxy/base/safe_path.h"
 
 enum { COMMAND_LINES = 25, READ_BYTES = 32 * 1024 };

@@ -34,7 +34,7 @@ static void on_abort(int number)
     if (errno != ENOMEM)
         return;
     if (!reporter || is_reporting)
-        _exit(reporter ? REPORT_CANNOT_RUN : OUT_OF_MEMORY_STATUS);
+        _exit(reporter ? VERDICT_CANNOT_RUN : OUT_OF_MEMORY_STATUS);
     is_reporting = true;
     pthread_mutex_lock(&first_thread);
     release_reserve();

@@ -24,16 +24,16 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/startup.h"
-#include "chaos/run/command.h"
 #include "chaos/run/context.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/events.h"
+#include "chaos/run/guest/virtual.h"
 #include "chaos/run/hold.h"
-#include "chaos/run/kubernetes.h"
 #include "chaos/run/load.h"
+#include "chaos/run/pod/kubernetes.h"
 #include "chaos/run/rehearsal.h"
-#include "chaos/run/signals.h"
-#include "chaos/run/virtual.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/workload/read_back.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -518,7 +518,7 @@ static void bring_down(struct run *run)
     if (!run->cluster)
         return;
     if (cluster_leave(run->cluster, &error) < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         report_set_run_error(&run->context.report, &error);
     }
     if (!run->holds)
@@ -527,11 +527,11 @@ static void bring_down(struct run *run)
     run->cluster = NULL;
 }
 
-static enum report_outcome close_and_hold(struct run *run)
+static enum verdict_outcome close_and_hold(struct run *run)
 {
     collect_log_tails(run);
     run->context.defers_signals = true;
-    enum report_outcome outcome = run_context_close(&run->context);
+    enum verdict_outcome outcome = run_context_close(&run->context);
     if (!signals_count())
         hold_cluster(&run->context, run->cluster, run->nemesis, run->abort_fd);
     bring_down(run);
@@ -545,7 +545,7 @@ static int rehearse(void *argument, struct error *error)
     return code;
 }
 
-static enum report_outcome perform(struct run *run)
+static enum verdict_outcome perform(struct run *run)
 {
     struct error error = {0};
     const struct run_origin *origin = run->context.options.origin;
@@ -591,7 +591,7 @@ static int find_file_directory(const struct run_context *context, char **directo
     return *directory ? 0 : directory_of_file(context->options.file, directory, error);
 }
 
-enum report_outcome run_experiment(const struct run_options *options)
+enum verdict_outcome run_experiment(const struct run_options *options)
 {
     struct run run = {0};
     struct run_context *context = &run.context;
@@ -613,18 +613,18 @@ enum report_outcome run_experiment(const struct run_options *options)
         code = run_context_make_directory(context, &error);
     if (code == 0)
         code = find_file_directory(context, &run.file_directory, &error);
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     if (code < 0) {
         run_context_refuse(context, &error);
     } else {
         signals_catch(true);
         run_context_begin(context);
         outcome = run_is_search(options)
-                      ? (enum report_outcome)options->search_with(context, NULL, NULL)
+                      ? (enum verdict_outcome)options->search_with(context, NULL, NULL)
                       : perform(&run);
         signals_catch(false);
     }
-    outcome = command_end_output(outcome);
+    outcome = terminal_end_output(outcome);
     release(&run);
     signals_die();
     return outcome;

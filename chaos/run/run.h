@@ -64,10 +64,10 @@ static inline bool run_is_search(const struct run_options *options)
 uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_options *options);
 
 /* Both print the event log and the verdict, or the reason why the experiment cannot run. */
-enum report_outcome run_experiment(const struct run_options *options);
-enum report_outcome run_simulation(const struct run_options *options);
+enum verdict_outcome run_experiment(const struct run_options *options);
+enum verdict_outcome run_simulation(const struct run_options *options);
 
-static inline enum report_outcome run_in_mode(const struct run_options *options)
+static inline enum verdict_outcome run_in_mode(const struct run_options *options)
 {
     return cluster_mode_of(options->mode)->runs_in_process ? run_simulation(options)
                                                            : run_experiment(options);

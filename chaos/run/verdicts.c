@@ -16,6 +16,7 @@
 #include "chaos/run/broken_client.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/probe_verdicts.h"
+#include "chaos/terminal/terminal.h"
 
 void verdicts_check_clients(struct report *report)
 {
@@ -259,7 +260,7 @@ static void check_expectations(void *argument, const struct check_settings *sett
 
 void verdicts_check_report(struct report *report, command_progress_fn progress, void *context)
 {
-    struct check_settings settings = {.width = progress ? command_width() : 0,
+    struct check_settings settings = {.width = progress ? terminal_width() : 0,
                                       .origin_ns = report->observed.start_ns};
     check_fault_kinds(report);
     command_run_checks(check_expectations, report, settings, 0, progress, context);

@@ -18,8 +18,8 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/out_of_memory.h"
-#include "chaos/run/signals.h"
 #include "chaos/run/workers.h"
+#include "chaos/terminal/signals.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -77,7 +77,7 @@ static _Noreturn void run_child(const struct pool *pool, pid_t parent, int outpu
                                 const sigset_t *mask)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && getppid() != parent)
-        _exit(REPORT_CANNOT_RUN);
+        _exit(VERDICT_CANNOT_RUN);
     setpgid(0, 0);
     signals_catch(false);
     signals_close();
@@ -88,7 +88,7 @@ static _Noreturn void run_child(const struct pool *pool, pid_t parent, int outpu
     dup2(errors, STDERR_FILENO);
     const struct planner *planner = pool->planner;
     json_dumpf(planner->work(planner->context, pool->started), stdout, JSON_COMPACT);
-    _exit(fflush(stdout) == 0 ? 0 : REPORT_CANNOT_RUN);
+    _exit(fflush(stdout) == 0 ? 0 : VERDICT_CANNOT_RUN);
 }
 
 /* An error becomes the child's result. */
@@ -146,7 +146,7 @@ static json_t *describe_loss(const struct child *child, int status)
             WTERMSIG(status) == SIGKILL ? ", probably because the system ran out of memory" : "");
     else
         why = json_sprintf("the run exited with status %d and no verdict", WEXITSTATUS(status));
-    return json_pack("{s:s, s:[], s:o}", "verdict", report_outcome_name(REPORT_CANNOT_RUN),
+    return json_pack("{s:s, s:[], s:o}", "verdict", verdict_outcome_name(VERDICT_CANNOT_RUN),
                      "expectations", "obstacle", why);
 }
 
@@ -156,18 +156,18 @@ static struct run_result collect(struct child *child)
     while (child->pid > 0 && waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
         continue;
     struct run_result result = {.number = child->number,
-                                .outcome = REPORT_CANNOT_RUN,
+                                .outcome = VERDICT_CANNOT_RUN,
                                 .cancelled = child->cancelled,
                                 .took_ns = monotonic_now_ns() - child->began_ns};
     result.verdict = json_loads(text_get(&child->output), 0, NULL);
     /* A violation stands even if the run then took too long. */
-    if (child->stopped_ns && !child->cancelled && !has_verdict(result.verdict, REPORT_FAIL)) {
+    if (child->stopped_ns && !child->cancelled && !has_verdict(result.verdict, VERDICT_FAIL)) {
         json_decref(result.verdict);
         result.verdict = NULL;
     }
     if (!result.verdict)
         result.verdict = describe_loss(child, status);
-    for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
+    for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
         if (has_verdict(result.verdict, outcome))
             result.outcome = outcome;
     if (child->errors_fd >= 0 && lseek(child->errors_fd, 0, SEEK_SET) == 0)

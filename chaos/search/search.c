@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "chaos/report/json_fields.h"
-#include "chaos/run/command.h"
-#include "chaos/run/signals.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
 #include "chaos/search/totals.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
@@ -74,8 +74,8 @@ static void discard_files(const struct run_context *context, uint64_t seed)
     snprintf(name, sizeof(name), "seed-%" PRIu64, seed);
     int code = file_tree_empty(context->directory_fd, name);
     if (code < 0 && code != -ENOENT)
-        command_print_line(stderr, "sever: warning: %s/%s was not removed: %s", context->directory,
-                           name, file_tree_describe_error(code));
+        terminal_print_line(stderr, "sever: warning: %s/%s was not removed: %s", context->directory,
+                            name, file_tree_describe_error(code));
     unlinkat(context->directory_fd, name, AT_REMOVEDIR);
 }
 
@@ -94,12 +94,12 @@ static bool take_seed(void *argument, struct run_result *result)
 {
     struct search *search = argument;
     uint64_t seed = search->awaited_seed++;
-    bool real = !search->mode->runs_in_process, failed = result->outcome == REPORT_FAIL;
+    bool real = !search->mode->runs_in_process, failed = result->outcome == VERDICT_FAIL;
     bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
     uint64_t operations = search->totals.operations;
     bool keep = counts && totals_add(&search->totals, seed, result->outcome, result->verdict);
     bool has_started =
-        result->outcome != REPORT_CANNOT_RUN || search->totals.operations > operations;
+        result->outcome != VERDICT_CANNOT_RUN || search->totals.operations > operations;
     if (counts)
         search->unstarted = has_started ? 0 : search->unstarted + 1;
     if (keep)
@@ -138,7 +138,7 @@ static void show_progress(void *argument)
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
-static void summarize(const struct search *search, enum report_outcome outcome)
+static void summarize(const struct search *search, enum verdict_outcome outcome)
 {
     const struct totals *totals = &search->totals;
     struct report *report = &search->context->report;
@@ -150,10 +150,10 @@ static void summarize(const struct search *search, enum report_outcome outcome)
         report->search.result = "the last seeds could not be run, so the search stopped";
     else if (search->gave_up)
         report->search.result = "none could be run, so the search stopped";
-    else if (outcome == REPORT_PASS && totals->excusable)
+    else if (outcome == VERDICT_PASS && totals->excusable)
         report->search.result = "none fails, but some did not exercise every expectation";
     totals_append_summary(totals, &report->search.summary);
-    if (outcome == REPORT_PASS && !signals_count() && !totals->leader_changes &&
+    if (outcome == VERDICT_PASS && !signals_count() && !totals->leader_changes &&
         report->experiment->nemesis.is_random && report->experiment->cluster.leader_line)
         text_append(
             &report->search.summary,
@@ -163,7 +163,7 @@ static void summarize(const struct search *search, enum report_outcome outcome)
         return;
     char *directory = plain_copy(search->context->directory, PLAIN_LINE);
     json_object_set_new(report->search.details, "directory", json_string(directory));
-    if (totals->counts[REPORT_PASS] < totals->seeds)
+    if (totals->counts[VERDICT_PASS] < totals->seeds)
         text_append(&report->search.summary,
                     "kept:    %s/seed-N, for at most %d seeds of each cause\n", directory,
                     TOTALS_EXAMPLES);
@@ -172,12 +172,12 @@ static void summarize(const struct search *search, enum report_outcome outcome)
 
 /* Fills the report from the JSON verdict of a child. */
 static void restore_report(struct report *report, const json_t *verdict,
-                           enum report_outcome outcome)
+                           enum verdict_outcome outcome)
 {
     const json_t *list = json_object_get(verdict, "expectations");
     text_append(&report->verdicts.explanation, "%s",
                 string_of(json_object_get(verdict, "details"), "explanation"));
-    if (*string_of(verdict, "obstacle") || outcome == REPORT_CANNOT_RUN)
+    if (*string_of(verdict, "obstacle") || outcome == VERDICT_CANNOT_RUN)
         snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s",
                  run_result_obstacle(verdict));
     size_t count = report->experiment->expectation_count;
@@ -202,19 +202,19 @@ static void write_junit(struct report *report)
     struct error error = {0};
     report_append_junit(report, &junit);
     if (report_write_file(report, "junit.xml", &junit, &error) < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         report_set_run_error(report, &error);
     }
     text_free(&junit);
 }
 
 /* Prints the verdict of a seed that is not simulated again. An interrupted search can only fail. */
-static enum report_outcome conclude(const struct search *search, json_t *verdict,
-                                    enum report_outcome outcome)
+static enum verdict_outcome conclude(const struct search *search, json_t *verdict,
+                                     enum verdict_outcome outcome)
 {
     struct run_context *context = search->context;
     struct report *report = &context->report;
-    if (signals_count() && outcome != REPORT_FAIL) {
+    if (signals_count() && outcome != VERDICT_FAIL) {
         struct text total = {0};
         if (search->options->search)
             text_append(&total, " of %" PRIu64, search->options->search);
@@ -227,7 +227,7 @@ static enum report_outcome conclude(const struct search *search, json_t *verdict
     } else {
         restore_report(report, verdict, outcome);
     }
-    if (outcome == REPORT_FAIL)
+    if (outcome == VERDICT_FAIL)
         report_append_repeatability(verdict, "", &report->search.summary);
     report->observed.start_ns = search->began_ns;
     report->observed.end_ns = monotonic_now_ns();
@@ -268,7 +268,7 @@ static void prepare_shrinking(struct run_context *context)
 {
     struct error error = {0};
     if (!context->directory && run_context_make_directory(context, &error) < 0) {
-        command_print_error(&error);
+        terminal_print_error(&error);
         return;
     }
     context->shrink = shrink_failure;
@@ -305,7 +305,7 @@ int search_run(struct run_context *context, run_simulate_fn *simulate, void *arg
                         experiment->name, experiment->seed, planner.jobs, context->directory);
     children_run(&planner);
     run_context_show_progress(context, NULL, 0);
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     json_t *verdict = totals_choose(&search.totals, &outcome);
     context->report.search.first_seed = experiment->seed;
     if (verdict)
@@ -314,9 +314,9 @@ int search_run(struct run_context *context, run_simulate_fn *simulate, void *arg
     /* A verdict without details is that of a crash or a hang, which would happen again. */
     bool replays =
         search.mode->is_deterministic && !signals_count() && json_object_get(verdict, "details");
-    if (replays && outcome == REPORT_PASS)
+    if (replays && outcome == VERDICT_PASS)
         context->event_log.out = NULL;
-    if (replays && outcome == REPORT_FAIL && options->shrinks)
+    if (replays && outcome == VERDICT_FAIL && options->shrinks)
         prepare_shrinking(context);
     int result = replays ? RUN_REPLAY_SEED : (int)conclude(&search, verdict, outcome);
     totals_free(&search.totals);

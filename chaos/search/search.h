@@ -10,7 +10,7 @@
  *
  * It enters the summary and the chosen seed into the context's report. If that seed can be
  * simulated again, it returns RUN_REPLAY_SEED, and the caller does so and closes the context.
- * Otherwise it prints the verdict itself, and returns an enum report_outcome. */
+ * Otherwise it prints the verdict itself, and returns an enum verdict_outcome. */
 int search_run(struct run_context *context, run_simulate_fn *simulate, void *argument);
 
 #endif

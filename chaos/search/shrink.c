@@ -8,6 +8,7 @@
  * is run a second time, to check that its history repeats. */
 #include "chaos/search/shrink.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,15 +18,15 @@
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/minimizer.h"
 #include "chaos/report/json_fields.h"
-#include "chaos/run/command.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/heap.h"
-#include "chaos/run/signals.h"
-#include "chaos/run/sim_report.h"
-#include "chaos/run/virtual_record.h"
+#include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/sim/heap.h"
+#include "chaos/run/sim/report.h"
 #include "chaos/search/children.h"
 #include "chaos/search/failed_run.h"
 #include "chaos/search/shrunk_file.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
@@ -149,12 +150,12 @@ static json_t *describe(const struct experiment *experiment)
 static void print_size(const char *before, const json_t *size)
 {
     char duration[UNITS_TEXT_MAX];
-    command_print_line(stdout,
-                       "%s%" PRIu64 " fault%s in %s, %" PRIu64 " clients, %" PRIu64
-                       " operations per second",
-                       before, number_of(size, "faults"), number_of(size, "faults") == 1 ? "" : "s",
-                       units_format_duration(number_of(size, "duration_ns"), duration),
-                       number_of(size, "clients"), number_of(size, "rate"));
+    terminal_print_line(
+        stdout,
+        "%s%" PRIu64 " fault%s in %s, %" PRIu64 " clients, %" PRIu64 " operations per second",
+        before, number_of(size, "faults"), number_of(size, "faults") == 1 ? "" : "s",
+        units_format_duration(number_of(size, "duration_ns"), duration), number_of(size, "clients"),
+        number_of(size, "rate"));
 }
 
 static void show_progress(void *context)
@@ -193,7 +194,7 @@ static void store_verdict(struct shrink *shrink, const struct run_result *result
     struct text text = {0};
     write_attempt(shrink, result->number, &text);
     bool is_new = json_is_null(json_object_get(shrink->verdicts, text_get(&text)));
-    if (result->outcome != REPORT_FAIL)
+    if (result->outcome != VERDICT_FAIL)
         json_object_del(result->verdict, "record");
     if (is_new && result->cancelled)
         json_object_del(shrink->verdicts, text_get(&text));
@@ -514,7 +515,7 @@ json_t *shrink_run(const struct shrink_setup *setup)
     free(shrink.scratch_absolute);
     if (summary && !shrink.error.code)
         return summary;
-    command_print_error(&shrink.error);
+    terminal_print_error(&shrink.error);
     json_decref(summary);
     return NULL;
 }
@@ -545,43 +546,43 @@ void shrink_print(const json_t *summary)
     uint64_t failures = number_of(summary, "failures"),
              repetitions = number_of(summary, "repetitions");
     if (!json_is_true(json_object_get(summary, "reproduced"))) {
-        command_print_line(stdout, "not shrunk: '%s' did not fail again in %" PRIu64 " runs",
-                           expectation, number_of(summary, "runs") + repetitions);
+        terminal_print_line(stdout, "not shrunk: '%s' did not fail again in %" PRIu64 " runs",
+                            expectation, number_of(summary, "runs") + repetitions);
         if (*string_of(summary, "obstacle"))
-            command_print_line(stdout, "last error: %s", string_of(summary, "obstacle"));
+            terminal_print_line(stdout, "last error: %s", string_of(summary, "obstacle"));
         if (!json_is_true(json_object_get(summary, "complete")))
-            command_print_line(stdout, "the work was cut short: try again with a longer --time");
+            terminal_print_line(stdout, "the work was cut short: try again with a longer --time");
         return;
     }
     print_size("before:  ", before);
     if (number_of(before, "repetitions"))
-        command_print_line(stdout, "         it failed again in %" PRIu64 " of %" PRIu64 " runs",
-                           number_of(before, "failures"), number_of(before, "repetitions"));
+        terminal_print_line(stdout, "         it failed again in %" PRIu64 " of %" PRIu64 " runs",
+                            number_of(before, "failures"), number_of(before, "repetitions"));
     print_size("shrunk:  ", json_object_get(summary, "after"));
     for (size_t i = 0; i < json_array_size(timeline); i++)
-        command_print_line(stdout, "  - %s", json_string_value(json_array_get(timeline, i)));
+        terminal_print_line(stdout, "  - %s", json_string_value(json_array_get(timeline, i)));
     if (!repetitions && is_virtual)
-        command_print_line(stdout, "result:  '%s' fails with seed %" PRIu64, expectation,
-                           number_of(summary, "seed"));
+        terminal_print_line(stdout, "result:  '%s' fails with seed %" PRIu64, expectation,
+                            number_of(summary, "seed"));
     else if (!repetitions)
-        command_print_line(stdout, "result:  '%s' failed, but no time was left to repeat that",
-                           expectation);
+        terminal_print_line(stdout, "result:  '%s' failed, but no time was left to repeat that",
+                            expectation);
     else if (is_virtual || json_is_true(json_object_get(summary, "simulated")))
-        command_print_line(stdout,
-                           "result:  '%s' fails with seed %" PRIu64 ", and with %" PRIu64
-                           " of %" PRIu64 " other seeds",
-                           expectation, number_of(summary, "seed"), failures, repetitions);
+        terminal_print_line(stdout,
+                            "result:  '%s' fails with seed %" PRIu64 ", and with %" PRIu64
+                            " of %" PRIu64 " other seeds",
+                            expectation, number_of(summary, "seed"), failures, repetitions);
     else
-        command_print_line(stdout,
-                           "result:  '%s' failed in %" PRIu64 " of %" PRIu64 " further runs",
-                           expectation, failures, repetitions);
+        terminal_print_line(stdout,
+                            "result:  '%s' failed in %" PRIu64 " of %" PRIu64 " further runs",
+                            expectation, failures, repetitions);
     if (is_virtual)
-        command_print_line(stdout, "history: %s",
-                           describe_repetition(json_object_get(summary, "repeatable")));
-    command_print_line(stdout, "control: %s", describe_control(summary));
-    command_print_line(stdout, "effort:  %" PRIu64 " runs%s", number_of(summary, "runs"),
-                       json_is_true(json_object_get(summary, "complete"))
-                           ? ""
-                           : "; a longer --time or more --jobs may remove more");
-    command_print_line(stdout, "repeat:  %s", string_of(summary, "again"));
+        terminal_print_line(stdout, "history: %s",
+                            describe_repetition(json_object_get(summary, "repeatable")));
+    terminal_print_line(stdout, "control: %s", describe_control(summary));
+    terminal_print_line(stdout, "effort:  %" PRIu64 " runs%s", number_of(summary, "runs"),
+                        json_is_true(json_object_get(summary, "complete"))
+                            ? ""
+                            : "; a longer --time or more --jobs may remove more");
+    terminal_print_line(stdout, "repeat:  %s", string_of(summary, "again"));
 }

@@ -8,11 +8,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/run/command.h"
 #include "chaos/run/context.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/signals.h"
 #include "chaos/search/children.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 
 enum { STEM_MAX = 40 };
@@ -81,9 +81,9 @@ static bool take_run(void *context, struct run_result *result)
     run->result = *result;
     *result = (struct run_result){0};
     if (!options->quiet && !options->json && !run->result.cancelled)
-        command_print_line(
+        terminal_print_line(
             stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->count,
-            planned->test->label, planned->seed, report_outcome_name(run->result.outcome),
+            planned->test->label, planned->seed, verdict_outcome_name(run->result.outcome),
             suite_run_result(planned->test, run) == SUITE_EXPECTED_FAIL ? ", as expected" : "");
     return true;
 }
@@ -118,8 +118,8 @@ static void run_tests(const struct suite_options *options, struct suite *suite)
                          ((struct planned_run){test, &test->runs[k], test->first_seed + k}));
     }
     if (!options->run.quiet && !options->run.json)
-        command_print_line(stderr, "%zu run%s, at most %u at a time, with files in %s",
-                           runner.count, runner.count == 1 ? "" : "s", jobs, suite->directory);
+        terminal_print_line(stderr, "%zu run%s, at most %u at a time, with files in %s",
+                            runner.count, runner.count == 1 ? "" : "s", jobs, suite->directory);
     for (; runner.count > 0; plan_next_round(&runner))
         children_run(&(struct planner){.context = &runner,
                                        .next = next_run,
@@ -153,7 +153,7 @@ static int write_files(const struct suite *suite, struct error *error)
     return code;
 }
 
-static enum report_outcome finish(const struct suite_options *options, struct suite *suite)
+static enum verdict_outcome finish(const struct suite_options *options, struct suite *suite)
 {
     struct error error = {0};
     struct text out = {0};
@@ -167,12 +167,12 @@ static enum report_outcome finish(const struct suite_options *options, struct su
     return suite_decide(suite);
 }
 
-enum report_outcome suite_run(const struct suite_options *options)
+enum verdict_outcome suite_run(const struct suite_options *options)
 {
     struct suite suite = {.forbids_skips = options->forbids_skips};
     struct error error = {0};
     char *directory = NULL, *absolute = NULL;
-    enum report_outcome outcome = REPORT_CANNOT_RUN;
+    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     int code = signals_open(&error);
     if (code >= 0) {
         signals_catch(true);
@@ -189,7 +189,7 @@ enum report_outcome suite_run(const struct suite_options *options)
         outcome = finish(options, &suite);
         close(suite.directory_fd);
     }
-    outcome = command_end_output(outcome);
+    outcome = terminal_end_output(outcome);
     suite_free(&suite);
     free(directory);
     free(absolute);

@@ -20,7 +20,7 @@ struct suite_options {      /* The strings are borrowed. */
 };
 
 /* Runs the suite, writes its files, and prints its results. */
-enum report_outcome suite_run(const struct suite_options *options);
+enum verdict_outcome suite_run(const struct suite_options *options);
 
 /* Finds the tests, and decides which of them will be run. A file that can't be read becomes a test
  * with that result. Returns -EINVAL if --set names a variable that no file has. */

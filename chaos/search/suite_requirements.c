@@ -9,10 +9,10 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/postgres_path.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/postgres_path.h"
+#include "chaos/process/process.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/directory.h"
 #include "chaos/search/children.h"
@@ -108,9 +108,9 @@ static bool take_result(void *context, struct run_result *result)
 {
     struct needs *needs = context;
     const char *why = string_of(result->verdict, "obstacle");
-    if (result->outcome == REPORT_FAIL)
+    if (result->outcome == VERDICT_FAIL)
         needs->code = error_set(needs->error, -ENOENT, "%s", why);
-    else if (result->outcome != REPORT_PASS)
+    else if (result->outcome != VERDICT_PASS)
         needs->code = error_set_at(needs->error, -EIO, "requires", "%s", why);
     return true;
 }

@@ -18,27 +18,27 @@ static void increase(json_t *object, const char *key, uint64_t amount)
 
 /* ---- adding ---------------------------------------------------------------------------------- */
 
-static json_t *find_cause(const struct totals *totals, enum report_outcome outcome,
+static json_t *find_cause(const struct totals *totals, enum verdict_outcome outcome,
                           const char *kind, const char *name)
 {
     for (size_t i = 0; i < json_array_size(totals->causes); i++) {
         json_t *cause = json_array_get(totals->causes, i);
         const char *known = string_of(cause, "cause");
         if (has_verdict(cause, outcome) && strcmp(string_of(cause, "kind"), kind) == 0 &&
-            (outcome == REPORT_CANNOT_RUN ? run_result_texts_match(known, name)
-                                          : strcmp(known, name) == 0))
+            (outcome == VERDICT_CANNOT_RUN ? run_result_texts_match(known, name)
+                                           : strcmp(known, name) == 0))
             return cause;
     }
     return NULL;
 }
 
-static bool add_cause(struct totals *totals, const json_t *verdict, enum report_outcome outcome,
+static bool add_cause(struct totals *totals, const json_t *verdict, enum verdict_outcome outcome,
                       const char *kind, const char *name, const char *summary)
 {
     json_t *cause = find_cause(totals, outcome, kind, name);
     if (!cause) {
         cause =
-            json_pack("{s:s, s:s, s:s, s:s, s:i, s:[]}", "verdict", report_outcome_name(outcome),
+            json_pack("{s:s, s:s, s:s, s:s, s:i, s:[]}", "verdict", verdict_outcome_name(outcome),
                       "cause", name, "kind", kind, "summary", summary, "count", 0, "seeds");
         json_array_append_new(totals->causes, cause);
     }
@@ -64,12 +64,12 @@ static bool add_run_error(struct totals *totals, const json_t *verdict)
     const char *kind =
         check_cause_name(has_cause(verdict, CAUSE_BROKEN_TEST) ? CAUSE_BROKEN_TEST : CAUSE_ABORTED);
     if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
-        !find_cause(totals, REPORT_CANNOT_RUN, kind, cause))
+        !find_cause(totals, VERDICT_CANNOT_RUN, kind, cause))
         cause = "other reasons";
-    return add_cause(totals, verdict, REPORT_CANNOT_RUN, kind, cause, "");
+    return add_cause(totals, verdict, VERDICT_CANNOT_RUN, kind, cause, "");
 }
 
-static bool add_expectations(struct totals *totals, json_t *verdict, enum report_outcome outcome)
+static bool add_expectations(struct totals *totals, json_t *verdict, enum verdict_outcome outcome)
 {
     const json_t *expectations = json_object_get(verdict, "expectations");
     bool is_example = false;
@@ -82,7 +82,7 @@ static bool add_expectations(struct totals *totals, json_t *verdict, enum report
     return is_example;
 }
 
-bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcome, json_t *verdict)
+bool totals_add(struct totals *totals, uint64_t seed, enum verdict_outcome outcome, json_t *verdict)
 {
     const json_t *details = json_object_get(verdict, "details"), *count;
     const char *kind;
@@ -105,28 +105,28 @@ bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcom
     totals->leader_changes += number_of(details, "leader_changes");
     json_object_foreach(json_object_get(details, "faults"), kind, count)
         increase(totals->faults, kind, (uint64_t)json_integer_value(count));
-    if (outcome == REPORT_CANNOT_RUN)
+    if (outcome == VERDICT_CANNOT_RUN)
         return add_run_error(totals, verdict);
-    return outcome != REPORT_PASS && add_expectations(totals, verdict, outcome);
+    return outcome != VERDICT_PASS && add_expectations(totals, verdict, outcome);
 }
 
 /* Counts the seeds that do not affect the outcome. The result is 0 unless some seed has
  * passed, because only a pass shows that every expectation was tested. */
 static uint64_t count_excused(const struct totals *totals)
 {
-    return totals->random_faults && totals->counts[REPORT_PASS] ? totals->excusable : 0;
+    return totals->random_faults && totals->counts[VERDICT_PASS] ? totals->excusable : 0;
 }
 
-json_t *totals_choose(const struct totals *totals, enum report_outcome *outcome)
+json_t *totals_choose(const struct totals *totals, enum verdict_outcome *outcome)
 {
-    for (*outcome = REPORT_FAIL; *outcome <= REPORT_UNKNOWN; (*outcome)++) {
+    for (*outcome = VERDICT_FAIL; *outcome <= VERDICT_UNKNOWN; (*outcome)++) {
         if (totals->decisive[*outcome])
             return totals->decisive[*outcome];
         if (totals->first[*outcome] && !count_excused(totals))
             return totals->first[*outcome];
     }
-    *outcome = REPORT_PASS;
-    return totals->first[REPORT_PASS];
+    *outcome = VERDICT_PASS;
+    return totals->first[VERDICT_PASS];
 }
 
 void totals_free(struct totals *totals)
@@ -145,11 +145,11 @@ void totals_free(struct totals *totals)
 
 void totals_append_counts(const struct totals *totals, struct text *out)
 {
-    text_append(out, "%" PRIu64 " pass", totals->counts[REPORT_PASS]);
-    for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
+    text_append(out, "%" PRIu64 " pass", totals->counts[VERDICT_PASS]);
+    for (enum verdict_outcome outcome = VERDICT_FAIL; outcome <= VERDICT_UNKNOWN; outcome++)
         if (totals->counts[outcome])
             text_append(out, ", %" PRIu64 " %s", totals->counts[outcome],
-                        report_outcome_name(outcome));
+                        verdict_outcome_name(outcome));
 }
 
 static const char *plural(uint64_t count)
@@ -194,7 +194,7 @@ void totals_append_summary(const struct totals *totals, struct text *out)
         text_append(
             out, "excused: %" PRIu64 " seed%s, whose random faults left an expectation untested\n",
             count_excused(totals), plural(count_excused(totals)));
-    for (enum report_outcome outcome = REPORT_FAIL; outcome <= REPORT_UNKNOWN; outcome++)
+    for (enum verdict_outcome outcome = VERDICT_FAIL; outcome <= VERDICT_UNKNOWN; outcome++)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
             if (has_verdict(json_array_get(totals->causes, i), outcome))
                 append_cause(json_array_get(totals->causes, i), out);
@@ -204,8 +204,8 @@ void totals_append_summary(const struct totals *totals, struct text *out)
 json_t *totals_json(const struct totals *totals)
 {
     json_t *verdicts = json_object();
-    for (enum report_outcome outcome = REPORT_PASS; outcome <= REPORT_UNKNOWN; outcome++)
-        increase(verdicts, report_outcome_name(outcome), totals->counts[outcome]);
+    for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
+        increase(verdicts, verdict_outcome_name(outcome), totals->counts[outcome]);
     return json_pack("{s:o, s:I, s:I, s:I, s:o, s:I, s:o, s:o}", "verdicts", verdicts, "excused",
                      (json_int_t)count_excused(totals), "operations",
                      (json_int_t)totals->operations, "leader_changes",

@@ -7,7 +7,7 @@
 #include "chaos/report/report.h"
 
 enum {
-    TOTALS_OUTCOMES = REPORT_UNKNOWN + 1,
+    TOTALS_OUTCOMES = VERDICT_UNKNOWN + 1,
     TOTALS_CAUSES_MAX = 20, /* Beyond this limit, new reasons for "cannot run" are grouped. */
     TOTALS_EXAMPLES = 3,    /* the number of seeds that are named for each cause */
 };
@@ -28,11 +28,12 @@ void totals_free(struct totals *totals);
 
 /* Adds the verdict of a seed, and may keep a reference to it. Seeds must come in ascending order.
  * Returns true if the seed has become an example of a cause. */
-bool totals_add(struct totals *totals, uint64_t seed, enum report_outcome outcome, json_t *verdict);
+bool totals_add(struct totals *totals, uint64_t seed, enum verdict_outcome outcome,
+                json_t *verdict);
 /* Returns the borrowed verdict that stands for the search, and sets its outcome. It is that of the
  * lowest seed that failed, or else could not run, or else is unknown, or else passed. Returns NULL
  * if there are no seeds. */
-json_t *totals_choose(const struct totals *totals, enum report_outcome *outcome);
+json_t *totals_choose(const struct totals *totals, enum verdict_outcome *outcome);
 
 /* Appends the numbers of seeds, such as "37 pass, 2 fail". */
 void totals_append_counts(const struct totals *totals, struct text *out);

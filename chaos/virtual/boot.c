@@ -16,7 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/process.h"
+#include "chaos/process/process.h"
 #include "chaos/virtual/environment.h"
 #include "proxy/base/file_tree.h"
 #include "proxy/base/kernel.h"

@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/process.h"
+#include "chaos/process/process.h"
 #include "chaos/virtual/boot.h"
 #include "chaos/virtual/watchdog.h"
 #include "proxy/base/array.h"

@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/virtual,proxy/base chaos/cluster/process,))
+$(eval $(call module,chaos/virtual,proxy/base chaos/process,))
 $(eval $(call tests,unit,chaos/virtual,chaos/virtual,))

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/proc.h"
+#include "chaos/process/proc.h"
 #include "proxy/base/kernel_file.h"
 #include "proxy/base/monotonic.h"
 

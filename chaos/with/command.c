@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/proc.h"
+#include "chaos/process/proc.h"
 #include "chaos/with/plan.h"
 #include "chaos/with/signals.h"
 #include "chaos/with/ssh.h"

@@ -9,8 +9,8 @@
 #include <linux/netlink.h>
 
 #include "chaos/cluster/rules.h"
-#include "chaos/run/command.h"
 #include "chaos/run/service_table.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
@@ -356,7 +356,7 @@ int with_effects_print(const struct with_effects *effects, struct error *error)
     table_end(&table, false, &out);
     append_uncovered(effects->path->gateway, &out);
     for (char *rest = out.data; code == 0 && rest && *rest;)
-        command_print_line(stderr, "sever: %s", strsep(&rest, "\n"));
+        terminal_print_line(stderr, "sever: %s", strsep(&rest, "\n"));
     text_free(&out);
     return code;
 }

@@ -12,7 +12,7 @@
 #include "chaos/cluster/rules.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/with/effects.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -127,8 +127,9 @@ static double seconds_since_start(const struct with_faults *faults)
 static void print_random_step(void *context, const struct nemesis_record *record)
 {
     if (!record->is_automatic)
-        command_print_line(stderr, "sever: at %.1f s, for %.1f s: %s", seconds_since_start(context),
-                           (double)record->step->for_ns / NS_PER_S, record->step->text);
+        terminal_print_line(stderr, "sever: at %.1f s, for %.1f s: %s",
+                            seconds_since_start(context), (double)record->step->for_ns / NS_PER_S,
+                            record->step->text);
 }
 
 static uint64_t round_seed(const struct with_faults *faults)
@@ -348,21 +349,22 @@ static bool print_effect(const struct nemesis_record *record, double seconds)
     const char *option = record->step->text;
     if (record->began_ns && step_type_of(record->step->action)->family == STEP_CLOCK &&
         record->proof != NEMESIS_PROVED) {
-        command_print_line(stderr, "sever: %s was not fully applied: %s", option, record->evidence);
+        terminal_print_line(stderr, "sever: %s was not fully applied: %s", option,
+                            record->evidence);
         return false;
     }
     if (!record->began_ns)
-        command_print_line(stderr,
-                           "sever: %s had no effect: the command ended after %.1f s, before the "
-                           "fault began. Give it an earlier time.",
-                           option, seconds);
+        terminal_print_line(stderr,
+                            "sever: %s had no effect: the command ended after %.1f s, before the "
+                            "fault began. Give it an earlier time.",
+                            option, seconds);
     else if (!record->proved_ns)
-        command_print_line(stderr, "sever: %s had no effect: %s. %s", option, record->evidence,
-                           traffic_advice);
+        terminal_print_line(stderr, "sever: %s had no effect: %s. %s", option, record->evidence,
+                            traffic_advice);
     else
-        command_print_line(stderr, "sever: %s took effect: %s", option,
-                           record->proof == NEMESIS_PROVED ? record->evidence
-                                                           : "the command removed it afterwards");
+        terminal_print_line(stderr, "sever: %s took effect: %s", option,
+                            record->proof == NEMESIS_PROVED ? record->evidence
+                                                            : "the command removed it afterwards");
     return record->proved_ns != 0;
 }
 
@@ -370,17 +372,17 @@ static void print_random_effect(const struct with_faults *faults, double seconds
 {
     unsigned long long seed = faults->plan->seed;
     if (faults->random_count == 0)
-        command_print_line(
+        terminal_print_line(
             stderr,
             "sever: no random fault was injected: the command ended after %.1f s, "
             "before the first one was due (--seed %llu). Run a longer command, repeat "
             "it in a loop, or use a fixed fault such as --delay 200ms.",
             seconds, seed);
     else
-        command_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)%s%s",
-                           faults->random_effective, faults->random_count, seed,
-                           faults->random_effective ? "" : ". ",
-                           faults->random_effective ? "" : traffic_advice);
+        terminal_print_line(stderr, "sever: %zu of %zu random faults took effect (--seed %llu)%s%s",
+                            faults->random_effective, faults->random_count, seed,
+                            faults->random_effective ? "" : ". ",
+                            faults->random_effective ? "" : traffic_advice);
 }
 
 /* severd reads the counters of its socket filters only periodically, so a fault on a route may

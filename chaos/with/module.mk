@@ -1,6 +1,6 @@
-$(eval $(call module,chaos/with,proxy/base proxy/clock proxy/fault/ruleset.h proxy/fault/type.h proxy/io \
+$(eval $(call module,chaos/with,proxy/base chaos/terminal chaos/verdict proxy/clock proxy/fault/ruleset.h proxy/fault/type.h proxy/io \
     proxy/nft proxy/wire ctl/arguments.h ctl/input/fault_words.h ctl/input/table_file.h \
     ctl/clock/environment.h ctl/format/table.h \
-    ctl/lab/relay.h chaos/cluster chaos/cluster/process chaos/experiment chaos/nemesis \
-    chaos/run/command.h chaos/run/service_table.h proxy/packet/conntrack.h,libnl-3.0))
+    ctl/lab/relay.h chaos/cluster chaos/process chaos/experiment chaos/nemesis \
+    chaos/run/service_table.h proxy/packet/conntrack.h,libnl-3.0))
 $(eval $(call tests,unit,chaos/with,chaos/with,))

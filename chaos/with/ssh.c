@@ -11,7 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "proxy/base/array.h"
 #include "proxy/base/text_file.h"
 
@@ -101,8 +101,8 @@ void with_ssh_cover_files(struct with_ssh_files *files)
     }
     free(files->paths);
     if (code < 0)
-        command_print_line(stderr,
-                           "sever: warning: ssh may refuse its configuration files, because they "
-                           "can't be copied into the lab (%s). Give it another file with -F.",
-                           strerror(-code));
+        terminal_print_line(stderr,
+                            "sever: warning: ssh may refuse its configuration files, because they "
+                            "can't be copied into the lab (%s). Give it another file with -F.",
+                            strerror(-code));
 }

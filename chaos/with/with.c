@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/with/command.h"
 #include "chaos/with/faults.h"
 #include "chaos/with/network.h"
@@ -71,18 +71,18 @@ static void export_port(const struct with_service *service, uint16_t port)
 
 static void explain_fallback(const struct session *session)
 {
-    command_print_line(stderr, "sever: there is no lab: %s", session->path.why_no_lab.message);
-    command_print_line(stderr, "sever: using routes instead. Faults act on TCP streams and not on "
-                               "packets, so connect() may succeed during a cut.");
+    terminal_print_line(stderr, "sever: there is no lab: %s", session->path.why_no_lab.message);
+    terminal_print_line(stderr, "sever: using routes instead. Faults act on TCP streams and not on "
+                                "packets, so connect() may succeed during a cut.");
     if (geteuid() != 0)
-        command_print_line(stderr, "sever: without root, connect() fails with ECONNRESET instead "
-                                   "of ECONNREFUSED while a service is down.");
+        terminal_print_line(stderr, "sever: without root, connect() fails with ECONNRESET instead "
+                                    "of ECONNREFUSED while a service is down.");
     for (size_t i = 0; i < session->plan->service_count; i++) {
         unsigned port = session->plan->services[i].port;
-        command_print_line(stderr,
-                           "sever: port %u has NO faults. The command must connect to "
-                           "127.0.0.1:%u, which it gets as $SEVER_PORT_%u or {port.%u}.",
-                           port, session->path.ports[i], port, port);
+        terminal_print_line(stderr,
+                            "sever: port %u has NO faults. The command must connect to "
+                            "127.0.0.1:%u, which it gets as $SEVER_PORT_%u or {port.%u}.",
+                            port, session->path.ports[i], port, port);
     }
 }
 
@@ -155,12 +155,12 @@ int with_run(const struct with_plan *plan, char *const *words)
     with_gateway_destroy(session.path.gateway);
     with_daemon_stop(&session.daemon);
     if (idle < 0)
-        command_print_error(&error);
+        terminal_print_error(&error);
     else if (idle == 0 || session.command.status != 0)
         return with_command_pass_on(session.command.status);
     else
-        command_print_line(stderr,
-                           "sever: the command passed, but not every option had an effect, so the "
-                           "exit status is 2.");
-    return REPORT_CANNOT_RUN;
+        terminal_print_line(stderr,
+                            "sever: the command passed, but not every option had an effect, so the "
+                            "exit status is 2.");
+    return VERDICT_CANNOT_RUN;
 }

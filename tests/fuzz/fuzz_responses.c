@@ -263,7 +263,7 @@ static void check_outputs(const struct report *report)
     require(script && !strstr(script + 1, "<script"));
     require(strlen(text.data) == text.length && !strchr(text.data, '\033'));
     const struct history_operation *garbage = check_find_garbage(history);
-    require(!garbage || (garbage->reason[0] && report_decide(report) != REPORT_PASS));
+    require(!garbage || (garbage->reason[0] && report_decide(report) != VERDICT_PASS));
     json_decref(journal);
     history_free(&parsed);
     text_free(&text);

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "chaos/run/directory.h"
-#include "chaos/run/transfer.h"
+#include "chaos/run/pod/transfer.h"
 
 enum { SLASHES_MAX = 60 }; /* directory_discard does not remove much deeper directories. */
 

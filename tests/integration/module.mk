@@ -1,5 +1,5 @@
 $(eval $(call tests,integration,,proxy/base proxy/io proxy/wire proxy/clock,))
-$(eval $(call tests,integration,workload,chaos/driver chaos/cluster/process,))
+$(eval $(call tests,integration,workload,chaos/driver chaos/process,))
 
 # This preload library makes calls fail for test_torture. It is built without a sanitizer, and it
 # leaves allocations to the sanitizer if the program has one.

@@ -1,6 +1,6 @@
 /* Theory of operation. The check asks the kernel about the nodes' sockets, which wrappers and
  * unusual addresses cannot hide. An inode links a socket to the processes that have it open, and
- * the process tree links those to a node (chaos/cluster/process/process.c).
+ * the process tree links those to a node (chaos/process/process.c).
  *
  * severd and sever may connect to a node's private address from 127.0.0.1. Addresses alone do not
  * distinguish them from a node that connects without binding, so such connections are compared with
@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "chaos/cluster/local/internal.h"
-#include "chaos/cluster/process/proc.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
+#include "chaos/process/proc.h"
 #include "proxy/base/array.h"
 #include "proxy/base/hash_table.h"
 #include "proxy/base/sock_diag.h"

@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/driver/external,proxy/base chaos/history/history.h chaos/cluster/process chaos/experiment,jansson libcurl))
+$(eval $(call module,chaos/driver/external,proxy/base chaos/history/history.h chaos/process chaos/experiment,jansson libcurl))
 $(eval $(call tests,unit,chaos/driver/external,chaos/driver/external,))

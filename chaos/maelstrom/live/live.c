@@ -14,9 +14,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/log_file.h"
-#include "chaos/cluster/process/process.h"
 #include "chaos/maelstrom/live/node_clock.h"
+#include "chaos/process/log_file.h"
+#include "chaos/process/process.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/safe_path.h"
 

@@ -1,2 +1,2 @@
-$(eval $(call module,chaos/maelstrom/live,proxy/base proxy/clock chaos/cluster/process \
+$(eval $(call module,chaos/maelstrom/live,proxy/base proxy/clock chaos/process \
     chaos/maelstrom,))

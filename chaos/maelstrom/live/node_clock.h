@@ -2,7 +2,7 @@
 #ifndef SEVER_CHAOS_MAELSTROM_LIVE_NODE_CLOCK_H
 #define SEVER_CHAOS_MAELSTROM_LIVE_NODE_CLOCK_H
 
-#include "chaos/cluster/process/process.h"
+#include "chaos/process/process.h"
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_control.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/with/gateway/internal.h"
 #include "ctl/lab/relay.h"
 #include "proxy/base/array.h"
@@ -69,7 +69,7 @@ struct with_traffic *with_gateway_traffic(struct with_gateway *gateway, size_t *
 void gateway_warn(struct with_gateway *gateway, const char *reason)
 {
     if (!gateway->has_warned)
-        command_print_line(stderr, "sever: warning: can't forward a connection: %s", reason);
+        terminal_print_line(stderr, "sever: warning: can't forward a connection: %s", reason);
     gateway->has_warned = true;
 }
 

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sys/ioctl.h>
 
-#include "chaos/run/command.h"
+#include "chaos/terminal/terminal.h"
 #include "chaos/with/gateway/internal.h"
 #include "proxy/base/sock_diag.h"
 
@@ -27,11 +27,11 @@ static void open_port(struct gateway_listener *port)
         (is_udp && address_port(&port->address) >= FIRST_EPHEMERAL_PORT))
         return;
     port->has_warned = true;
-    command_print_line(stderr,
-                       "sever: warning: the command listens on %s%s, but Sever can't open that "
-                       "port on the host: %s. Only the command itself can reach this server.",
-                       address_format(&port->address, text), is_udp ? "/udp" : "",
-                       code == -EACCES ? "only root may do so" : strerror(-code));
+    terminal_print_line(stderr,
+                        "sever: warning: the command listens on %s%s, but Sever can't open that "
+                        "port on the host: %s. Only the command itself can reach this server.",
+                        address_format(&port->address, text), is_udp ? "/udp" : "",
+                        code == -EACCES ? "only root may do so" : strerror(-code));
 }
 
 static bool note_server(void *context, const struct sock_diag_socket *found)

@@ -12,8 +12,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "chaos/cluster/process/postgres_path.h"
 #include "chaos/driver/driver.h"
+#include "chaos/process/postgres_path.h"
 #include "proxy/base/monotonic.h"
 #include "tests/integration/net.h"
 #include "tests/lib/child.h"

@@ -18,14 +18,14 @@
 #define READ_AT(from, to, value)                                                                   \
     MAPS(1, ":f :read :time " #from, ":f :read :value " value " :time " #to)
 
-#define PASS REPORT_PASS
-#define FAIL REPORT_FAIL
-#define UNKNOWN REPORT_UNKNOWN
-#define REFUSED REPORT_CANNOT_RUN
+#define PASS VERDICT_PASS
+#define FAIL VERDICT_FAIL
+#define UNKNOWN VERDICT_UNKNOWN
+#define REFUSED VERDICT_CANNOT_RUN
 
 struct example {
     const char *text;
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     const char *output_part; /* A part of the output, or NULL. */
     struct check_options options;
 };
@@ -42,8 +42,8 @@ static void check_examples(const struct example *examples, size_t count)
         if (cli_check_exit_code(&outcome) != example->outcome ||
             (example->output_part && !strstr(text_get(&output), example->output_part))) {
             print_message("%sexpected %s, got %s: %s\n", example->text,
-                          report_outcome_name(example->outcome),
-                          report_outcome_name(cli_check_exit_code(&outcome)), text_get(&output));
+                          verdict_outcome_name(example->outcome),
+                          verdict_outcome_name(cli_check_exit_code(&outcome)), text_get(&output));
             wrong++;
         }
         text_free(&output);

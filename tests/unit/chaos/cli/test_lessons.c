@@ -20,7 +20,7 @@ static void every_lesson_file_is_valid(void **state)
                         *picture = lessons_find(&list, "picture");
     assert_string_equal(half->files[0].name, "half.yaml");
     assert_string_equal(half->arguments[1], "half-quorum");
-    assert_int_equal(half->outcome, REPORT_FAIL);
+    assert_int_equal(half->outcome, VERDICT_FAIL);
     assert_string_equal(picture->files[1].name, "cache.py");
     assert_true(picture->files[1].executable);
     assert_null(lessons_find(&list, "lease")); /* It has only a browser section. */

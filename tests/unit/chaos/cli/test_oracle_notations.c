@@ -265,7 +265,7 @@ static struct check_outcome check_sample(struct sample *sample, enum notation no
     text_clear(text);
     write_sample(sample, notation, defect, text);
     struct check_outcome outcome = check_text(text_get(text), (struct check_options){0});
-    text_append(text, "\n%s: %s%s", report_outcome_name(cli_check_exit_code(&outcome)),
+    text_append(text, "\n%s: %s%s", verdict_outcome_name(cli_check_exit_code(&outcome)),
                 outcome.finding.summary, outcome.error.message);
     struct check_result kept = {.verdict = outcome.finding.verdict};
     check_result_free(&outcome.finding);
@@ -273,7 +273,7 @@ static struct check_outcome check_sample(struct sample *sample, enum notation no
     return outcome;
 }
 
-static enum report_outcome check_seed(uint64_t seed, struct text *text)
+static enum verdict_outcome check_seed(uint64_t seed, struct text *text)
 {
     struct sample sample;
     struct check_outcome first = {0};
@@ -282,8 +282,8 @@ static enum report_outcome check_seed(uint64_t seed, struct text *text)
         struct check_outcome found = check_sample(&sample, notation, NONE, text);
         const struct history_counts *counts = &found.counts;
         first = notation == 0 ? found : first;
-        if (cli_check_exit_code(&found) == REPORT_CANNOT_RUN ||
-            (cli_check_exit_code(&found) == REPORT_FAIL) != sample.planted ||
+        if (cli_check_exit_code(&found) == VERDICT_CANNOT_RUN ||
+            (cli_check_exit_code(&found) == VERDICT_FAIL) != sample.planted ||
             cli_check_exit_code(&found) != cli_check_exit_code(&first) ||
             memcmp(counts, &first.counts, sizeof(*counts)) != 0 || counts->total != sample.total ||
             counts->failed != sample.failed || counts->nemesis != sample.nemesis ||
@@ -307,15 +307,15 @@ static void notations_agree_and_defects_are_refused(void **state)
     (void)state;
     const char *wanted = getenv("SEVER_ORACLE_HISTORIES");
     uint64_t count = wanted ? strtoull(wanted, NULL, 10) : 700;
-    size_t outcomes[REPORT_UNKNOWN + 1] = {0};
+    size_t outcomes[VERDICT_UNKNOWN + 1] = {0};
     struct text text = {0};
     for (uint64_t seed = 0; seed < count; seed++)
         outcomes[check_seed(seed, &text)]++;
     text_free(&text);
-    print_message("%zu histories pass, %zu fail and %zu are unknown\n", outcomes[REPORT_PASS],
-                  outcomes[REPORT_FAIL], outcomes[REPORT_UNKNOWN]);
-    assert_compare(outcomes[REPORT_PASS], >=, count / 10);
-    assert_compare(outcomes[REPORT_FAIL], >=, count / 20);
+    print_message("%zu histories pass, %zu fail and %zu are unknown\n", outcomes[VERDICT_PASS],
+                  outcomes[VERDICT_FAIL], outcomes[VERDICT_UNKNOWN]);
+    assert_compare(outcomes[VERDICT_PASS], >=, count / 10);
+    assert_compare(outcomes[VERDICT_FAIL], >=, count / 20);
 }
 
 int main(void)

@@ -50,8 +50,8 @@ static void fill(struct fixture *fixture, enum check_verdict first, enum check_v
                                       .verdicts.results = fixture->results};
 }
 
-static enum report_outcome decide(enum check_verdict first, enum check_verdict second,
-                                  enum nemesis_proof proof, const char *run_error)
+static enum verdict_outcome decide(enum check_verdict first, enum check_verdict second,
+                                   enum nemesis_proof proof, const char *run_error)
 {
     struct fixture fixture;
     fill(&fixture, first, second, proof);
@@ -65,15 +65,15 @@ static void failures_outrank_run_errors_and_unknown_verdicts(void **state)
     (void)state;
     const enum check_verdict pass = CHECK_PASS, fail = CHECK_FAIL, unknown = CHECK_UNKNOWN;
     const enum nemesis_proof good = NEMESIS_PROVED, bad = NEMESIS_UNPROVED;
-    assert_int_equal(decide(pass, pass, good, ""), REPORT_PASS);
-    assert_int_equal(decide(pass, fail, good, ""), REPORT_FAIL);
-    assert_int_equal(decide(unknown, pass, good, ""), REPORT_UNKNOWN);
-    assert_int_equal(decide(unknown, fail, good, ""), REPORT_FAIL);
-    assert_int_equal(decide(pass, pass, bad, ""), REPORT_CANNOT_RUN);
-    assert_int_equal(decide(unknown, pass, bad, ""), REPORT_CANNOT_RUN);
-    assert_int_equal(decide(pass, fail, bad, ""), REPORT_FAIL);
-    assert_int_equal(decide(pass, pass, good, "disk full"), REPORT_CANNOT_RUN);
-    assert_int_equal(decide(pass, pass, NEMESIS_NOT_NEEDED, ""), REPORT_PASS);
+    assert_int_equal(decide(pass, pass, good, ""), VERDICT_PASS);
+    assert_int_equal(decide(pass, fail, good, ""), VERDICT_FAIL);
+    assert_int_equal(decide(unknown, pass, good, ""), VERDICT_UNKNOWN);
+    assert_int_equal(decide(unknown, fail, good, ""), VERDICT_FAIL);
+    assert_int_equal(decide(pass, pass, bad, ""), VERDICT_CANNOT_RUN);
+    assert_int_equal(decide(unknown, pass, bad, ""), VERDICT_CANNOT_RUN);
+    assert_int_equal(decide(pass, fail, bad, ""), VERDICT_FAIL);
+    assert_int_equal(decide(pass, pass, good, "disk full"), VERDICT_CANNOT_RUN);
+    assert_int_equal(decide(pass, pass, NEMESIS_NOT_NEEDED, ""), VERDICT_PASS);
 }
 
 static void an_unchecked_run_never_passes(void **state)
@@ -82,7 +82,7 @@ static void an_unchecked_run_never_passes(void **state)
     struct fixture fixture;
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
     fixture.report.verdicts.results = NULL;
-    assert_int_equal(report_decide(&fixture.report), REPORT_CANNOT_RUN);
+    assert_int_equal(report_decide(&fixture.report), VERDICT_CANNOT_RUN);
 }
 
 static void junit_has_one_case_per_expectation(void **state)

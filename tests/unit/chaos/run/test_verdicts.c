@@ -6,9 +6,9 @@
 #include <unistd.h>
 
 #include "chaos/check/log_search.h"
-#include "chaos/cluster/process/log_file.h"
+#include "chaos/process/log_file.h"
 #include "chaos/run/node_logs.h"
-#include "chaos/run/sim_report.h"
+#include "chaos/run/sim/report.h"
 #include "chaos/run/verdicts.h"
 #include "tests/lib/files.h"
 
@@ -23,7 +23,7 @@ struct trial {
     void (*change)(struct report *report); /* It edits the run before the check. */
 };
 
-static void expect(struct trial trial, enum report_outcome outcome, const char *words)
+static void expect(struct trial trial, enum verdict_outcome outcome, const char *words)
 {
     struct experiment experiment;
     struct error error = {0};
@@ -45,7 +45,7 @@ static void expect(struct trial trial, enum report_outcome outcome, const char *
     }
     report_append_verdict(&report, &text);
     if (report_decide(&report) != outcome || !strstr(text_get(&text), words))
-        fail_msg("expected %s with '%s', got:\n%s", report_outcome_name(outcome), words,
+        fail_msg("expected %s with '%s', got:\n%s", verdict_outcome_name(outcome), words,
                  text_get(&text));
     json_t *verdict = report_verdict_json(&report);
     assert_int_equal(json_object_get(verdict, "obstacle_cause") != NULL,
@@ -64,15 +64,15 @@ static void expect(struct trial trial, enum report_outcome outcome, const char *
 static void a_crash_is_a_failure_only_if_an_expectation_forbids_it(void **state)
 {
     (void)state;
-    EXPECT(REPORT_CANNOT_RUN, "no step of the timeline caused this: n3",
+    EXPECT(VERDICT_CANNOT_RUN, "no step of the timeline caused this: n3",
            FIXED KILL_TWO "]\nexpect: [linearizable]", EXITS);
-    EXPECT(REPORT_FAIL, "FAIL     no node crashes: n3 crashed at ",
+    EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO "]\nexpect: [no node crashes]", EXITS);
-    EXPECT(REPORT_FAIL, "FAIL     no node crashes: n3 crashed at ",
+    EXPECT(VERDICT_FAIL, "FAIL     no node crashes: n3 crashed at ",
            FIXED KILL_TWO ", {at: 5s, pause: n3}]\nexpect: [no node crashes]", EXITS);
-    EXPECT(REPORT_FAIL, "and stayed down: ended by itself, exit status 3",
+    EXPECT(VERDICT_FAIL, "and stayed down: ended by itself, exit status 3",
            FIXED KILL_TWO "]\nexpect: [all nodes come back]", EXITS);
-    EXPECT(REPORT_PASS, "no node exited unexpectedly", FIXED ISOLATE "expect: [no node crashes]",
+    EXPECT(VERDICT_PASS, "no node exited unexpectedly", FIXED ISOLATE "expect: [no node crashes]",
            EXITS);
 }
 
@@ -81,13 +81,13 @@ static void each_scripted_fault_needs_its_own_evidence(void **state)
     (void)state;
 #define THEN(step) "timeline: [{at: 1s, kill: n1, for: 1s},\n " step "]\n"
 #define SPARSE RAFTKV "workload: {kind: register, clients: 3, rate: 6, timeout: 50ms}\n"
-    EXPECT(REPORT_UNKNOWN, "the effect of the fault on line",
+    EXPECT(VERDICT_UNKNOWN, "the effect of the fault on line",
            FIXED THEN("{at: 3s, kill: all}") "expect: [linearizable]");
-    EXPECT(REPORT_PASS, "PASS",
+    EXPECT(VERDICT_PASS, "PASS",
            FIXED THEN("{at: 3s, kill: all, for: 100ms}") "expect: [linearizable]");
-    EXPECT(REPORT_UNKNOWN, "no operation was sent during the fault on line",
+    EXPECT(VERDICT_UNKNOWN, "no operation was sent during the fault on line",
            SPARSE THEN("{at: 3s, pause: n2, for: 1ms}") "expect: [availability at least 10%]");
-    EXPECT(REPORT_PASS, "PASS",
+    EXPECT(VERDICT_PASS, "PASS",
            SPARSE THEN("{at: 3s, pause: n2, for: 1s}") "expect: [availability at least 10%]");
 }
 
@@ -98,19 +98,19 @@ static void a_violation_outranks_an_aborted_run(void **state)
     RAFTKV REGISTER                                                                                \
         "timeline: [{at: 1s, isolate: leader}, {at: 4s, kill: 'n1,n2,n3'}, {at: 5s, pause: "       \
         "leader}]\nexpect: [reads at most 100ms behind]"
-    EXPECT(REPORT_CANNOT_RUN, "not checked: the run did not complete", ABORTED);
-    EXPECT(REPORT_FAIL, "CANNOT RUN", ABORTED, BUG("half-quorum"));
+    EXPECT(VERDICT_CANNOT_RUN, "not checked: the run did not complete", ABORTED);
+    EXPECT(VERDICT_FAIL, "CANNOT RUN", ABORTED, BUG("half-quorum"));
 }
 
 static void restarted_nodes_must_come_back(void **state)
 {
     (void)state;
 #define BACK "expect: [all nodes come back]"
-    EXPECT(REPORT_PASS, "after 2 restarts",
+    EXPECT(VERDICT_PASS, "after 2 restarts",
            FIXED "timeline: [{at: 1s, kill: 'n1,n2', for: 1s}]\n" BACK);
-    EXPECT(REPORT_UNKNOWN, "n2 was left down", FIXED KILL_TWO "]\n" BACK);
-    EXPECT(REPORT_UNKNOWN, "no node was restarted", FIXED ISOLATE BACK);
-    EXPECT(REPORT_FAIL, "n1 was restarted, but did not respond from 2.00 s to 2.02 s",
+    EXPECT(VERDICT_UNKNOWN, "n2 was left down", FIXED KILL_TWO "]\n" BACK);
+    EXPECT(VERDICT_UNKNOWN, "no node was restarted", FIXED ISOLATE BACK);
+    EXPECT(VERDICT_FAIL, "n1 was restarted, but did not respond from 2.00 s to 2.02 s",
            FIXED
            "timeline: [{at: 1s, kill: n1, for: 1s}]\nexpect: [all nodes come back within 1ms]");
 }
@@ -125,17 +125,17 @@ static void a_term_has_one_leader(void **state)
 {
     (void)state;
 #define ONE "expect: [one leader per term]"
-    EXPECT(REPORT_PASS, "2 terms had a leader", FIXED ISOLATE ONE);
-    EXPECT(REPORT_UNKNOWN, "no leader was elected", FIXED ONE);
-    EXPECT(REPORT_FAIL, "term 7 had two leaders", FIXED ISOLATE ONE, .change = reuse_a_term);
+    EXPECT(VERDICT_PASS, "2 terms had a leader", FIXED ISOLATE ONE);
+    EXPECT(VERDICT_UNKNOWN, "no leader was elected", FIXED ONE);
+    EXPECT(VERDICT_FAIL, "term 7 had two leaders", FIXED ISOLATE ONE, .change = reuse_a_term);
 }
 
 static void logs_are_searched_line_by_line(void **state)
 {
     (void)state;
-    EXPECT(REPORT_FAIL, "up to the first match were:\n",
+    EXPECT(VERDICT_FAIL, "up to the first match were:\n",
            FIXED ISOLATE "expect:\n- logs never match \"steps down in term [0-9]{1,2}\"");
-    EXPECT(REPORT_PASS, "no line matched; the logs have ",
+    EXPECT(VERDICT_PASS, "no line matched; the logs have ",
            FIXED ISOLATE "expect:\n- logs never match \"Steps down\"");
 }
 
@@ -193,9 +193,9 @@ static void a_replay_tolerates_faults_without_effect_but_no_crash(void **state)
 #define IDLE                                                                                       \
     "timeline: [{at: 1s, kill: 'n1,n2', for: 2s}, {at: 2s, cut: n1->n2, for: 100ms}]\nexpect: "    \
     "[linearizable]"
-    EXPECT(REPORT_CANNOT_RUN, "NO EFFECT", FIXED IDLE);
-    EXPECT(REPORT_PASS, "1 of 3 steps had no effect", REPLAY IDLE);
-    EXPECT(REPORT_FAIL, "no node crashes: n2 crashed at 1.00 s", REPLAY IDLE,
+    EXPECT(VERDICT_CANNOT_RUN, "NO EFFECT", FIXED IDLE);
+    EXPECT(VERDICT_PASS, "1 of 3 steps had no effect", REPLAY IDLE);
+    EXPECT(VERDICT_FAIL, "no node crashes: n2 crashed at 1.00 s", REPLAY IDLE,
            .change = crash_a_node);
 }
 
@@ -227,16 +227,16 @@ static void each_required_kind_of_random_fault_needs_an_effect(void **state)
     (void)state;
 #define LISTED FIXED "nemesis: {faults: [kill, loss], quiet: 2s}\nexpect: [linearizable]"
 #define UNLISTED FIXED "nemesis: {interval: 200ms, quiet: 2s}\nexpect: [linearizable]"
-    EXPECT(REPORT_PASS, "PASS     no node crashes", LISTED);
+    EXPECT(VERDICT_PASS, "PASS     no node crashes", LISTED);
     voided_actions = 1U << EXPERIMENT_FAULT;
-    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'loss' had an effect", LISTED,
+    EXPECT(VERDICT_CANNOT_RUN, "no fault of the kind 'loss' had an effect", LISTED,
            .change = void_effects);
-    EXPECT(REPORT_PASS, "steps had no effect", UNLISTED, .change = void_effects);
+    EXPECT(VERDICT_PASS, "steps had no effect", UNLISTED, .change = void_effects);
     /* If the nodes bypass Sever's links, splits still stop their clients. */
     voided_actions |= 1U << EXPERIMENT_CUT;
-    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'partition' had an effect", UNLISTED,
+    EXPECT(VERDICT_CANNOT_RUN, "no fault of the kind 'partition' had an effect", UNLISTED,
            .change = void_effects);
-    EXPECT(REPORT_CANNOT_RUN, "no fault of the kind 'partition' was injected", UNLISTED,
+    EXPECT(VERDICT_CANNOT_RUN, "no fault of the kind 'partition' was injected", UNLISTED,
            .change = forget_the_steps);
 }
 
@@ -248,14 +248,14 @@ static void liveness_is_checked_only_while_it_is_required(void **state)
 {
     (void)state;
 #define BOTH "timeline: [{at: 1s, isolate: leader, for: 3s}, " LOSSY "]\n"
-    EXPECT(REPORT_FAIL, "no other node led", FIXED BOTH "expect: [new leader within 2s]");
-    EXPECT(REPORT_PASS, "another node led", REPLAY BOTH "expect: [new leader within 2s]");
-    EXPECT(REPORT_UNKNOWN, "not tested", REPLAY BOTH "expect: [leader steps down within 2s]",
+    EXPECT(VERDICT_FAIL, "no other node led", FIXED BOTH "expect: [new leader within 2s]");
+    EXPECT(VERDICT_PASS, "another node led", REPLAY BOTH "expect: [new leader within 2s]");
+    EXPECT(VERDICT_UNKNOWN, "not tested", REPLAY BOTH "expect: [leader steps down within 2s]",
            BUG("no-check-quorum"));
-    EXPECT(REPORT_UNKNOWN, "not tested", REPLAY BOTH "expect: [minority stops within 1s]");
-    EXPECT(REPORT_FAIL, "were answered", FIXED BOTH "expect: [availability at least 95%]");
-    EXPECT(REPORT_PASS, "were answered", REPLAY BOTH "expect: [availability at least 95%]");
-    EXPECT(REPORT_UNKNOWN, "not tested",
+    EXPECT(VERDICT_UNKNOWN, "not tested", REPLAY BOTH "expect: [minority stops within 1s]");
+    EXPECT(VERDICT_FAIL, "were answered", FIXED BOTH "expect: [availability at least 95%]");
+    EXPECT(VERDICT_PASS, "were answered", REPLAY BOTH "expect: [availability at least 95%]");
+    EXPECT(VERDICT_UNKNOWN, "not tested",
            REPLAY
            "timeline: [{at: 1s, isolate: leader, for: 100ms}]\nexpect: [new leader within 2s]");
 }
@@ -265,15 +265,15 @@ static void defects_are_found_while_liveness_is_required(void **state)
     (void)state;
 #define FOLLOWER                                                                                   \
     "timeline: [{at: 1s, isolate: follower, for: 4s}]\nexpect: [terms rise by at most 2]"
-    EXPECT(REPORT_FAIL, "kept leading without a majority for 3.00 s from 1.00 s on",
+    EXPECT(VERDICT_FAIL, "kept leading without a majority for 3.00 s from 1.00 s on",
            REPLAY ISOLATE "expect: [leader steps down within 2s]", BUG("no-check-quorum"));
-    EXPECT(REPORT_FAIL, "terms rise", REPLAY FOLLOWER, BUG("no-pre-vote"));
-    EXPECT(REPORT_PASS, "by 0", REPLAY FOLLOWER);
-    EXPECT(REPORT_PASS, "by 0",
+    EXPECT(VERDICT_FAIL, "terms rise", REPLAY FOLLOWER, BUG("no-pre-vote"));
+    EXPECT(VERDICT_PASS, "by 0", REPLAY FOLLOWER);
+    EXPECT(VERDICT_PASS, "by 0",
            REPLAY "timeline: [{at: 1s, pause: all, for: 2s}]\nexpect: [terms rise by at most 0]");
-    EXPECT(REPORT_FAIL, "a connected majority had no leader",
+    EXPECT(VERDICT_FAIL, "a connected majority had no leader",
            REPLAY ISOLATE "expect: [new leader within 50ms]");
-    EXPECT(REPORT_FAIL, "without a majority", REPLAY ISOLATE "expect: [minority stops within 1s]",
+    EXPECT(VERDICT_FAIL, "without a majority", REPLAY ISOLATE "expect: [minority stops within 1s]",
            BUG("half-quorum"));
 }
 
@@ -295,10 +295,10 @@ static void recover_late(struct report *report)
 static void the_cluster_must_recover_after_every_heal(void **state)
 {
     (void)state;
-    EXPECT(REPORT_PASS, "after 1 earlier heal", TWICE "expect: [recovers within 1s]");
-    EXPECT(REPORT_FAIL, "no write in the 2.70 s after the heal at 1.20 s",
+    EXPECT(VERDICT_PASS, "after 1 earlier heal", TWICE "expect: [recovers within 1s]");
+    EXPECT(VERDICT_FAIL, "no write in the 2.70 s after the heal at 1.20 s",
            TWICE "expect: [recovers within 1s]", .change = recover_late);
-    EXPECT(REPORT_PASS, "(3 s allowed); ", TWICE "expect: [recovers within 3s]",
+    EXPECT(VERDICT_PASS, "(3 s allowed); ", TWICE "expect: [recovers within 3s]",
            .change = recover_late);
 }
 
@@ -359,22 +359,22 @@ static void a_stall_explains_only_a_failure_at_its_time(void **state)
     static const struct {
         const char *text;
         uint64_t from_ms, until_ms;
-        enum report_outcome outcome;
+        enum verdict_outcome outcome;
     } cases[] = {
-        {TWICE "expect: [recovers within 1s]", 1500, 3500, REPORT_UNKNOWN},
-        {TWICE "expect: [recovers within 1s]", 1500, 2000, REPORT_FAIL},
-        {TWICE "expect: [recovers within 1s]", 4500, 5900, REPORT_FAIL},
-        {TWICE "expect: [availability at least 90%]", 1000, 2500, REPORT_UNKNOWN},
-        {TWICE "expect: [availability at least 90%]", 4500, 5900, REPORT_FAIL},
-        {FIXED ISOLATE "expect: [new leader within 50ms]", 900, 3000, REPORT_UNKNOWN},
-        {FIXED ISOLATE "expect: [new leader within 50ms]", 100, 900, REPORT_FAIL},
-        {FIXED ISOLATE "expect: [terms rise by at most 0]", 500, 1000, REPORT_UNKNOWN},
-        {FIXED ISOLATE "expect: [terms rise by at most 0]", 4500, 5000, REPORT_FAIL},
+        {TWICE "expect: [recovers within 1s]", 1500, 3500, VERDICT_UNKNOWN},
+        {TWICE "expect: [recovers within 1s]", 1500, 2000, VERDICT_FAIL},
+        {TWICE "expect: [recovers within 1s]", 4500, 5900, VERDICT_FAIL},
+        {TWICE "expect: [availability at least 90%]", 1000, 2500, VERDICT_UNKNOWN},
+        {TWICE "expect: [availability at least 90%]", 4500, 5900, VERDICT_FAIL},
+        {FIXED ISOLATE "expect: [new leader within 50ms]", 900, 3000, VERDICT_UNKNOWN},
+        {FIXED ISOLATE "expect: [new leader within 50ms]", 100, 900, VERDICT_FAIL},
+        {FIXED ISOLATE "expect: [terms rise by at most 0]", 500, 1000, VERDICT_UNKNOWN},
+        {FIXED ISOLATE "expect: [terms rise by at most 0]", 4500, 5000, VERDICT_FAIL},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         stall_from_ms = cases[i].from_ms;
         stall_until_ms = cases[i].until_ms;
-        EXPECT(cases[i].outcome, cases[i].outcome == REPORT_FAIL ? "FAIL" : "was overloaded",
+        EXPECT(cases[i].outcome, cases[i].outcome == VERDICT_FAIL ? "FAIL" : "was overloaded",
                cases[i].text, .change = recover_late_and_stall);
     }
 }
@@ -398,7 +398,7 @@ static void recover_late_and_stall_repeatedly(struct report *report)
 static void repeated_stalls_explain_any_missed_deadline(void **state)
 {
     (void)state;
-    EXPECT(REPORT_UNKNOWN, "was overloaded", TWICE "expect: [recovers within 1s]",
+    EXPECT(VERDICT_UNKNOWN, "was overloaded", TWICE "expect: [recovers within 1s]",
            .change = recover_late_and_stall_repeatedly);
 }
 

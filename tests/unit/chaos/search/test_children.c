@@ -30,7 +30,7 @@ static bool count_cancelled(void *context, struct run_result *result)
 {
     unsigned *count = context;
     assert_true(result->cancelled);
-    assert_int_equal(result->outcome, REPORT_CANNOT_RUN);
+    assert_int_equal(result->outcome, VERDICT_CANNOT_RUN);
     ++*count;
     return true;
 }
@@ -70,7 +70,7 @@ static json_t *answer_when_stopped(void *context, uint64_t number)
 static bool expect_only_the_failure(void *context, struct run_result *result)
 {
     (void)context;
-    assert_int_equal(result->outcome, result->number ? REPORT_CANNOT_RUN : REPORT_FAIL);
+    assert_int_equal(result->outcome, result->number ? VERDICT_CANNOT_RUN : VERDICT_FAIL);
     function_called();
     return true;
 }

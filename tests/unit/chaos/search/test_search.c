@@ -116,7 +116,7 @@ static void a_search_that_keeps_going_groups_the_causes(void **state)
 static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
 {
     (void)state;
-    assert_int_equal(search(".k", (struct run_options){.search = 4}), REPORT_CANNOT_RUN);
+    assert_int_equal(search(".k", (struct run_options){.search = 4}), VERDICT_CANNOT_RUN);
     assert_int_equal(context.report.options.seed, FIRST + 1);
     assert_string_equal(context.report.verdicts.run_error,
                         "the run crashed (Killed), probably because the system ran out of memory");
@@ -124,7 +124,7 @@ static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
     assert_int_equal(search("ka", (struct run_options){.search = 4}), RUN_REPLAY_SEED);
     assert_int_equal(context.report.options.seed, FIRST + 1);
     struct run_options limited = {.search = 2, .jobs = 1, .timeout_ns = 10 * NS_PER_MS};
-    assert_int_equal(search("hh", limited), REPORT_CANNOT_RUN);
+    assert_int_equal(search("hh", limited), VERDICT_CANNOT_RUN);
     assert_summary_has("2 seeds (5, 6): the run did not end within 10ms, and was stopped\n");
 }
 
@@ -154,22 +154,22 @@ static void the_worst_seed_decides_the_outcome(void **state)
     static const struct {
         const char *script;
         bool random_faults;
-        enum report_outcome outcome;
+        enum verdict_outcome outcome;
         int seed;
     } cases[] = {
-        {"...", false, REPORT_PASS, 0},      {".ucb", false, REPORT_FAIL, 3},
-        {".uc", true, REPORT_CANNOT_RUN, 2}, {".n", false, REPORT_UNKNOWN, 1},
-        {"n.n", true, REPORT_PASS, 1},       {"nn", true, REPORT_UNKNOWN, 0},
-        {".nu", true, REPORT_UNKNOWN, 2},
+        {"...", false, VERDICT_PASS, 0},      {".ucb", false, VERDICT_FAIL, 3},
+        {".uc", true, VERDICT_CANNOT_RUN, 2}, {".n", false, VERDICT_UNKNOWN, 1},
+        {"n.n", true, VERDICT_PASS, 1},       {"nn", true, VERDICT_UNKNOWN, 0},
+        {".nu", true, VERDICT_UNKNOWN, 2},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct totals totals = {.random_faults = cases[i].random_faults};
-        enum report_outcome outcome;
+        enum verdict_outcome outcome;
         for (size_t seed = 0; cases[i].script[seed]; seed++) {
             char letter = cases[i].script[seed];
             json_t *verdict = describe(letter, seed);
-            outcome = letter == '.' ? REPORT_PASS : letter == 'b' ? REPORT_FAIL : REPORT_UNKNOWN;
-            totals_add(&totals, seed, letter == 'c' ? REPORT_CANNOT_RUN : outcome, verdict);
+            outcome = letter == '.' ? VERDICT_PASS : letter == 'b' ? VERDICT_FAIL : VERDICT_UNKNOWN;
+            totals_add(&totals, seed, letter == 'c' ? VERDICT_CANNOT_RUN : outcome, verdict);
             json_decref(verdict);
         }
         const json_t *chosen = totals_choose(&totals, &outcome);
@@ -188,7 +188,7 @@ static void many_reasons_for_not_running_do_not_hide_a_failure(void **state)
         json_t *verdict = describe('b', seed);
         json_object_set_new(verdict, "obstacle", json_sprintf("reason %c", 'a' + (int)seed));
         bool is_example =
-            totals_add(&totals, seed, seed < 25 ? REPORT_CANNOT_RUN : REPORT_FAIL, verdict);
+            totals_add(&totals, seed, seed < 25 ? VERDICT_CANNOT_RUN : VERDICT_FAIL, verdict);
         assert_int_equal(is_example, seed < TOTALS_CAUSES_MAX + TOTALS_EXAMPLES || seed == 25);
         json_decref(verdict);
     }
@@ -205,13 +205,13 @@ static void a_seed_whose_cluster_stops_serving_prevents_a_pass(void **state)
     static const char script[] = ".nnnnd";
     struct totals totals = {.random_faults = true};
     struct text summary = {0};
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     for (uint64_t seed = 0; script[seed]; seed++) {
         json_t *verdict = describe(script[seed], seed);
-        bool kept = totals_add(&totals, seed, seed ? REPORT_UNKNOWN : REPORT_PASS, verdict);
+        bool kept = totals_add(&totals, seed, seed ? VERDICT_UNKNOWN : VERDICT_PASS, verdict);
         assert_int_equal(kept, seed != 0 && seed != 4);
         totals_choose(&totals, &outcome);
-        assert_int_equal(outcome, script[seed] == 'd' ? REPORT_UNKNOWN : REPORT_PASS);
+        assert_int_equal(outcome, script[seed] == 'd' ? VERDICT_UNKNOWN : VERDICT_PASS);
         json_decref(verdict);
     }
     json_t *json = totals_json(&totals);
@@ -227,9 +227,9 @@ static void a_seed_without_one_kind_of_fault_is_excused_by_a_pass(void **state)
 {
     (void)state;
     struct totals totals = {.random_faults = true};
-    enum report_outcome outcome;
+    enum verdict_outcome outcome;
     for (uint64_t seed = 0; seed < 3; seed++) {
-        enum report_outcome own = seed == 1 ? REPORT_PASS : REPORT_CANNOT_RUN;
+        enum verdict_outcome own = seed == 1 ? VERDICT_PASS : VERDICT_CANNOT_RUN;
         json_t *verdict = describe(seed == 1 ? '.' : 'c', seed);
         if (seed == 0)
             json_object_set_new(verdict, "obstacle_cause", json_string("drawn-faults"));

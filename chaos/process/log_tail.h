@@ -1,0 +1,17 @@
+/* Quotes the end of a log in an error message. */
+#ifndef SEVER_CHAOS_PROCESS_LOG_TAIL_H
+#define SEVER_CHAOS_PROCESS_LOG_TAIL_H
+
+#include <stdbool.h>
+
+#include "proxy/base/text.h"
+
+/* Appends ": " and the last line of a log that is not empty, if there is one, to a message. */
+void process_append_log_tail(const char *path, struct text *message);
+/* Does the same for an open log, and does not change its offset. */
+void process_append_open_log_tail(int fd, struct text *message);
+
+/* Returns whether the last kilobytes of a log contain a phrase, in any letter case. */
+bool process_log_tail_has(const char *path, const char *phrase);
+
+#endif

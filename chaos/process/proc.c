@@ -1,0 +1,260 @@
+#include "chaos/process/proc.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "proxy/base/kernel_file.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text.h"
+
+enum { REAP_PAUSE_MS = 1 };
+
+bool proc_parse_stat(const char *text, struct proc_stat *stat)
+{
+    struct proc_stat found = {0};
+    const char *name_end = strrchr(text, ')');
+    if (!name_end)
+        return false;
+    if (sscanf(text, "%d (", &found.pid) != 1)
+        return false;
+    if (sscanf(name_end, ") %c %d %d", &found.state, &found.parent, &found.group) != 3)
+        return false;
+    const char *name = strchr(text, '(');
+    snprintf(found.name, sizeof(found.name), "%.*s", name ? (int)(name_end - name - 1) : 0,
+             name ? name + 1 : "");
+    *stat = found;
+    return true;
+}
+
+/* The functions that read processes do not call malloc. A reaper is forked from a process with
+ * threads, so the allocator may be locked in it forever (see process.c). */
+static bool read_stat(const char *pid, struct proc_stat *stat)
+{
+    char path[64], text[512];
+    snprintf(path, sizeof(path), "/proc/%.20s/stat", pid);
+    return proc_parse_stat(kernel_file_read(path, text, sizeof(text)), stat);
+}
+
+struct entry64 { /* a record of getdents64(2) */
+    uint64_t inode;
+    int64_t offset;
+    uint16_t length;
+    uint8_t type;
+    char name[];
+};
+
+typedef void (*process_fn)(void *context, const struct proc_stat *stat);
+
+static void visit(const char *pid, process_fn fn, void *context)
+{
+    struct proc_stat stat;
+    if (read_stat(pid, &stat) && stat.state != 'Z' && stat.state != 'X')
+        fn(context, &stat);
+}
+
+/* Returns false if the kernel has no such list, or if the list is too long. */
+static bool visit_children(const char *tasks, const char *thread, process_fn fn, void *context)
+{
+    char path[96], list[4096];
+    snprintf(path, sizeof(path), "%s/%.20s/children", tasks, thread);
+    size_t length = strlen(kernel_file_read(path, list, sizeof(list)));
+    if (length ? length == sizeof(list) - 1 : access("/proc/thread-self/children", R_OK) < 0)
+        return false;
+    for (char *pid = list, *end; (end = strchr(pid, ' ')); pid = end + 1) {
+        *end = '\0';
+        visit(pid, fn, context);
+    }
+    return true;
+}
+
+/* Calls fn for every live child of a process, or for every live process if `parent` is 0. Returns
+ * false if it could not list the children, so that the caller has to look at every process. */
+static bool each_process(pid_t parent, process_fn fn, void *context)
+{
+    _Alignas(struct entry64) char buffer[8192];
+    char tasks[32];
+    snprintf(tasks, sizeof(tasks), "/proc/%d/task", parent);
+    int fd = open(parent ? tasks : "/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool complete = true;
+    for (long length;
+         fd >= 0 && (length = syscall(SYS_getdents64, fd, buffer, sizeof(buffer))) > 0;) {
+        for (long at = 0; complete && at < length;) {
+            const struct entry64 *entry = (const void *)(buffer + at);
+            at += entry->length;
+            if (entry->name[0] < '1' || entry->name[0] > '9')
+                continue;
+            if (parent)
+                complete = visit_children(tasks, entry->name, fn, context);
+            else
+                visit(entry->name, fn, context);
+        }
+    }
+    if (fd >= 0)
+        close(fd);
+    return complete;
+}
+
+/* Allocates zeroed memory without malloc. */
+static void *allocate_pages(size_t size)
+{
+    void *pages = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    return memory_must(pages == MAP_FAILED ? NULL : pages);
+}
+
+/* ---- the tree -------------------------------------------------------------------------------- */
+
+struct all {
+    struct proc_stat *stats;
+    size_t count, capacity;
+};
+
+static void grow(struct all *all)
+{
+    size_t capacity = all->capacity ? 2 * all->capacity : 1024;
+    struct proc_stat *larger = allocate_pages(capacity * sizeof(*larger));
+    if (all->capacity) {
+        memcpy(larger, all->stats, all->count * sizeof(*larger));
+        munmap(all->stats, all->capacity * sizeof(*larger));
+    }
+    all->stats = larger;
+    all->capacity = capacity;
+}
+
+static void remember(void *context, const struct proc_stat *stat)
+{
+    struct all *all = context;
+    size_t i = 0;
+    while (i < all->count && all->stats[i].pid != stat->pid)
+        i++;
+    if (i == all->capacity)
+        grow(all);
+    all->count += i == all->count;
+    all->stats[i] = *stat;
+}
+
+/* A process that exits meanwhile hands its children to one whose list may have been read already,
+ * and can make the kernel skip an entry of a list. The second pass finds those. */
+static void remember_descendants(const pid_t *roots, size_t root_count, struct all *all)
+{
+    bool complete = true;
+    for (int pass = 0; pass < 2; pass++) {
+        for (size_t i = 0; complete && i < root_count + all->count; i++) {
+            pid_t parent = i < root_count ? roots[i] : all->stats[i - root_count].pid;
+            complete = parent <= 0 || each_process(parent, remember, all);
+        }
+    }
+    if (!complete)
+        each_process(0, remember, all);
+}
+
+/* Adds the children of `parent`, which is in the tree unless it is a root (top 0). */
+static void add_children(const struct all *all, pid_t parent, pid_t top, size_t root,
+                         struct proc_tree *tree)
+{
+    for (size_t i = 0; i < all->count; i++) {
+        if (all->stats[i].parent != parent || tree->count == all->count)
+            continue;
+        tree->items[tree->count].stat = all->stats[i];
+        tree->items[tree->count].root = root;
+        tree->items[tree->count++].top = top ? top : all->stats[i].pid;
+    }
+}
+
+void proc_read_tree(const pid_t *roots, size_t root_count, struct proc_tree *tree)
+{
+    struct all all = {0};
+    *tree = (struct proc_tree){0};
+    remember_descendants(roots, root_count, &all);
+    tree->size = (all.count + 1) * sizeof(*tree->items);
+    tree->items = allocate_pages(tree->size);
+    for (size_t i = 0; i < root_count; i++) {
+        if (roots[i] > 0) /* Every process on the machine descends from PID 0. */
+            add_children(&all, roots[i], 0, i, tree);
+    }
+    /* The list serves as the queue of a breadth-first search. */
+    for (size_t done = 0; done < tree->count; done++)
+        add_children(&all, tree->items[done].stat.pid, tree->items[done].top,
+                     tree->items[done].root, tree);
+    if (all.capacity)
+        munmap(all.stats, all.capacity * sizeof(*all.stats));
+}
+
+void proc_tree_free(struct proc_tree *tree)
+{
+    if (tree->items)
+        munmap(tree->items, tree->size);
+    *tree = (struct proc_tree){0};
+}
+
+/* State t means stopped under a tracer, such as the clock tracer. */
+static bool is_stopped(const struct proc_stat *stat)
+{
+    return stat->state == 'T' || stat->state == 't';
+}
+
+/* A parent in vfork sleeps uninterruptibly until its child execs; when the child is stopped before
+ * that, the parent can't run either, and never shows T. */
+bool proc_tree_is_stopped(const struct proc_tree *tree, size_t index)
+{
+    const struct proc_stat *stat = &tree->items[index].stat;
+    bool stopped = is_stopped(stat);
+    for (size_t i = index + 1; stat->state == 'D' && i < tree->count; i++)
+        stopped |= tree->items[i].stat.parent == stat->pid && is_stopped(&tree->items[i].stat);
+    return stopped;
+}
+
+static void signal_child(void *context, const struct proc_stat *stat)
+{
+    if (stat->parent == getpid())
+        kill(stat->pid, *(int *)context);
+}
+
+void proc_signal_children(int number)
+{
+    if (!each_process(getpid(), signal_child, &number))
+        each_process(0, signal_child, &number);
+}
+
+void proc_kill_children(uint64_t timeout_ns)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    /* The children of a killed child become ours, so repeat until none is left. */
+    for (;;) {
+        proc_signal_children(SIGKILL);
+        pid_t pid = waitpid(-1, NULL, WNOHANG);
+        if ((pid < 0 && errno == ECHILD) || monotonic_now_ns() >= deadline_ns)
+            return;
+        if (pid == 0)
+            poll(NULL, 0, REAP_PAUSE_MS);
+    }
+}
+
+/* ---- one process ----------------------------------------------------------------------------- */
+
+void proc_each_socket(pid_t pid, proc_socket_fn fn, void *context)
+{
+    char path[64], target[64];
+    unsigned inode;
+    snprintf(path, sizeof(path), "/proc/%d/fd", pid);
+    DIR *directory = opendir(path);
+    if (!directory)
+        return;
+    for (struct dirent *entry; (entry = readdir(directory));) {
+        ssize_t n = readlinkat(dirfd(directory), entry->d_name, target, sizeof(target) - 1);
+        if (n < 0)
+            continue;
+        target[n] = '\0';
+        if (sscanf(target, "socket:[%u]", &inode) == 1 && !fn(context, inode))
+            break;
+    }
+    closedir(directory);
+}

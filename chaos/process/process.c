@@ -1,0 +1,574 @@
+/* Theory of operation. No process may outlive the run, however sever exits. Everything that a node
+ * starts belongs to it, even after it leaves its group, session and parent. Each process therefore
+ * has a reaper:
+ *
+ *     sever -> reaper -> process -> its descendants
+ *
+ * The reaper is a fork of sever that never calls exec. It is a subreaper, so orphans become its
+ * children and all descendants stay below it. It copies the process's output from a pipe to a log
+ * of bounded size (log_file.h), and it handles these signals:
+ *
+ *   SIGTERM  is forwarded to the process.
+ *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
+ *            even by kill -9.
+ *   SIGCHLD  reaps a child. Once the process has exited, the other descendants are killed.
+ *
+ * The reaper exits when it has no descendants, so waiting for it waits for all of them. SIGKILL
+ * cannot end the init of a PID namespace while a stopped outside parent has yet to reap a process
+ * in it (`severctl lab exec` after Ctrl-Z). After half a minute the reaper leaves that init to the
+ * kernel, which ends it when the parent continues.
+ *
+ * For a lab node, the reaper stays outside, where it sees all processes:
+ *
+ *     reaper -> entrant, which enters the node's namespaces -> process, in its PID namespace
+ *
+ * The entrant makes the process a child of the reaper (CLONE_PARENT) and exits, so no parent stands
+ * between the two. Orphans in the node become children of the node init, which runs nothing else.
+ * Its descendants therefore count like those of the reaper, and the kernel kills them all when it
+ * exits.
+ *
+ * The tracer that gives a node its clock is not below the reaper. It is not paused with the node,
+ * and exits by itself afterwards.
+ *
+ * If a reaper is killed, the parent-death signal kills its process. The remaining descendants
+ * become children of sever, which is also a subreaper, and proc_kill_children finds them. */
+#include "chaos/process/process.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <poll.h>
+#include <sched.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/process/log_file.h"
+#include "chaos/process/proc.h"
+#include "proxy/base/kernel.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text.h"
+#include "proxy/clock/clock_tracer.h"
+#include "proxy/wire/lab_entry.h"
+
+#define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
+enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = 64 * 1024 };
+
+/* These are the descriptors of a reaper. kept_fd follows them. */
+enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_SIGNALS, REAPER_FILES_END };
+
+struct process_shared {
+    pid_t pid;
+    int tracer; /* the descriptor for clock_tracer_join, or a negative number */
+    int status;
+    bool left; /* Descendants were still running when the process exited. */
+};
+
+static int kept_fd = -1;
+
+int process_init(int keep_fd, struct error *error)
+{
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+        return error_set(error, -errno, "can't become a subreaper: %s", strerror(errno));
+    kept_fd = keep_fd;
+    return 0;
+}
+
+/* ---- the reaper ------------------------------------------------------------------------------ */
+
+/* Moves `files` to the descriptors from REAPER_OUTPUT on, and closes all others. */
+static void reaper_arrange_files(int files[4])
+{
+    int count = files[3] >= 0 ? 4 : 3;
+    for (int i = 0; i < count; i++) /* First move them out of the target range. */
+        files[i] = fcntl(files[i], F_DUPFD, REAPER_FILES_END + 1);
+    int null = open("/dev/null", O_RDWR);
+    for (int fd = 0; fd <= 2; fd++)
+        dup2(null, fd);
+    for (int i = 0; i < count; i++)
+        dup2(files[i], REAPER_OUTPUT + i);
+    kernel_close_from(REAPER_OUTPUT + count);
+}
+
+/* Waits for output or a signal, and copies the output. *output becomes -1 when the last writer has
+ * closed the pipe. Returns the number of the signal, or 0. */
+static int reaper_wait(int *output, int timeout_ms)
+{
+    char bytes[PIPE_BYTES];
+    struct signalfd_siginfo received = {0};
+    struct pollfd wait[] = {{.fd = *output, .events = POLLIN},
+                            {.fd = REAPER_SIGNALS, .events = POLLIN}};
+    if (poll(wait, 2, timeout_ms) <= 0)
+        return 0;
+    ssize_t n = wait[0].revents ? read(*output, bytes, sizeof(bytes)) : -1;
+    if (n > 0)
+        log_file_append(REAPER_LOG, bytes, (size_t)n);
+    if (n == 0)
+        *output = -1;
+    return wait[1].revents && read(REAPER_SIGNALS, &received, sizeof(received)) > 0
+               ? (int)received.ssi_signo
+               : 0;
+}
+
+/* Copies what is still in the pipe. Other processes in the node may still write to it. They must
+ * not die of SIGPIPE, so a child of the reaper keeps copying until they have exited. */
+static void reaper_finish_log(int output, bool shares_node)
+{
+    int unread = 0;
+    ioctl(REAPER_OUTPUT, FIONREAD, &unread);
+    for (int turns = unread / PIPE_BYTES + 2; turns > 0; turns--)
+        reaper_wait(&output, 0);
+    if (shares_node && output >= 0 && fork() == 0)
+        while (output >= 0)
+            reaper_wait(&output, -1);
+}
+
+/* Reads the descendants of the roots. The node init counts only while init_fd shows that it is
+ * alive, because its number may be reused. */
+static void read_tree(pid_t reaper, pid_t init_pid, int init_fd, struct proc_tree *tree)
+{
+    struct pollfd ended = {.fd = init_fd, .events = POLLIN};
+    bool lives = init_fd >= 0 && poll(&ended, 1, 0) == 0;
+    const pid_t roots[] = {reaper, init_pid};
+    proc_read_tree(roots, lives ? 2 : 1, tree);
+}
+
+/* Returns the number of descendants of the node init, and kills them if `killing` is set. */
+static size_t reaper_signal_orphans(pid_t init_pid, int init_fd, bool killing)
+{
+    struct proc_tree tree;
+    if (init_fd < 0)
+        return 0;
+    read_tree(0, init_pid, init_fd, &tree);
+    for (size_t i = 0; killing && i < tree.count; i++)
+        kill(tree.items[i].stat.pid, SIGKILL);
+    size_t count = tree.count;
+    proc_tree_free(&tree);
+    return count;
+}
+
+static bool has_descendants(pid_t init_pid, int init_fd)
+{
+    struct proc_tree tree;
+    read_tree(getpid(), init_pid, init_fd, &tree);
+    bool lives = tree.count > 0;
+    proc_tree_free(&tree);
+    return lives;
+}
+
+/* Returns when the reaper has no descendants left. */
+static void reaper_watch(struct process_shared *shared, pid_t init_pid, int *output)
+{
+    uint64_t killed_ns = 0; /* when the killing began */
+    int init_fd = init_pid > 0 ? kernel_open_process(init_pid) : -1;
+    bool ended = false, killing = false;
+    for (;;) {
+        int status;
+        pid_t pid;
+        while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
+            if (pid != shared->pid)
+                continue;
+            shared->status = status;
+            shared->left = !killing && has_descendants(init_pid, init_fd);
+            ended = killing = true;
+        }
+        if (pid < 0 && errno == ECHILD && reaper_signal_orphans(init_pid, init_fd, killing) == 0)
+            return;
+        /* The children of a killed child become ours, so repeat until none is left. */
+        if (killing)
+            proc_signal_children(SIGKILL);
+        if (killing && killed_ns == 0)
+            killed_ns = monotonic_now_ns();
+        if (killing && monotonic_now_ns() - killed_ns >= GIVE_UP_NS)
+            return;
+        int number = reaper_wait(output, killing ? KILL_PAUSE_MS : -1);
+        while (number == 0 && !killing)
+            number = reaper_wait(output, -1);
+        if (number == SIGTERM && !ended)
+            kill(shared->pid, SIGTERM);
+        killing |= number == SIGUSR1;
+    }
+}
+
+/* ---- starting -------------------------------------------------------------------------------- */
+
+static void report_failure(int report_fd)
+{
+    int code = errno;
+    ssize_t n = write(report_fd, &code, sizeof(code)); /* A write below PIPE_BUF is atomic. */
+    (void)n;
+}
+
+/* Changing the user clears the parent-death signal, so it is set again. */
+static int change_user(const struct process_setup *setup, pid_t parent)
+{
+    if (setup->user == 0)
+        return 0;
+    bool done = setgroups(0, NULL) == 0 && setgid(setup->group) == 0 && setuid(setup->user) == 0 &&
+                prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
+    return done && getppid() == parent ? 0 : -1;
+}
+
+/* Runs in the reaper's child until the exec. `parent` is the reaper, or 0 if it is not visible. */
+static void child_main(const struct process_setup *setup, pid_t parent, int log_fd, int report_fd)
+{
+    setpgid(0, 0);
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != parent)
+        /* The parent died before the prctl. In a lab, the node init covers this case. */
+        _exit(127);
+    struct sigaction normal = {.sa_handler = SIG_DFL};
+    sigaction(SIGPIPE, &normal, NULL);
+    sigaction(SIGINT, &normal, NULL);
+    sigaction(SIGTERM, &normal, NULL);
+    sigaction(SIGHUP, &normal, NULL);
+    sigset_t none;
+    sigemptyset(&none);
+    sigprocmask(SIG_SETMASK, &none, NULL);
+    int input = setup->input ? setup->input : open("/dev/null", O_RDONLY);
+    int output = setup->output ? setup->output : log_fd;
+    if (input >= 0 && dup2(input, 0) == 0 && dup2(output, 1) == 1 && dup2(log_fd, 2) == 2 &&
+        (!setup->directory || chdir(setup->directory) == 0) && change_user(setup, parent) == 0)
+        execve(setup->arguments[0], setup->arguments, setup->environment);
+    report_failure(report_fd);
+    _exit(127);
+}
+
+/* Works like fork, but the new process is a child of our parent. */
+static pid_t fork_for_parent(void)
+{
+    return (pid_t)syscall(SYS_clone, CLONE_PARENT | SIGCHLD, NULL, NULL, NULL, NULL);
+}
+
+/* Enters the lab node, starts the process there, and exits. */
+static void __attribute__((noreturn)) entrant_main(const struct process_setup *setup, int log_fd,
+                                                   int report_fd, struct process_shared *shared)
+{
+    int code = lab_entry_join(setup->init_pid, NULL);
+    if (code == 0)
+        code = lab_entry_enter(setup->init_pid, NULL);
+    pid_t pid = code < 0 ? -1 : fork_for_parent();
+    errno = code < 0 ? -code : errno;
+    if (pid == 0) {
+        if (setup->disk.path)
+            code = clock_tracer_join_with_disk(shared->tracer);
+        else
+            clock_tracer_join(shared->tracer, setup->clock.insist);
+        code = code ? code : lab_entry_limit(setup->privileged);
+        errno = -code;
+        if (code == 0)
+            child_main(setup, 0, log_fd, report_fd);
+    }
+    if (pid <= 0)
+        report_failure(report_fd);
+    if (pid > 0)
+        shared->pid = pid;
+    _exit(0);
+}
+
+/* Starts the process. A failure is written to report_fd and leaves shared->pid at 0. */
+static void reaper_start(const struct process_setup *setup, int log_fd, int report_fd,
+                         struct process_shared *shared)
+{
+    pid_t self = getpid();
+    pid_t pid = fork();
+    if (pid == 0 && setup->init_pid > 0)
+        entrant_main(setup, log_fd, report_fd, shared);
+    if (pid == 0) {
+        clock_tracer_join(shared->tracer, setup->clock.insist);
+        child_main(setup, self, log_fd, report_fd);
+    }
+    if (pid < 0)
+        report_failure(report_fd);
+    else if (setup->init_pid > 0)
+        waitpid(pid, NULL, 0);
+    else
+        shared->pid = pid;
+}
+
+static void reaper_main(const struct process_setup *setup, pid_t parent, int log_fd, int report_fd,
+                        struct process_shared *shared)
+{
+    sigset_t all;
+    sigfillset(&all);
+    sigprocmask(SIG_SETMASK, &all, NULL);
+    setpgid(0, 0); /* Ctrl-C at the terminal must not reach the reaper. */
+    /* A sanitizer's prctl takes a lock, which another thread may have held during the fork. */
+    syscall(SYS_prctl, PR_SET_NAME, "sever-guard");
+    prctl(PR_SET_PDEATHSIG, setup->cleans_up ? SIGTERM : SIGUSR1);
+    if (getppid() != parent || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
+        _exit(127);
+    int ends[2], signals = signalfd(-1, &all, SFD_CLOEXEC), output = REAPER_OUTPUT;
+    if (signals < 0 || pipe2(ends, O_CLOEXEC) < 0) {
+        report_failure(report_fd);
+        _exit(127);
+    }
+    reaper_start(setup, ends[1], report_fd, shared);
+    /* This closes our end of the report, so from here on only the exec holds it open. */
+    reaper_arrange_files((int[]){ends[0], log_fd, signals, kept_fd});
+    reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, &output);
+    reaper_finish_log(output, setup->shares_node);
+    _exit(0);
+}
+
+/* Returns the errno of the child's failure, or 0 if a successful exec has closed the pipe. */
+static int await_exec(int fd)
+{
+    int code = 0;
+    ssize_t n;
+    do
+        n = read(fd, &code, sizeof(code));
+    while (n < 0 && errno == EINTR);
+    return n == (ssize_t)sizeof(code) ? code : 0;
+}
+
+int process_start(const struct process_setup *setup, struct process *process, struct error *error)
+{
+    int report[2];
+    int log_fd = setup->log_path ? log_file_open(setup->own_log_path ?: setup->log_path)
+                                 : fcntl(setup->log_fd, F_DUPFD_CLOEXEC, 0);
+    if (log_fd < 0)
+        return error_set_at(error, -errno, setup->log_path ?: "the log", "can't be written: %s",
+                            strerror(errno));
+    struct process_shared *shared =
+        mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED || pipe2(report, O_CLOEXEC) < 0) {
+        int code = -errno;
+        close(log_fd);
+        if (shared != MAP_FAILED)
+            munmap(shared, sizeof(*shared));
+        return error_set(error, code, "can't create a pipe: %s", strerror(-code));
+    }
+    shared->tracer = clock_tracer_start_with_disk(setup->clock.page, setup->disk.path);
+    pid_t parent = getpid();
+    pid_t reaper = fork();
+    if (reaper == 0)
+        reaper_main(setup, parent, log_fd, report[1], shared);
+    int code = reaper < 0 ? -errno : 0;
+    close(log_fd);
+    close(report[1]);
+    if (shared->tracer >= 0) /* The child still reads this number from the shared memory. */
+        close(shared->tracer);
+    if (reaper > 0) {
+        code = -await_exec(report[0]);
+        *process = (struct process){
+            .pid = shared->pid,
+            .reaper = reaper,
+            .init_pid = setup->init_pid,
+            .init_fd = setup->init_pid > 0 ? kernel_open_process(setup->init_pid) : -1,
+            .running = true,
+            .disk = setup->disk,
+            .shared = shared,
+        };
+    } else {
+        munmap(shared, sizeof(*shared));
+    }
+    close(report[0]);
+    if (code < 0 && reaper > 0)
+        process_kill(process);
+    if (code < 0)
+        return error_set(error, code, "can't start %s: %s", setup->arguments[0], strerror(-code));
+    return 0;
+}
+
+/* ---- ending ---------------------------------------------------------------------------------- */
+
+static void take_status(struct process *process, int reaper_status)
+{
+    process->running = false;
+    process->status = WIFSIGNALED(reaper_status) ? reaper_status : process->shared->status;
+    process->daemonized = process->status == 0 && process->shared->left;
+    munmap(process->shared, sizeof(*process->shared));
+    process->shared = NULL;
+    kernel_close(&process->init_fd);
+}
+
+bool process_poll(struct process *process)
+{
+    int status;
+    if (process->running && waitpid(process->reaper, &status, WNOHANG) == process->reaper)
+        take_status(process, status);
+    return process->running;
+}
+
+static void pause_briefly(const struct process *process)
+{
+    if (process->disk.path)
+        process->disk.hurry(process->disk.context);
+    poll(NULL, 0, POLL_PAUSE_MS);
+}
+
+void process_read_tree(const struct process *process, struct proc_tree *tree)
+{
+    read_tree(process->reaper, process->init_pid, process->running ? process->init_fd : -1, tree);
+}
+
+void process_terminate(struct process *process)
+{
+    if (process->running)
+        kill(process->reaper, SIGTERM);
+}
+
+void process_kill(struct process *process)
+{
+    if (process->running)
+        kill(process->reaper, SIGUSR1);
+    while (process->disk.path && process_poll(process))
+        pause_briefly(process);
+    while (process->running) {
+        int status;
+        if (waitpid(process->reaper, &status, 0) == process->reaper)
+            take_status(process, status);
+        else if (errno != EINTR)
+            take_status(process, 0); /* It was reaped elsewhere. */
+    }
+    process->pid = process->reaper = 0;
+}
+
+void process_end(struct process *process, uint64_t timeout_ns)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    process_terminate(process);
+    while (process_poll(process) && monotonic_now_ns() < deadline_ns)
+        pause_briefly(process);
+    process_kill(process);
+}
+
+/* Signals the processes that are not yet in the wanted state, and returns how many there were.
+ * Parents are stopped before their children and continued after them, so that a shell does not see
+ * its job stop. State t may be a pause or a stop for a tracer, so such a process is signalled but
+ * not counted. */
+static size_t signal_tree(const struct proc_tree *tree, bool stopped)
+{
+    size_t wrong = 0;
+    for (size_t i = 0; i < tree->count; i++) {
+        size_t k = stopped ? i : tree->count - 1 - i;
+        bool traced = tree->items[k].stat.state == 't';
+        if (!traced && proc_tree_is_stopped(tree, k) == stopped)
+            continue;
+        kill(tree->items[k].stat.pid, stopped ? SIGSTOP : SIGCONT);
+        wrong += !traced;
+    }
+    return wrong;
+}
+
+/* A scan of /proc is not atomic, and can miss a process that is forked meanwhile. A second scan
+ * finds it, because stopped processes do not fork. */
+static int set_stopped(const struct process *process, bool stopped, uint64_t timeout_ns,
+                       size_t *count, struct error *error)
+{
+    uint64_t deadline_ns = monotonic_now_ns() + timeout_ns;
+    if (!process->running)
+        return error_set(error, -ESRCH, "it is not running");
+    for (unsigned agreeing = 0; agreeing < 2;) {
+        struct proc_tree tree;
+        process_read_tree(process, &tree);
+        *count = tree.count;
+        size_t wrong = signal_tree(&tree, stopped);
+        proc_tree_free(&tree);
+        if (*count == 0)
+            return error_set(error, -ESRCH, "none of its processes is running");
+        agreeing = wrong ? 0 : agreeing + 1;
+        if (wrong && monotonic_now_ns() >= deadline_ns)
+            return error_set(error, -ETIMEDOUT, "%zu of its %zu processes %s paused", wrong, *count,
+                             stopped ? "are not" : "are still");
+        if (wrong)
+            pause_briefly(process);
+    }
+    return 0;
+}
+
+int process_pause(struct process *process, uint64_t timeout_ns, size_t *count, struct error *error)
+{
+    return set_stopped(process, true, timeout_ns, count, error);
+}
+
+int process_resume(struct process *process, uint64_t timeout_ns, struct error *error)
+{
+    size_t count;
+    return set_stopped(process, false, timeout_ns, &count, error);
+}
+
+void process_signal(const struct process *process, int signal)
+{
+    struct proc_tree tree;
+    if (!process->running)
+        return;
+    if (signal == SIGKILL) {
+        kill(process->reaper, SIGUSR1);
+        return;
+    }
+    process_read_tree(process, &tree);
+    signal_tree(&tree, signal == SIGSTOP);
+    proc_tree_free(&tree);
+}
+
+const char *process_describe_status(int status, char *buffer, size_t size)
+{
+    if (WIFSIGNALED(status))
+        snprintf(buffer, size, "killed by signal %d (%s)", WTERMSIG(status),
+                 strsignal(WTERMSIG(status)));
+    else
+        snprintf(buffer, size, "exit status %d", WEXITSTATUS(status));
+    return buffer;
+}
+
+/* ---- finding --------------------------------------------------------------------------------- */
+
+/* Only the directory is resolved, because a program may depend on the name by which it is
+ * called. */
+static char *executable_in(const char *directory, size_t length, const char *name)
+{
+    char *parent = strndup(directory, length);
+    char *absolute = parent ? realpath(parent, NULL) : NULL;
+    struct text path = {0};
+    text_append(&path, "%s/%s", absolute ? absolute : "", name);
+    char *found =
+        absolute && access(text_get(&path), X_OK) == 0 ? memory_copy_text(text_get(&path)) : NULL;
+    text_free(&path);
+    free(absolute);
+    free(parent);
+    return found;
+}
+
+char *process_find_program(const char *name, struct error *error)
+{
+    char self[4096];
+    char *found = NULL;
+    if (strchr(name, '/')) {
+        const char *slash = strrchr(name, '/');
+        found = executable_in(name, slash == name ? 1 : (size_t)(slash - name), slash + 1);
+        if (!found)
+            error_set(error, -ENOENT, "%s: %s", name, strerror(errno));
+        return found;
+    }
+    ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
+    if (n > 0) {
+        self[n] = '\0';
+        found = executable_in(self, (size_t)(strrchr(self, '/') - self), name);
+    }
+    const char *path = getenv("PATH");
+    for (const char *at = path ? path : "/usr/bin:/bin"; !found && *at;) {
+        size_t length = strcspn(at, ":");
+        if (length)
+            found = executable_in(at, length, name);
+        at += length + (at[length] == ':');
+    }
+    if (!found)
+        error_set(error, -ENOENT, "the program %s was not found in sever's directory or in PATH",
+                  name);
+    return found;
+}
+
+bool process_could_not_execute(int status)
+{
+    return WIFEXITED(status) && (WEXITSTATUS(status) == 126 || WEXITSTATUS(status) == 127);
+}

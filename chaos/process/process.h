@@ -1,0 +1,102 @@
+/* Runs processes that cannot outlive the run, and neither can their descendants. Each has its own
+ * reaper, which exits when no descendant is left. In a lab node, orphans go to the node init and
+ * count too. Processes that others start there (`severctl lab exec`) count only once orphaned.
+ *
+ * Use these functions from one thread, because a reaper's parent-death signal is bound to the
+ * thread that started it. */
+#ifndef SEVER_CHAOS_PROCESS_PROCESS_H
+#define SEVER_CHAOS_PROCESS_PROCESS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "chaos/process/proc.h"
+#include "proxy/base/error.h"
+
+/* Makes this process a subreaper. Reapers hold keep_fd (or -1) open while they live. Call this
+ * before starting any process. */
+int process_init(int keep_fd, struct error *error);
+
+/* This is the node's disk, if the process has one. A signal has no effect while that disk delays an
+ * operation of the process, so every wait for a signal's effect calls `hurry` repeatedly. */
+struct process_disk {
+    const char *path; /* sync and syncfs flush the disk that is mounted here, unless it is NULL. */
+    void (*hurry)(void *context);
+    void *context;
+};
+
+struct process_shared;
+struct process {
+    pid_t pid;      /* its PID and process group ID, or 0 before its start and after process_kill */
+    pid_t reaper;   /* All its descendants are below this process or below the node init. */
+    pid_t init_pid; /* See struct process_setup. */
+    int init_fd;    /* A pidfd that shows whether the node init is still alive, or -1. */
+    bool running;   /* The process or one of its descendants is alive. */
+    int status;     /* its wait status, once `running` is false */
+    bool daemonized; /* It exited with status 0 and left descendants running. */
+    struct process_disk disk;
+    struct process_shared *shared; /* This is private, and shared with the reaper. */
+};
+
+/* The process and its descendants get this clock's replacement vDSO, where that is possible. */
+struct process_clock {
+    char *page;  /* the path of the clock page, or NULL */
+    bool insist; /* See clock_tracer_join. */
+};
+
+struct process_setup {
+    char *const *arguments; /* a NULL-terminated list that begins with an absolute path */
+    char *const *environment;
+    const char *directory;    /* the working directory, or NULL for ours */
+    const char *log_path;     /* the absolute path of the log for its output (log_file.h) */
+    const char *own_log_path; /* the path by which we open the log, or NULL to use log_path */
+    int log_fd;               /* an open log, which is used if log_path is NULL */
+    bool cleans_up;           /* If we die, it gets SIGTERM instead of SIGKILL. */
+    uid_t user;               /* the user to run as, which needs root, or 0 for our own */
+    gid_t group;
+    pid_t init_pid; /* the init process of the lab node to run in, or 0 */
+    bool
+        shares_node; /* Its exit does not kill the orphans in the node, which it shares with others. */
+    bool privileged; /* It keeps the capabilities that reach beyond the node (wire/lab_entry.h). */
+    int input;       /* its standard input, or 0 for /dev/null */
+    int output;      /* its standard output, or 0 for the log */
+    struct process_clock clock;
+    struct process_disk disk;
+};
+
+/* Starts the process. This waits for the exec, and reports its failure. */
+int process_start(const struct process_setup *setup, struct process *process, struct error *error);
+/* Returns true while the process runs, and reaps it otherwise. Its exit kills its descendants. */
+bool process_poll(struct process *process);
+/* Lists the process and its live descendants. The caller frees the tree. */
+void process_read_tree(const struct process *process, struct proc_tree *tree);
+/* Sends SIGTERM to the process, unless it has exited. */
+void process_terminate(struct process *process);
+/* Kills the process and its descendants, and waits until they are gone. The wait is limited,
+ * because a stopped process elsewhere can keep one of them from exiting. */
+enum { PROCESS_GIVE_UP_S = 30 };
+void process_kill(struct process *process);
+/* Sends SIGTERM, and calls process_kill once the process has exited or the timeout has expired. */
+void process_end(struct process *process, uint64_t timeout_ns);
+/* These stop or continue the process and its descendants, and wait until /proc confirms it. *count
+ * gets their number. They fail with -ETIMEDOUT, or with -ESRCH if none is alive. */
+int process_pause(struct process *process, uint64_t timeout_ns, size_t *count, struct error *error);
+int process_resume(struct process *process, uint64_t timeout_ns, struct error *error);
+/* Sends SIGKILL, SIGSTOP or SIGCONT to the process and to all that it started, and does not wait.
+ * process_kill, process_pause or process_resume then completes the job. */
+void process_signal(const struct process *process, int signal);
+/* Writes a text such as "exit status 3" or "killed by signal 9 (Killed)", and returns the
+ * buffer. */
+const char *process_describe_status(int status, char *buffer, size_t size);
+
+/* Returns the absolute path of a program, which the caller frees, or NULL with the error -ENOENT. A
+ * name without a slash is looked up beside this executable and then in PATH. */
+char *process_find_program(const char *name, struct error *error);
+
+/* Returns whether a shell, or a program such as env, reports with this wait status that it could
+ * not find or execute a command. */
+bool process_could_not_execute(int status);
+
+#endif

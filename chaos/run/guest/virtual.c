@@ -1,0 +1,421 @@
+/* This is the host's side of a run in virtual time. virtual_guest.c is the other side. */
+#include "chaos/run/guest/virtual.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "chaos/driver/driver.h"
+#include "chaos/experiment/write.h"
+#include "chaos/process/process.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/project.h"
+#include "chaos/run/request.h"
+#include "chaos/terminal/signals.h"
+#include "chaos/terminal/terminal.h"
+#include "chaos/virtual/environment.h"
+#include "chaos/virtual/guest.h"
+#include "chaos/virtual/record.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+#define SECOND_RUN "second-run"         /* This subdirectory is kept only if its history differs. */
+#define FIXED_WAITS_NS (300 * NS_PER_S) /* This covers the timeouts that no file can change. */
+
+struct launch {
+    struct run_context *context;
+    struct guest_view view;
+    json_t *request;
+    int directory_fd;
+    bool is_silent;
+    bool is_repository; /* Otherwise the view's project is the experiment's directory. */
+    struct guest_outcome outcome;
+    json_t *record; /* It is NULL unless the guest has given a verdict. */
+};
+
+int run_virtual_merge_options(const struct experiment *experiment, struct run_options *options,
+                              struct error *error)
+{
+    const struct experiment_virtual *file = &experiment->virtual;
+    struct virtual_options *virtual = &options->virtual;
+    if (!file->enabled || cluster_mode_of(options->mode)->runs_in_process)
+        return 0;
+    virtual->enabled = true;
+    virtual->memory_bytes = virtual->memory_bytes ?: file->memory_bytes;
+    for (size_t i = 0; i < file->variables.count; i++) {
+        size_t at = 0;
+        while (at < virtual->variable_count &&
+               strcmp(virtual->variables[at], file->variables.items[i]) != 0)
+            at++;
+        if (at == VIRTUAL_VARIABLES_MAX)
+            return error_set_at(error, -E2BIG, "--env",
+                                "with those of the file, there are more than %d variables",
+                                VIRTUAL_VARIABLES_MAX);
+        if (at == virtual->variable_count)
+            virtual->variables[virtual->variable_count++] = file->variables.items[i];
+    }
+    return 0;
+}
+
+int run_virtual_check(const struct experiment *experiment, const struct run_options *run,
+                      struct error *error)
+{
+    const struct virtual_options *options = &run->virtual;
+    if (!options->enabled && (options->variable_count || options->memory_bytes))
+        return error_set_at(error, -EINVAL, options->variable_count ? "--env" : "--memory",
+                            "this option needs --virtual");
+    if (!options->enabled || run->origin)
+        return 0;
+    if (cluster_type_of(experiment->cluster.network)->adopts_nodes)
+        return error_set_at(error, -EINVAL, "--virtual",
+                            "the file adopts its nodes, which already run in real time: omit this "
+                            "option, or let Sever start them with 'nodes' and 'command'");
+    if (run->hold)
+        return error_set_at(error, -EINVAL, "--hold",
+                            "a cluster in virtual time can't be reached from outside: inspect it "
+                            "with a 'run' step instead");
+    struct text variables = {0};
+    int code =
+        guest_append_environment(options->variables, options->variable_count, &variables, error);
+    text_free(&variables);
+    char *kernel = code < 0 ? NULL : guest_find_kernel(error);
+    if (code == 0 && !kernel)
+        code = -ENOENT;
+    free(kernel);
+    return code;
+}
+
+/* ---- the requests ---------------------------------------------------------------------------- */
+
+/* Of the key `paths`, the guest needs only its effect on the defaults of a replay. */
+static json_t *encode_canonical_run(const struct run_context *context)
+{
+    const struct experiment *experiment = &context->experiment;
+    struct run_context canonical = {.experiment.seed = experiment->seed,
+                                    .options.extra = context->options.extra,
+                                    .options.extra_count = context->options.extra_count};
+    int code = experiment_write_canonical(text_get(&context->text), context->text.length,
+                                          experiment, &canonical.text, &(struct error){0});
+    if (experiment_is_replay(experiment))
+        text_append(&canonical.text, "paths: {files: /, programs: /}\n");
+    json_t *run = code < 0 ? NULL : request_encode_run(&canonical);
+    text_free(&canonical.text);
+    return run;
+}
+
+static json_t *encode_places(const struct experiment *experiment)
+{
+    struct text text = {0};
+    text_append(&text, VIRTUAL_PLACE_FORMAT, experiment->nemesis.line, experiment->nemesis.column);
+    for (size_t i = 0; i < experiment->step_count; i++)
+        text_append(&text, VIRTUAL_PLACE_FORMAT, experiment->steps[i].line,
+                    experiment->steps[i].column);
+    json_t *places = json_string(text_get(&text));
+    text_free(&text);
+    return places;
+}
+
+static json_t *encode_request(const struct launch *launch, const char *file_directory)
+{
+    const struct experiment *experiment = &launch->context->experiment;
+    char *files = view_to_guest(&launch->view, file_directory);
+    char *work = view_to_guest(&launch->view, launch->view.work);
+    /* A replay whose checkout is unknown must not run the programs of another one. */
+    bool has_programs = experiment->program_directory
+                            ? access(experiment->program_directory, F_OK) == 0
+                            : !experiment->paths[PATHS_MARKER];
+    json_t *request =
+        json_pack("{s:o, s:o, s:s*, s:s, s:s, s:s*}", "run", encode_canonical_run(launch->context),
+                  "places", encode_places(experiment), "marker",
+                  has_programs ? NULL : experiment->paths[PATHS_MARKER], "files", files, "work",
+                  work, "programs", has_programs ? work : experiment->program_directory);
+    free(files);
+    free(work);
+    return request;
+}
+
+static json_t *encode_list(const struct experiment_words *words)
+{
+    return request_encode_words((const char *const *)words->items, words->count);
+}
+
+static char *encode_late_request(const struct launch *launch)
+{
+    const struct run_context *context = launch->context;
+    const struct experiment *experiment = &context->experiment;
+    json_t *source =
+        json_pack("{s:s, s:o, s:o, s:o, s:b, s:b}", "text", text_get(&context->text), "assignments",
+                  encode_list(&experiment->assignments), "requirements",
+                  encode_list(&experiment->requirements), "arguments",
+                  encode_list(&experiment->arguments), "duration_given", experiment->duration_given,
+                  "network_given", context->options.has_network);
+    json_t *output = request_encode_output(context);
+    if (launch->view.out != context->directory)
+        json_object_set_new(output, "directory", json_string(launch->view.out));
+    json_t *request = json_pack("{s:o, s:o, s:s, s:s}", "output", output, "source", source,
+                                "project", launch->view.project, "work", launch->view.work);
+    char *text = json_dumps(request, JSON_COMPACT);
+    json_decref(request);
+    return text;
+}
+
+/* ---- live output ----------------------------------------------------------------------------- */
+
+static void print_event(void *argument, const char *line)
+{
+    const struct launch *launch = argument;
+    char *translated = view_to_host(&launch->view, line);
+    if (!launch->is_silent)
+        event_log_relay(&launch->context->event_log, translated);
+    free(translated);
+}
+
+static void print_error(void *argument, const char *line)
+{
+    const struct launch *launch = argument;
+    char *translated = view_to_host(&launch->view, line);
+    if (!launch->is_silent)
+        terminal_print_line(stderr, "%s", translated);
+    free(translated);
+}
+
+/* ---- the run --------------------------------------------------------------------------------- */
+
+/* Returns the outcome of the run, or a negative errno if it has no verdict. */
+static int interpret(const struct guest_outcome *outcome, struct error *error)
+{
+    char ending[64];
+    int status = outcome->status;
+    if (outcome->output.length && WIFEXITED(status) && WEXITSTATUS(status) <= VERDICT_UNKNOWN)
+        return WEXITSTATUS(status);
+    if (signals_count())
+        return outcome->output.length ? VERDICT_CANNOT_RUN
+                                      : error_set(error, -ECANCELED, "interrupted");
+    return error_set(error, -ECHILD, "the run in the guest has ended without a verdict, %s",
+                     process_describe_status(status, ending, sizeof(ending)));
+}
+
+/* Takes the reference to the value. */
+static json_t *hash_value(json_t *value)
+{
+    char *text = memory_must(json_dumps(value, JSON_COMPACT));
+    json_t *hash = record_hash(text);
+    free(text);
+    json_decref(value);
+    return hash;
+}
+
+static json_t *make_record(const struct launch *launch, const struct guest_setup *setup)
+{
+    const json_t *request = launch->request, *run = json_object_get(request, "run");
+    json_t *record =
+        json_pack("{s:o, s:o, s:o, s:o, s:o, s:o}", RECORD_HISTORY,
+                  virtual_record_hash_history(launch->directory_fd), "seed",
+                  json_sprintf("%" PRIu64, setup->entropy), "experiment",
+                  record_hash(json_text_at(run, "text")), "arguments",
+                  hash_value(json_incref(json_object_get(run, "arguments"))), "directories",
+                  hash_value(json_pack("[s, s]", json_text_at(request, "files"),
+                                       json_text_at(request, "programs"))),
+                  "memory", json_sprintf("%" PRIu64 "MiB", setup->memory_bytes >> 20));
+    json_object_set_new(record, "project",
+                        json_string(launch->is_repository ? "repository" : "directory"));
+    record_add_secret(record, "SEVER_USER", driver_user());
+    record_add_secret(record, "SEVER_PASSWORD", driver_password());
+    record_add_guest(record, setup, &launch->outcome);
+    return record;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Returns a generous bound for the time between two events. Most timeouts apply several times. */
+static uint64_t longest_silence_ns(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    const struct experiment_workload *workload = &experiment->workload;
+    uint64_t waits_ns =
+        cluster->ready_within_ns + cluster->restart.delay_ns + cluster->restart.within_ns +
+        experiment->audit.within_ns + experiment->audit.catch_up_ns +
+        experiment->nemesis.interval_ns + workload->timeout_ns + workload->hold_ms * NS_PER_MS +
+        workload->lease_ms * NS_PER_MS + workload->retry.first_ns + workload->retry.longest_ns;
+    for (size_t i = 0; i < experiment->probe_count; i++)
+        waits_ns += experiment->probes[i].workload.timeout_ns;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        waits_ns += experiment->expectations[i].within_ns;
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        const struct experiment_step *step = &experiment->steps[i];
+        waits_ns += step->when.within_ns + step->when.after_ns + step->within_ns + step->retry_ns +
+                    step->disk.delay_ns + step->disk.aim.within_ns;
+    }
+    return FIXED_WAITS_NS + experiment->duration_ns + 4 * waits_ns;
+}
+
+/* Boots one guest, and returns the result of interpret. */
+static int execute(struct launch *launch, struct error *error)
+{
+    struct virtual_options options = launch->context->options.virtual;
+    qsort(options.variables, options.variable_count, sizeof(char *), compare_names);
+    char *request = json_dumps(launch->request, JSON_COMPACT), *late = encode_late_request(launch);
+    struct guest_setup setup = {
+        .view = launch->view,
+        .directory_fd = launch->directory_fd,
+        .entropy = launch->context->experiment.seed,
+        .memory_bytes = options.memory_bytes ?: VIRTUAL_MEMORY_DEFAULT,
+        .silence_ns = longest_silence_ns(&launch->context->experiment),
+        .variables = options.variables,
+        .variable_count = options.variable_count,
+        .request = request,
+        .late_request = late,
+        .on_event = print_event,
+        .on_error = print_error,
+        .context = launch,
+        .count_interrupts = signals_count,
+    };
+    int code = request && late ? guest_run(&setup, &launch->outcome, error)
+                               : error_set(error, -EILSEQ, REQUEST_ENCODING_MESSAGE);
+    code = code < 0 ? code : interpret(&launch->outcome, error);
+    if (code >= 0 && !signals_count())
+        launch->record = make_record(launch, &setup);
+    free(request);
+    free(late);
+    return code;
+}
+
+/* ---- checking determinism -------------------------------------------------------------------- */
+
+static bool agree_on(const json_t *a, const json_t *b, const char *name)
+{
+    return json_equal(json_object_get(a, name), json_object_get(b, name));
+}
+
+/* Returns whether the run has repeated the history that its file records for this seed. */
+static bool compare_with_file(const struct launch *launch, struct virtual_comparison *result)
+{
+    json_t *recorded = virtual_record_read(&launch->context->experiment);
+    bool is_same = agree_on(recorded, launch->record, RECORD_HISTORY);
+    if (is_same) {
+        json_object_set_new(result->fields, "as_recorded", json_true());
+    } else if (json_object_get(recorded, RECORD_HISTORY) &&
+               (!launch->context->options.has_seed || agree_on(recorded, launch->record, "seed"))) {
+        json_object_set_new(result->fields, "as_recorded", json_false());
+        text_append(&result->warnings, "the history differs from the recorded run; ");
+        json_object_set_new(result->fields, "changed_inputs",
+                            record_compare(recorded, launch->record, &result->warnings));
+        text_append(&result->warnings, "\n");
+    }
+    json_decref(recorded);
+    return is_same;
+}
+
+/* The failure stands, whatever happens in the second run. */
+static void run_again(const struct launch *first, struct virtual_comparison *result)
+{
+    struct run_context *context = first->context;
+    struct launch second = {context, first->view, first->request, .is_silent = true,
+                            .is_repository = first->is_repository};
+    struct error error = {0};
+    struct text path = {0};
+    char *shown = NULL, *absolute = NULL;
+    event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
+                    "the run has failed; running it again to check that it repeats");
+    text_append(&path, "%s/" SECOND_RUN, context->directory);
+    second.directory_fd = directory_make(text_get(&path), NULL, &shown, &absolute, &error);
+    second.view.out = shown;
+    int code = second.directory_fd < 0 ? second.directory_fd : execute(&second, &error);
+    bool is_same = agree_on(first->record, second.record, RECORD_HISTORY);
+    if (second.record)
+        json_object_set_new(result->fields, "repeatable", json_boolean(is_same));
+    if (second.record && !is_same) {
+        text_append(&result->warnings,
+                    "the failure is not repeatable: the run in the subdirectory " SECOND_RUN
+                    " has another history, and its verdict is '%s'; ",
+                    verdict_outcome_name((enum verdict_outcome)code));
+        json_decref(record_compare(first->record, second.record, &result->warnings));
+        text_append(&result->warnings, "\n");
+    } else if (!second.record && !signals_count()) {
+        plain_append_line(&result->warnings, "the failure could not be run a second time: %s",
+                          error.message);
+    }
+    if (second.directory_fd >= 0) {
+        if (is_same || signals_count())
+            directory_discard(second.directory_fd, absolute, false);
+        close(second.directory_fd);
+    }
+    guest_outcome_free(&second.outcome);
+    json_decref(second.record);
+    text_free(&path);
+    free(shown);
+    free(absolute);
+}
+
+/* An interrupted run has no record, because nothing can repeat it. */
+static int check_determinism(struct launch *launch, bool has_failed, struct error *error)
+{
+    const struct run_context *context = launch->context;
+    int code = virtual_record_write_replay(context, launch->record, error);
+    if (code < 0 || !launch->record)
+        return code;
+    struct virtual_comparison result = {.fields = json_object()};
+    if (compare_with_file(launch, &result))
+        json_object_set_new(result.fields, "repeatable", json_true());
+    else if (has_failed && !context->options.virtual.runs_once)
+        run_again(launch, &result);
+    json_object_set(result.fields, "record", launch->record);
+    code = virtual_record_report(context, &result, &launch->outcome.output, error);
+    json_decref(result.fields);
+    text_free(&result.warnings);
+    return code;
+}
+
+/* A replay must see the recorded paths, even if this checkout has lost or gained its .git. */
+static char *find_repository(const struct experiment *experiment, const char *file_directory)
+{
+    json_t *recorded = virtual_record_read(experiment);
+    const char *kind = json_text_at(recorded, "project");
+    char *repository = NULL;
+    if (!*kind || !experiment->paths[PATHS_MARKER] || !experiment->project_directory)
+        repository = project_find_repository(file_directory);
+    else if (strcmp(kind, "repository") == 0)
+        repository = memory_copy_text(experiment->project_directory);
+    json_decref(recorded);
+    return repository;
+}
+
+enum verdict_outcome run_in_guest(struct run_context *context, const char *file_directory)
+{
+    struct error error = {0};
+    char *repository = find_repository(&context->experiment, file_directory);
+    char *project = repository ?: realpath(file_directory, NULL);
+    char *work = realpath(context->experiment.program_directory ?: ".", NULL);
+    struct launch launch = {.context = context,
+                            .view = {.project = project ?: "/",
+                                     .work = work ?: "/",
+                                     .out = context->directory,
+                                     .experiment = context->options.file},
+                            .directory_fd = context->directory_fd,
+                            .is_repository = repository != NULL};
+    launch.request = encode_request(&launch, file_directory);
+    int code = execute(&launch, &error);
+    if (code >= 0 && check_determinism(&launch, code == VERDICT_FAIL, &error) < 0) {
+        terminal_print_error(&error);
+        code = code == VERDICT_FAIL ? code : -EIO;
+    }
+    if (code >= 0)
+        fputs(text_get(&launch.outcome.output), stdout);
+    guest_outcome_free(&launch.outcome);
+    json_decref(launch.request);
+    json_decref(launch.record);
+    free(project);
+    free(work);
+    if (code >= 0)
+        return (enum verdict_outcome)code;
+    report_set_run_error(&context->report, &error);
+    return run_context_close(context); /* This replaces any verdict that the guest has written. */
+}

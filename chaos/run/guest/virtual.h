@@ -1,0 +1,27 @@
+/* Does an ordinary run inside a guest with virtual time (chaos/virtual/guest.h).
+ *
+ * The guest gets two requests. The first has everything that may influence the run. The second has
+ * the user's paths and output options, and the guest reads it only once the cluster is down. Until
+ * then it prints a coloured event log with its own paths, which the host adapts line by line.
+ *
+ * The first request has the experiment in its canonical form, which a replay shares with its
+ * original. The line numbers for messages are passed separately, in fields of a fixed width. */
+#ifndef SEVER_CHAOS_RUN_GUEST_VIRTUAL_H
+#define SEVER_CHAOS_RUN_GUEST_VIRTUAL_H
+
+#include "chaos/run/context.h"
+
+#define VIRTUAL_PLACE_FORMAT "%8u%8u" /* a line and a column */
+
+/* Adds the settings of the experiment's key `virtual` to the options, which borrow its strings. */
+int run_virtual_merge_options(const struct experiment *experiment, struct run_options *options,
+                              struct error *error);
+/* Refuses a run that cannot be done in virtual time, and options that need --virtual without it. */
+int run_virtual_check(const struct experiment *experiment, const struct run_options *run,
+                      struct error *error);
+/* Takes the place of the run and of run_context_close. */
+enum verdict_outcome run_in_guest(struct run_context *context, const char *file_directory);
+/* Implements `sever GUEST_RUN_COMMAND`. */
+int run_guest_main(void);
+
+#endif

@@ -1,0 +1,193 @@
+#include "chaos/run/guest/virtual_record.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/experiment/write.h"
+#include "chaos/report/json_fields.h"
+#include "chaos/run/project.h"
+#include "chaos/virtual/record.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/plain.h"
+#include "proxy/base/text_file.h"
+
+/* ---- the history ----------------------------------------------------------------------------- */
+
+static void collect(const json_t *list, const char *key, json_t *parts)
+{
+    for (size_t i = 0; i < json_array_size(list); i++)
+        json_array_append(parts, json_object_get(json_array_get(list, i), key));
+}
+
+/* The rest of the journal has the user's paths and line numbers. A command has no operations, so
+ * the growth of the nodes' logs stands in for them. */
+json_t *virtual_record_hash_history(int directory_fd)
+{
+    json_t *journal = NULL, *parts = json_array();
+    report_read_journal(directory_fd, ".", &journal, &(struct error){0});
+    const json_t *verdict = json_object_get(journal, "verdict");
+    json_array_append_new(parts, record_hash_file(directory_fd, "history.jsonl"));
+    json_array_append_new(parts, record_hash_file(directory_fd, "probes.jsonl"));
+    if (!number_of(verdict, "operations"))
+        json_array_append_new(parts, record_hash_file(directory_fd, "logs.json"));
+    collect(json_object_get(journal, "timeline"), "done_ns", parts);
+    collect(json_object_get(journal, "timeline"), "proof", parts);
+    collect(json_object_get(journal, "exits"), "time_ns", parts);
+    collect(json_object_get(verdict, "expectations"), "verdict", parts);
+    char *text = memory_must(json_dumps(parts, JSON_COMPACT));
+    json_t *hash = record_hash(text);
+    free(text);
+    json_decref(parts);
+    json_decref(journal);
+    return hash;
+}
+
+/* ---- replay files ---------------------------------------------------------------------------- */
+
+json_t *virtual_record_read(const struct experiment *experiment)
+{
+    const struct experiment_words *words = &experiment->virtual.record;
+    json_t *record = json_object();
+    for (size_t i = 0; i < words->count; i += 2)
+        json_object_set_new(record, words->items[i], json_string(words->items[i + 1]));
+    return record;
+}
+
+void virtual_record_append(const struct virtual_options *options, bool is_original, json_t *record,
+                           struct text *out)
+{
+    const char *name;
+    const json_t *value;
+    text_append(out, "virtual:\n  original: %s\n", is_original ? "true" : "false");
+    if (options->memory_bytes)
+        text_append(out, "  memory: %" PRIu64 "MiB\n", options->memory_bytes >> 20);
+    for (size_t i = 0; i < options->variable_count; i++) {
+        text_append(out, "%s", i ? ", " : "  env: [");
+        step_append_quoted(out, options->variables[i]);
+    }
+    text_append(out, "%s", options->variable_count ? "]\n" : "");
+    /* A huge list of files is cut short, so that the experiment can still be read. */
+    size_t start = out->length;
+    json_object_foreach(record, name, value)
+    {
+        if (out->length - start > EXPERIMENT_TEXT_MAX / 4)
+            break;
+        text_append(out, "%s    - [", out->length == start ? "  record:\n" : "");
+        step_append_quoted(out, name);
+        text_append(out, ", ");
+        step_append_quoted(out, json_text(value));
+        text_append(out, "]\n");
+    }
+}
+
+static int read_result(const struct run_context *context, const char *name, struct text *text,
+                       struct error *error)
+{
+    return text_file_read_beneath(context->directory_fd, context->directory, name, REPORT_FILE_MAX,
+                                  text, error);
+}
+
+static int write_exact_replay(const struct run_context *context, json_t *record,
+                              struct error *error)
+{
+    const struct run_options *options = &context->options;
+    struct experiment replay = context->experiment;
+    struct text text = {0};
+    replay.arguments = (struct experiment_words){options->extra, options->extra_count};
+    project_describe(context, replay.paths);
+    text_append(&text, "# This experiment repeats one run in virtual time.\nseed: %" PRIu64 "\n",
+                replay.seed);
+    experiment_write_invocation(&replay, &text);
+    int code = experiment_write_canonical(text_get(&context->text), context->text.length, &replay,
+                                          &text, error);
+    virtual_record_append(&options->virtual, !experiment_is_replay(&context->experiment), record,
+                          &text);
+    if (code == 0)
+        code = report_write_file(&context->report, "replay.yaml", &text, error);
+    for (size_t i = 0; i < PATHS_COUNT; i++)
+        free(replay.paths[i]);
+    text_free(&text);
+    return code;
+}
+
+int virtual_record_write_replay(const struct run_context *context, json_t *record,
+                                struct error *error)
+{
+    struct text steps = {0};
+    int code = read_result(context, "replay.yaml", &steps, error);
+    if (code < 0)
+        return code == -ENOENT ? 0 : code;
+    virtual_record_append(&context->options.virtual, false, NULL, &steps);
+    code = report_write_file(&context->report, VIRTUAL_TIMELINE_FILE, &steps, error);
+    text_free(&steps);
+    return code < 0 ? code : write_exact_replay(context, record, error);
+}
+
+/* ---- reports --------------------------------------------------------------------------------- */
+
+static void extend_text(const struct virtual_comparison *comparison, struct text *out)
+{
+    const char *line = text_get(&comparison->warnings);
+    report_append_repeatability(comparison->fields, "", out);
+    for (const char *end; (end = strchr(line, '\n')); line = end + 1)
+        plain_append_line(out, "warning: %.*s", (int)(end - line), line);
+}
+
+/* Searches and suites show the warnings of their runs. The flags are those of json_dumps. */
+static void extend_json(const struct virtual_comparison *comparison, bool is_journal, size_t flags,
+                        struct text *text)
+{
+    json_t *root = json_loads(text_get(text), JSON_ALLOW_NUL, NULL);
+    json_t *verdict = is_journal ? json_object_get(root, "verdict") : root;
+    const char *line = text_get(&comparison->warnings);
+    if (!root)
+        return;
+    json_object_update(verdict, comparison->fields);
+    if (*line && !json_object_get(verdict, "warnings"))
+        json_object_set_new(verdict, "warnings", json_array());
+    for (const char *end; (end = strchr(line, '\n')); line = end + 1)
+        json_array_append_new(json_object_get(verdict, "warnings"),
+                              json_stringn(line, (size_t)(end - line)));
+    char *extended = memory_must(json_dumps(root, flags));
+    text_clear(text);
+    text_append(text, "%s\n", extended);
+    free(extended);
+    json_decref(root);
+}
+
+/* The HTML report is made from the journal, which must have been extended already. */
+static int extend_reports(const struct run_context *context, const char *lines, struct error *error)
+{
+    struct text report = {0}, junit = {0};
+    int code = read_result(context, "report.txt", &report, error);
+    code = code < 0 ? code : read_result(context, "junit.xml", &junit, error);
+    text_append(&report, "%s", lines);
+    report_extend_junit(lines, &junit);
+    code = code < 0 ? code : report_write_file(&context->report, "report.txt", &report, error);
+    code = code < 0 ? code : report_write_file(&context->report, "junit.xml", &junit, error);
+    text_free(&report);
+    text_free(&junit);
+    return code < 0 ? code : report_rebuild_html(context->directory_fd, context->directory, error);
+}
+
+int virtual_record_report(const struct run_context *context,
+                          const struct virtual_comparison *comparison, struct text *output,
+                          struct error *error)
+{
+    struct text journal = {0}, lines = {0};
+    if (context->options.json)
+        extend_json(comparison, false, JSON_INDENT(2), output);
+    else
+        extend_text(comparison, output);
+    int code = read_result(context, "journal.json", &journal, error);
+    extend_json(comparison, true, JSON_INDENT(1) | JSON_REAL_PRECISION(9), &journal);
+    extend_text(comparison, &lines);
+    code = code < 0 ? code : report_write_file(&context->report, "journal.json", &journal, error);
+    if (code == 0 && lines.length)
+        code = extend_reports(context, text_get(&lines), error);
+    text_free(&journal);
+    text_free(&lines);
+    return code;
+}

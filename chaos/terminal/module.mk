@@ -1,0 +1,1 @@
+$(eval $(call module,chaos/terminal,proxy/base chaos/verdict/outcome.h,))

@@ -1,0 +1,1 @@
+$(eval $(call module,chaos/verdict,pure proxy/base,))
