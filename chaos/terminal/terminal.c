@@ -1,7 +1,6 @@
 #include "chaos/terminal/terminal.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>

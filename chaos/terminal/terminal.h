@@ -2,6 +2,7 @@
 #ifndef SEVER_CHAOS_TERMINAL_TERMINAL_H
 #define SEVER_CHAOS_TERMINAL_TERMINAL_H
 
+#include <stdbool.h>
 #include <stdio.h>
 
 #include "chaos/verdict/outcome.h"
