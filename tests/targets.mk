@@ -84,7 +84,7 @@ sim_ALL :=
 platform_ALL :=
 conformance_ALL :=
 unit_ALL := $(filter $(THREADS:%=$(BUILD)/tests/unit/%),$(unit_ALL))
-integration_ALL := $(filter $(THREADS_TOGETHER:%=$(BUILD)/tests/integration/test_%),$(integration_ALL))
+integration_ALL := $(filter $(addprefix %/test_,$(THREADS_TOGETHER)),$(integration_ALL))
 endif
 
 # These run whole examples in real time, with deadlines that are meant for the release build. Shorter
@@ -98,7 +98,7 @@ endif
 ifdef ONLY
 TEST_KINDS := sim platform unit conformance integration browser
 TESTS_THERE := $(foreach kind,$(TEST_KINDS),$($(kind)_ALL))
-having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c)),$(test))))
+having = $(strip $(foreach test,$(2),$(if $(findstring $(1),$(test:$(BUILD)/%=%.c) $(test:$(BUILD)/%=%.py)),$(test))))
 UNKNOWN := $(strip $(foreach part,$(ONLY),$(if $(call having,$(part),$(TESTS_THERE)),,$(part))))
 ifneq ($(UNKNOWN),)
 $(foreach directory,$(sort $(dir $(TESTS_THERE))),$(info $(directory:$(BUILD)/%=%) \
@@ -190,8 +190,8 @@ soak: all ## run three.yaml with SOAK_RUNS (100) different seeds, all of which m
 	@examples/split-brain/soak.sh $(BUILD) $(SOAK_RUNS)
 
 SOAK_CONNECTIONS ?= 10000 4000
-soak-connections: all $(BUILD)/tests/integration/test_connections ## relay SOAK_CONNECTIONS (10000) connections, 4000 at a time, while the rules change
-	@SEVER_SOAK_CONNECTIONS='$(SOAK_CONNECTIONS)' $(RUN_ENV) $(BUILD)/tests/integration/test_connections
+soak-connections: all $(BUILD)/tests/integration/severd/test_connections ## relay SOAK_CONNECTIONS (10000) connections, 4000 at a time, while the rules change
+	@SEVER_SOAK_CONNECTIONS='$(SOAK_CONNECTIONS)' $(RUN_ENV) $(BUILD)/tests/integration/severd/test_connections
 
 BENCH_MISSING := rows of peers that are missing say "not installed"
 bench: all $(BENCHMARKS) ## measure throughput, latency and delay accuracy, and compare with other proxies

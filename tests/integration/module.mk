@@ -1,17 +1,31 @@
-$(eval $(call tests,integration,,proxy/base proxy/io proxy/wire proxy/clock,))
+# Each directory tests one program or one subcommand of sever, and lib has the shared fixtures.
+INTEGRATION_MODULES := proxy/base proxy/io proxy/wire proxy/clock
+$(foreach directory,$(filter-out workload,$(patsubst tests/integration/%/,%,$(wildcard tests/integration/*/))), \
+    $(eval $(call tests,integration,$(directory),$(INTEGRATION_MODULES),)))
 $(eval $(call tests,integration,workload,chaos/driver chaos/process,))
+
+# Each test_NAME.py gets a program test_NAME that runs its cases.
+PYTHON_TESTS := $(patsubst %.py,$(BUILD)/%,$(wildcard tests/integration/*/test_*.py))
+PYTHON_LAUNCHER := tests/integration/lib/python_cases
+integration_ALL += $(PYTHON_TESTS)
+OBJECTS += $(BUILD)/obj/$(PYTHON_LAUNCHER).o
+$(BUILD)/obj/$(PYTHON_LAUNCHER).o: PKG_CFLAGS = $(call pkg_cflags,cmocka jansson)
+$(PYTHON_TESTS): MODULE = $(INTEGRATION_MODULES)
+$(PYTHON_TESTS): EXTRA_PKGS = cmocka
+$(PYTHON_TESTS): $(BUILD)/obj/$(PYTHON_LAUNCHER).o $(call fixtures,$(PYTHON_LAUNCHER)) \
+    $$(call all_archives,$(INTEGRATION_MODULES))
 
 # This preload library makes calls fail for test_torture. It is built without a sanitizer, and it
 # leaves allocations to the sanitizer if the program has one.
 FAILING_LIBRARY := $(BUILD)/lib/libsever-failing.so
-FAILING_OBJECT := $(BUILD)/obj/tests/integration/preload/failing.o
+FAILING_OBJECT := $(BUILD)/obj/tests/integration/severd/preload/failing.o
 OBJECTS += $(FAILING_OBJECT)
-$(FAILING_OBJECT): tests/integration/preload/failing.c $(STAMP)
+$(FAILING_OBJECT): tests/integration/severd/preload/failing.c $(STAMP)
 	$(call say,CC,$<)mkdir -p $(@D) && $(CC) $(OWN_CPPFLAGS) -std=c11 $(WARNINGS) -O2 -g -fPIC \
 	    $(if $(filter asan tsan,$(CONFIG)),,-DFAILING_ALLOCATIONS) -MMD -MP -c $< -o $@
 $(FAILING_LIBRARY): $(FAILING_OBJECT)
 	$(call say,LINK,$@)mkdir -p $(@D) && $(CC) -shared -Wl,-z,defs $^ -ldl -o $@
-$(BUILD)/tests/integration/test_torture: | $(FAILING_LIBRARY)
+$(BUILD)/tests/integration/severd/test_torture: | $(FAILING_LIBRARY)
 
 # test_clock_vdso needs its probe linked in each of these ways, regardless of CONFIG.
 probe_dynamic := gcc
@@ -22,13 +36,13 @@ probe_tsan := clang -fsanitize=thread
 probe_musl := musl-gcc -static
 probe_musl-dynamic := musl-gcc
 CLOCK_PROBES := $(addprefix $(BUILD)/probes/,dynamic static pie sanitized tsan musl musl-dynamic)
-$(CLOCK_PROBES): tests/integration/clock/probe.c proxy/clock/preload/kernel.h
+$(CLOCK_PROBES): tests/integration/severd/clock/probe.c proxy/clock/preload/kernel.h
 	$(call say,LINK,$@)mkdir -p $(@D) && $(probe_$(@F)) -I. -D_GNU_SOURCE $< -o $@
-$(BUILD)/probes/ntp.py: tests/integration/clock/ntp.py
+$(BUILD)/probes/ntp.py: tests/integration/severd/clock/ntp.py
 	@install -D -m 644 $< $@
-$(BUILD)/tests/integration/test_clock_vdso: | $(CLOCK_PROBES) $(BUILD)/probes/ntp.py
-$(BUILD)/tests/integration/test_severctl: | $(BUILD)/probes/static
+$(BUILD)/tests/integration/severd/test_clock_vdso: | $(CLOCK_PROBES) $(BUILD)/probes/ntp.py
+$(BUILD)/tests/integration/severctl/test_severctl: | $(BUILD)/probes/static
 
 .PHONY: torture
-torture: $(PROGRAMS) $(BUILD)/tests/integration/test_torture ## fail each allocation and system call of severd in turn (long)
-	@SEVER_TORTURE=all $(RUN_ENV) $(BUILD)/tests/integration/test_torture
+torture: $(PROGRAMS) $(BUILD)/tests/integration/severd/test_torture ## fail each allocation and system call of severd in turn (long)
+	@SEVER_TORTURE=all $(RUN_ENV) $(BUILD)/tests/integration/severd/test_torture

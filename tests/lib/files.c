@@ -21,8 +21,9 @@ void files_find_built(const char *name, char *path, size_t size)
         return;
     }
     assert_compare(readlink("/proc/self/exe", self, sizeof(self) - 1), >, 0);
-    *strrchr(self, '/') = '\0';
-    snprintf(path, size, "%s/../../%s", self, name);
+    while (strcmp(strrchr(self, '/'), "/tests") != 0)
+        *strrchr(self, '/') = '\0';
+    snprintf(path, size, "%s/../%s", self, name);
 }
 
 static int remove_entry(const char *path, const struct stat *status, int type, struct FTW *walk)

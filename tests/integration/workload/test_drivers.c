@@ -15,7 +15,7 @@
 #include "chaos/driver/driver.h"
 #include "chaos/process/postgres_path.h"
 #include "proxy/base/monotonic.h"
-#include "tests/integration/net.h"
+#include "tests/integration/lib/net.h"
 #include "tests/lib/child.h"
 #include "tests/lib/files.h"
 

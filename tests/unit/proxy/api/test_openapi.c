@@ -1,5 +1,5 @@
 /* Checks that the OpenAPI description has exactly the paths, methods and query keys that the server
- * has. tests/integration/openapi.py validates real responses against it. */
+ * has. tests/integration/severd/openapi.py validates real responses against it. */
 #include "tests/lib/test.h"
 
 #include <ctype.h>

@@ -1,0 +1,137 @@
+"""Tests chaos/virtual/kernel on a miniature source tree.
+
+usage: test_kernel_build.py CASE DIRECTORY
+"""
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+TOP = Path(__file__).resolve().parents[3]
+SOURCE = """int first(void);
+int first(void)
+{
+\treturn 1;
+}
+
+static int
+second(int a,
+       int b)
+{
+\tfirst();
+\tfirst();
+\treturn 1;
+}
+"""
+MAKEFILE = """kernelversion: ; @echo {version}
+allnoconfig: ; grep -v {without} $(KCONFIG_ALLCONFIG) >.config
+linux: ; grep -q patched main.c && cp /bin/true linux
+"""
+
+
+def run(*words, status=0, cwd=None, **variables):
+    result = subprocess.run(words, cwd=cwd, env={"PATH": os.environ["PATH"], **variables},
+                            text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    assert result.returncode == status, result.stdout
+    return result.stdout
+
+
+def hashed(line):
+    return run("kernel/apply.py", "--hash", line).strip()
+
+
+def apply(patch, status=0):
+    Path("patch").write_text("An explanation.\n\n" + patch)
+    return run("kernel/apply.py", "linux", "patch", status=status)
+
+
+def pack(version="7.3.1", without="NOTHING"):
+    Path("linux/Makefile").write_text(MAKEFILE.format(version=version, without=without))
+    run("tar", "-cf", "my linux.tar", "linux")
+
+
+def build(status=0, tarball="my linux.tar", script="kernel/build.sh", cache="cache"):
+    # The mirror does not exist, so a test can never start a download.
+    return run(script, "build", status=status, LINUX_TARBALL=tarball, LINUX_CACHE=cache,
+               TMPDIR="scratch", DEBIAN_MIRROR=f"file:{os.getcwd()}/no-mirror")
+
+
+def test_hunks_apply_only_within_their_function():
+    line = hashed("return  1;")
+    apply(f"@@ main.c second before {line}\nB\n@@ main.c second after {line}\nD\n"
+          f"@@ main.c second replace {line}\nC\n\n@@ main.c second start\nA\n"
+          "@@ main.c first body\nsever_z\n@@ new/file create\n1\n@@ new/file append\n2\n")
+    notice, include, text = Path("linux/main.c").read_text().split("\n", 2)
+    assert "modified" in notice and include == "#include <sever.h>"
+    assert text == (SOURCE.replace("\treturn 1;", "sever_z", 1).replace("\treturn 1;", "B\nC\nD")
+                    .replace("\tfirst", "A\n\tfirst", 1))
+    assert Path("linux/new/file").read_text() == "1\n\n2\n"
+
+
+def test_a_missing_or_ambiguous_place_changes_nothing():
+    call = hashed("first();")
+    for header in (f"main.c second after {call}", f"main.c first after {call}", "main.c irst start",
+                   "main.c create", "other.c append", "main.c first after", "main.c first"):
+        assert header in apply(f"@@ main.c first start\nA\n@@ {header}\nB\n", status=1)
+        assert Path("linux/main.c").read_text() == SOURCE
+
+
+def test_the_kernel_is_cached_until_an_input_changes():
+    pack()
+    assert "compiling" in build()
+    shutil.rmtree("build")
+    assert "compiling" not in build() + build(tarball="")
+    run("build/lib/sever-linux")
+    pack("7.3.2")
+    assert "compiling" in build()
+    Path("kernel/patches/2.txt").write_text("@@ main.c append\nmore\n")
+    assert "compiling" in build()
+    assert not os.listdir("scratch")
+
+
+def test_an_unsuitable_source_is_refused():
+    assert "is not a file" in build(1)
+    assert "cannot unpack" in build(1, tarball="kernel/NOTICE")
+    assert "LINUX_TARBALL=FILE" in build(1, tarball="")
+    pack("7.30.1")
+    assert "contains Linux 7.30.1" in build(1)
+    pack(without="VETH")
+    assert "did not accept these options: CONFIG_VETH=y" in build(1)
+    Path("linux/main.c").write_text("\n")
+    pack()
+    assert "the patches do not fit" in build(1)
+    assert os.listdir("cache") == ["lock"] and not os.listdir("scratch")
+
+
+def test_the_installed_source_rebuilds_the_kernel():
+    pack()
+    build()
+    os.symlink(os.environ["SEVER_BIN_DIR"], "build/bin")
+    Path("build/lib/libsever-clock.so").touch()
+    places = os.path.abspath("build"), os.path.abspath("root")
+    run(".ci/install", "install", *places, cwd=TOP)
+    run("root/lib/sever/sever-linux")
+    source = "root/share/sever/linux"
+    assert {"NOTICE", "COPYING", "GPL-2.0"} <= set(os.listdir(source))
+    assert "compiling" in build(0, f"{source}/my linux.tar", f"{source}/build.sh", "other-cache")
+    run(".ci/install", "uninstall", *places, cwd=TOP)
+    assert run("find", "root", "-type", "f") == ""
+
+
+def set_up():
+    shutil.copytree(TOP / "chaos/virtual/kernel", "kernel", ignore=shutil.ignore_patterns("*.txt"))
+    Path("kernel/patches/1.txt").write_text("@@ main.c first start\npatched\n")
+    for directory in "scratch", "linux/arch/um/sever", "linux/LICENSES/preferred":
+        os.makedirs(directory)
+    Path("linux/COPYING").touch()
+    Path("linux/LICENSES/preferred/GPL-2.0").touch()
+    Path("linux/main.c").write_text(SOURCE)
+
+
+if __name__ == "__main__":
+    if os.uname().machine != "x86_64":
+        sys.exit(77)
+    os.chdir(sys.argv[2])
+    set_up()
+    globals()[sys.argv[1]]()

@@ -1,0 +1,173 @@
+"""Checks that power losses expose each mistake of durability_stores.py, and blame no twin.
+
+    test_durability.py test_NAME DIRECTORY   runs a case
+    test_durability.py search DIRECTORY      tries ten seeds of random faults, for make bench-power
+"""
+# requires: namespaces fuse
+import os
+import re
+import subprocess
+import sys
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+import durability_stores  # noqa: E402
+
+STORES = durability_stores.STORES
+PROGRAM = Path(durability_stores.__file__).resolve()
+SEEDS = range(1, 11)
+PASS, FAIL, UNKNOWN = 0, 1, 3
+
+EXPERIMENT = '''
+name: %(store)s
+cluster:
+  network: lab
+  nodes: 1
+  system: client
+  command: [%(python)s, -S, "%(program)s", %(store)s]
+  ports: {client: 8080}
+  disk: {names: %(names)s}
+  disk_model: 2
+  silent_power_off: true
+  ready: {within: 30s}
+  client:
+    ready: {get: "http://{address}:8080/"}
+    add: {put: "http://{address}:8080/{value}"}
+    final: {get: "http://{address}:8080/"}
+workload: {kind: set, clients: 2, rate: 50, timeout: 200ms}
+expect: [no acknowledged write lost]
+'''
+# Unlike a scripted run, a replay waits for a node that is still restarting when the load ends.
+AWAIT_RESTARTS = 'replay: true\n'
+
+
+def write_experiment(store, faults):
+    values = {'store': store, 'names': STORES[store][1], 'python': sys.executable,
+              'program': PROGRAM}
+    Path(f'{store}.yaml').write_text(EXPERIMENT % values + faults)
+    return f'{store}.yaml'
+
+
+def run(path, out, variant, *options):
+    return subprocess.run(['sever', 'run', path, '--out', out, *options, '--', variant],
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+
+
+def find_mistake(store, path):
+    """Returns the first seed with which the store loses an acknowledged write."""
+    for seed in SEEDS:
+        done = run(path, f'{store}-{seed}', 'mistake', '--seed', str(seed))
+        if done.returncode == FAIL:
+            return seed
+        if done.returncode != PASS:
+            print(done.stdout, file=sys.stderr)
+    return None
+
+
+def check_store(store):
+    """Some operations complete before each power loss, however slow the machine is."""
+    steps = ''.join(
+        f'  - {{at: {100 * i + 100}ms, for: 10ms, power-off: '
+        f'{{node: all, torn: true, during: {STORES[store][2]}, skip: {8 + i}}}}}\n'
+        for i in range(3))
+    path = write_experiment(store, f'{AWAIT_RESTARTS}duration: 600ms\ntimeline:\n{steps}')
+    seed = find_mistake(store, path)
+    assert seed, f'No seed exposed the mistake of {store}.'
+    print(f'Seed {seed} exposed the mistake of {store}.', flush=True)
+    done = run(f'{store}-{seed}/replay.yaml', f'{store}-twin', 'twin')
+    assert done.returncode == PASS, done.stdout
+    assert done.stdout.count(f'the power failed during a {STORES[store][2]}') >= 3, done.stdout
+
+
+def test_mistakes_fail_and_twins_pass():
+    with ThreadPoolExecutor(6) as pool:
+        list(pool.map(check_store, STORES))
+
+
+def test_a_replay_keeps_the_drawn_aims():
+    def steps(out):
+        return re.findall(r'power-off: \{.*?\}', Path(out, 'replay.yaml').read_text())
+
+    faults = 'duration: 2s\nnemesis: {faults: [power-off], interval: 50ms, quiet: 1s}\n'
+    store = 'response_before_sync'
+    seed = find_mistake(store, write_experiment(store, faults))
+    assert seed and 'during: ' in str(steps(f'{store}-{seed}'))
+    run(f'{store}-{seed}/replay.yaml', 'again', 'twin')
+    assert steps('again') == steps(f'{store}-{seed}')
+
+
+def test_an_older_replay_keeps_the_first_model():
+    faults = (f'{AWAIT_RESTARTS}duration: 500ms\n'
+              'timeline: [{at: 0s, power-off: {node: all, during: sync, skip: 5}, for: 10ms}]\n')
+    done = run(write_experiment('preallocation', faults), 'new', 'mistake')
+    assert done.returncode == FAIL, done.stdout
+    replay = Path('new/replay.yaml')
+    assert run(replay, 'same', 'mistake').returncode == FAIL
+    replay.write_text(replay.read_text().replace('  disk_model: 2\n', ''))
+    done = run(replay, 'old', 'mistake')
+    assert done.returncode == PASS, done.stdout
+
+
+def test_a_missed_aim_has_no_effect():
+    faults = '''duration: 600ms
+timeline:
+  - {at: 0s, power-off: {node: all, during: sync, skip: 5}}
+  - {at: 50ms, power-off: {node: all, during: rename}, for: 10ms}
+'''
+    done = run(write_experiment('preallocation', faults), 'out', 'twin')
+    assert done.returncode not in (PASS, FAIL), done.stdout
+    assert 'the rename that the step waited for never came' in done.stdout, done.stdout
+
+
+def test_a_power_loss_does_not_wait_for_the_stopped_disk():
+    """The sync keeps the directory locked, so looking up the removed file would block forever."""
+    Path('locked.yaml').write_text('''
+name: locked directory
+duration: 500ms
+cluster:
+  network: lab
+  nodes: 1
+  command: [raftkv, --id, n1, --bind, "{address}", --peers, "n1={address}:1", --data, "{dir}/kv"]
+  also:
+    remover:
+      - python3
+      - -c
+      - |
+        import os, tempfile
+        directory = os.open("{dir}", os.O_RDONLY)
+        while True:
+            file, path = tempfile.mkstemp(dir="{dir}")
+            os.unlink(path)
+            os.fsync(directory)
+            os.close(file)
+  ports: {client: 6379}
+  ready: {within: 30s}
+timeline: [{at: 100ms, power-off: {node: all, during: rename, skip: 20}, for: 10ms}]
+expect: [no node crashes]
+''')
+    done = subprocess.run(['sever', 'run', 'locked.yaml', '--out', 'out'], timeout=60,
+                          capture_output=True, text=True)
+    assert 'the power failed during a rename' in done.stdout, done.stdout + done.stderr
+
+
+def search_store(store):
+    faults = 'duration: 10s\nnemesis: {faults: [power-off], interval: 200ms, quiet: 3s}\n'
+    path = write_experiment(store, faults)
+    twins = [run(path, f'{store}-twin-{seed}', 'twin', '--seed', str(seed)) for seed in SEEDS]
+    return find_mistake(store, path), [done.returncode for done in twins]
+
+
+def search():
+    print('| mistake | names | first failing seed | passes of the twin |\n|---|---|---|---|')
+    with ThreadPoolExecutor(len(STORES)) as pool:
+        results = list(pool.map(search_store, STORES))
+    for store, (seed, twins) in zip(STORES, results):
+        print(f'| {store.replace("_", " ")} | {STORES[store][1]} | {seed or "none"} '
+              f'| {twins.count(PASS)} of {len(twins)} |')
+    sys.exit(not all(seed and set(twins) - {UNKNOWN} == {PASS} for seed, twins in results))
+
+
+if __name__ == '__main__':
+    os.chdir(sys.argv[2])
+    globals()[sys.argv[1]]()

@@ -1,0 +1,66 @@
+"""Tests the restart policy on real nodes."""
+# requires: namespaces
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+SERVER = ('raftkv --id n1 --bind {address} --peer-port 16379 --peers n1={address}:16379 '
+          '--data {dir}')
+EXPERIMENT = '''
+name: restart policy
+duration: 2s
+cluster:
+  nodes: 1
+  command: [sh, -c, '%s']
+  ports: {client: 6379}
+  ready: {within: 30s}
+  restart: %s
+workload: {kind: register, clients: 1}
+timeline: [%s]
+expect: [no node crashes]
+'''
+BREAK = '{at: 100ms, run: {node: n1, command: touch broken}}'
+UNTIL_BROKEN = SERVER + ' & until test -e broken; do sleep .02; done; '
+
+
+def run(script, policy, timeline=BREAK):
+    """Returns the output and the exits. On a busy machine, a pass can become unknown."""
+    Path('restart.yaml').write_text(EXPERIMENT % (script, policy, timeline))
+    output = subprocess.run(['sever', 'run', 'restart.yaml', '--out', 'out'], text=True,
+                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout
+    print(output)
+    return output, json.loads(Path('out/journal.json').read_text())['exits']
+
+
+def test_expected_exits_are_restarted_and_reported():
+    output, exits = run('mkdir once && exit 12; ' + UNTIL_BROKEN + 'rm broken; exit 12', '12')
+    assert [(each['excused'], each['restarts']) for each in exits] == [(True, True)]
+    assert 'restarted 1 time during the startup' in output and 'restarted 1 time\n' in output
+    assert 'verdict: pass' in output or 'verdict: unknown' in output
+
+
+def test_another_status_is_a_crash():
+    output, exits = run(UNTIL_BROKEN + 'exit 0', 'on-failure')
+    assert 'verdict: fail' in output and 'restarts' not in exits[0]
+
+
+def test_a_signal_is_restarted_but_remains_a_crash():
+    output, exits = run(UNTIL_BROKEN + 'rm broken; kill -9 $$', 'always')
+    assert 'verdict: fail' in output and exits[0]['restarts']
+
+
+def test_a_loop_fails_even_if_the_timeline_ends_first():
+    output, exits = run(UNTIL_BROKEN + 'exit 12', '{when: [12], within: 3s}')
+    assert 'verdict: fail' in output and 'is in a restart loop' in exits[-1]['what']
+
+
+def test_steps_apply_to_a_node_that_awaits_its_restart():
+    steps = BREAK + ', {at: 900ms, pause: n1, for: 100ms}, {at: 1200ms, kill: n1, for: 100ms}'
+    output, exits = run(UNTIL_BROKEN + 'rm broken; exit 12', '{when: 12, delay: 10s}', steps)
+    assert all(each['excused'] for each in exits) and 'restart n1' in output
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()

@@ -1,0 +1,86 @@
+"""Tests log triggers and startup faults on real nodes."""
+# requires: namespaces
+import json
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN, UNKNOWN = range(4)
+SERVER = ('exec raftkv --id {name} --bind {address} -p {port.client} --peer-port {port.peer} '
+          '--peers {peers} --data {dir}/db')
+# Only the rehearsal completes this bootstrap, so a fault can't come too late for it.
+BOOTSTRAP = ('if [ -e begun ]; then %s; else touch begun; echo creating; '
+             'pwd | grep -q /rehearsal/ || exec sleep 600; fi')
+INTERRUPT = {'when': '^creating$', 'kill': 'writer', 'for': '10ms'}
+
+
+def sever(status, *words):
+    done = subprocess.run(['sever', *words], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                          text=True)
+    assert done.returncode == status, done.stdout
+    return done.stdout
+
+
+def run(status, out, script='true', cluster=(), **sections):
+    Path('test.yaml').write_text(json.dumps({
+        'name': 'test', 'duration': '1s', 'expect': ['serves again', 'no node crashes'],
+        'cluster': {'nodes': 1, 'command': ['sh', '-c', f'{script}; {SERVER}'],
+                    'ports': {'client': 6379, 'peer': 16379}, 'ready': {'within': '30s'},
+                    'peers': '{name}={address}:{port.peer}'} | dict(cluster),
+        'workload': {'kind': 'register', 'clients': 3}} | sections))
+    return sever(status, 'run', 'test.yaml', '--out', out)
+
+
+def test_a_step_and_its_replay_hit_the_node_whose_sidecar_writes_the_line():
+    sidecar = ['sh', '-c', 'echo one line; mkfifo pipe; exec cat 0<>pipe']
+    write = {'node': 'n2', 'command': ['sh', '-c', '(printf one; sleep 0.1; echo " line") >pipe']}
+    output = run(PASS, 'out', cluster={'nodes': 3, 'also': {'file': sidecar}}, duration='1.5s',
+                 timeline=[{'at': '500ms', 'run': write},
+                           {'when': '^one line$', 'pause': 'writer', 'for': '300ms'}])
+    assert 'pause n2, ' in output and 'after n2 logged "^one line$"' in output, output
+    replay = Path('out/replay.yaml')
+    replay.write_text(replay.read_text().replace('node: "n2"', 'node: "n3"'))
+    assert 'pause n3, ' in sever(PASS, 'run', replay, '--out', 'again')
+
+
+def test_a_trigger_that_never_fires_is_no_pass():
+    never = {'when': {'logs': 'too early', 'within': '50ms'}, 'kill': 'writer'}
+    output = run(CANNOT_RUN, 'out', 'echo too early', replay=True, duration='300ms',
+                 expect=['no node crashes'], timeline=[never, {'at': '100ms', 'restart': 'writer'}])
+    assert output.count('NOT TRIGGERED') == 2, output
+    assert 'NOT TRIGGERED' in sever(CANNOT_RUN, 'run', 'out/replay.yaml', '--out', 'again')
+    nemesis = {'faults': ['pause'], 'interval': '300ms', 'quiet': '700ms', 'triggers': 'too early'}
+    output = run(UNKNOWN, 'random', 'echo too early', duration='1.5s', nemesis=nemesis)
+    assert 'the trigger "too early" never led to a fault' in output, output
+
+
+def test_a_cluster_that_survives_its_startup_passes():
+    script = 'if [ {name} = n1 ]; then %s; fi' % (BOOTSTRAP % 'true')
+    output = run(PASS, 'out', script, startup='300ms', timeline=[INTERRUPT],
+                 cluster={'nodes': 3, 'first': 'n1', 'once': 'true'})
+    assert 'restart n1\n' in output, output  # The other nodes have not been launched by then.
+    assert 'the faults came while the cluster started' in output, output
+    assert not Path('out/rehearsal').exists()
+
+
+def test_a_crash_after_an_interrupted_bootstrap_fails_and_replays():
+    output = run(FAIL, 'out', BOOTSTRAP % 'exit 7', startup='300ms', timeline=[INTERRUPT])
+    assert 'FAIL     no node crashes' in output and 'FAIL     serves again' in output, output
+    assert 'exit status 7' in sever(FAIL, 'run', 'out/replay.yaml', '--out', 'again')
+
+
+def test_a_cluster_that_hangs_after_an_interrupted_bootstrap_fails():
+    output = run(FAIL, 'out', BOOTSTRAP % 'exec sleep 600', startup='300ms', timeline=[INTERRUPT],
+                 cluster={'ready': {'within': '4s'}})
+    assert 'never became ready after those of its startup' in output, output
+
+
+def test_a_cluster_that_never_starts_is_not_a_finding():
+    output = run(CANNOT_RUN, 'out', 'echo creating; exit 7', startup='300ms', timeline=[INTERRUPT])
+    assert 'FAIL' not in output, output
+    assert Path('out/rehearsal/n1/log').read_text() == 'creating\n'
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()
