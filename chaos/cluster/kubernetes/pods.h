@@ -1,6 +1,6 @@
 /* Declares what the files that implement a cluster on Kubernetes share.
  *
- * The run takes place in a pod (chaos/run/pod/kubernetes.h). Its nodes are adopted ones, but a gateway
+ * The run takes place in a pod (run/pod/kubernetes.h). Its nodes are adopted ones, but a gateway
  * to the run's Ruleset resource serves the API in place of a severd. The run's own pod is not a
  * node, so a fault affects the clients only if it names the outside. */
 #ifndef SEVER_CHAOS_CLUSTER_KUBERNETES_PODS_H

@@ -1,4 +1,4 @@
-/* Tests the leases of a cable. tests/integration/severd/test_adopt.c tests their effect on packets. */
+/* Tests the leases of a cable. test_adopt.c tests their effect on packets. */
 #include "tests/lib/test.h"
 
 #include "proxy/adopt/cable.h"
