@@ -132,8 +132,8 @@ static void append_experiment(const struct wrap_options *options, const struct i
     json_t *cluster = wrap_encode_cluster(options);
     const char *first = json_string_value(json_array_get(json_object_get(cluster, "nodes"), 0));
     text_append(out,
-                "# This experiment isolates one node for seven seconds. EXPERIMENTS.md describes\n"
-                "# the format, and CLIENTS.md describes the client.\n"
+                "# This experiment isolates the leader until another node has taken over.\n"
+                "# EXPERIMENTS.md describes the format, and CLIENTS.md describes the client.\n"
                 "name: %s\n"
                 "duration: 25s\n"
                 "cluster:\n",
@@ -148,13 +148,14 @@ static void append_experiment(const struct wrap_options *options, const struct i
                 "  rate: 30   # Lower this if the client is slow to start.\n"
                 "  timeout: 3s   # Raise this if operations time out before the fault.\n"
                 "timeline:\n"
-                "  - {at: 5s, isolate: \"%s\"}\n"
-                "  - {at: 12s, heal: all}\n"
+                "  - {at: 5s, isolate: leader, until: new leader, for: 7s}\n"
+                "  # If the system has no leader, remove the client's role, and use this step.\n"
+                "  # - {at: 5s, isolate: \"%s\", for: 7s}\n"
                 "expect:\n"
                 "  - linearizable\n"
                 "  - minority stops within 2s\n"
                 "  - recovers within 10s\n"
-                "  # If the client has a role, this finds a split brain that lasts for over 2s.\n"
+                "  # This finds a split brain that lasts for over 2s.\n"
                 "  # - at most one leader within 2s\n",
                 first ? first : "n1");
     json_decref(cluster);

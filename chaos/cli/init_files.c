@@ -73,8 +73,8 @@ const struct init_client init_clients[] = {
      "a Python program, driver.py (the default)",
      "    # Adapt driver.py to your system. As written, it speaks the Redis protocol.\n"
      "    command: [./driver.py, \"{address}\", \"@PORT@\"]\n"
-     "    # These requests are optional. Enable those that you have adapted in driver.py.\n"
-     "    # answers: [ready, setup, role]\n",
+     "    # Add ready and setup if you have adapted them in driver.py.\n"
+     "    answers: [role]\n",
      6379,
      {"driver.py", driver_py, true}},
     {"shell",
@@ -90,8 +90,8 @@ const struct init_client init_clients[] = {
      "    # ready: redis-cli -e -h {address} -p @PORT@ get ready\n"
      "    # Optional: creates tables or buckets before the workload starts.\n"
      "    # setup: redis-cli -e -h {address} -p @PORT@ set created 1\n"
-     "    # Optional: prints \"leader\" or another word. `isolate: leader` needs it.\n"
-     "    # role: redis-cli -h {address} -p @PORT@ info | sed -n s/^role://p\n",
+     "    # This prints \"leader\" or another word. `isolate: leader` needs it.\n"
+     "    role: redis-cli -h {address} -p @PORT@ info | sed -n 's/master/leader/; s/^role://p'\n",
      6379,
      {0}},
     {"http",
@@ -105,8 +105,8 @@ const struct init_client init_clients[] = {
      "    # ready: {get: \"http://{address}:@PORT@/health\"}\n"
      "    # Optional: creates tables or buckets before the workload starts.\n"
      "    # setup: {put: \"http://{address}:@PORT@/buckets/test\"}\n"
-     "    # Optional: returns \"leader\" or another word. `isolate: leader` needs it.\n"
-     "    # role: {get: \"http://{address}:@PORT@/role\"}\n",
+     "    # This returns \"leader\" or another word. `isolate: leader` needs it.\n"
+     "    role: {get: \"http://{address}:@PORT@/role\"}\n",
      8080,
      {0}},
 };

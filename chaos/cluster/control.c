@@ -341,7 +341,7 @@ struct nemesis_cluster cluster_control_open(struct cluster_control *control,
     note_logs(control);
     return (struct nemesis_cluster){&operations, control,
                                     .signals_are_slow = cluster->type->adopts_nodes,
-                                    .aims_power_losses = true};
+                                    .aims_power_losses = true, .has_unknown_timeouts = true};
 }
 
 void cluster_control_end_startup(struct cluster_control *control)

@@ -88,6 +88,8 @@ int experiment_read(const struct document *document, const char *file,
 /* Parses only the `cluster` section and the name, which defaults to "cluster". */
 int experiment_parse_cluster(const char *text, size_t length, const char *file,
                              struct experiment *experiment, struct error *error);
+/* Returns the most by which waiting for new leaders can lengthen the load beyond the duration. */
+uint64_t experiment_longest_halt_ns(const struct experiment *experiment);
 void experiment_free(struct experiment *experiment);
 /* Returns whether a path is relative and has no component "..". */
 bool experiment_path_is_beneath(const char *path);

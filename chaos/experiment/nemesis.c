@@ -85,6 +85,33 @@ enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step)
     return NEMESIS_KINDS;
 }
 
+/* The first faults are the better ones, because the old leader survives as a rival. */
+struct experiment_step experiment_nemesis_failover_step(const struct experiment_nemesis *nemesis)
+{
+    static const enum nemesis_kind order[] = {NEMESIS_PARTITION, NEMESIS_PAUSE, NEMESIS_KILL,
+                                              NEMESIS_POWER_OFF};
+    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++)
+        if (nemesis->kinds >> order[i] & 1)
+            return (struct experiment_step){.action = order[i] == NEMESIS_PARTITION
+                                                          ? EXPERIMENT_ISOLATE
+                                                          : kinds[order[i]].action,
+                                            .disk.kind = kinds[order[i]].disk,
+                                            .for_ns = STEP_UNTIL_FOR_NS,
+                                            .limit_ns = STEP_UNTIL_LIMIT_NS};
+    return (struct experiment_step){0};
+}
+
+bool experiment_nemesis_forces_failover(const struct experiment *experiment)
+{
+    const struct experiment_cluster *cluster = &experiment->cluster;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (experiment->steps[i].limit_ns)
+            return false;
+    return experiment->nemesis.has_default_interval && cluster->leader_line &&
+           cluster->node_count - node_set_count(cluster->unqueried) != 1 &&
+           experiment_nemesis_failover_step(&experiment->nemesis).limit_ns;
+}
+
 int experiment_nemesis_check_kinds(struct experiment *experiment, nemesis_check_fn *check,
                                    const void *context, struct error *error)
 {
@@ -240,6 +267,7 @@ int experiment_read_nemesis(const struct reader *reader, const struct document_n
                                            .line = node->line,
                                            .column = node->column};
     experiment->random_faults = true;
+    nemesis->has_default_interval = node->kind != DOCUMENT_MAP || !document_get(node, "interval");
     if (node->kind != DOCUMENT_MAP && (!node->text || strcmp(node->text, "random") != 0))
         return reader_refuse(reader, node,
                              "the nemesis must be 'random', or a map such as {faults: [partition, "

@@ -57,6 +57,7 @@ struct experiment_nemesis {
     bool kinds_are_listed; /* The file has asked for these kinds by name. */
     uint64_t interval_ns;  /* the typical time between two faults */
     uint64_t quiet_ns;     /* the time without faults at the end of the run */
+    bool has_default_interval;
     bool spares_majority;
     node_set spared; /* These nodes get no faults. */
     /* A node that logs a line with one of these patterns may get a fault at once. */
@@ -74,6 +75,11 @@ unsigned experiment_nemesis_optional_kinds(void);
 const char *experiment_nemesis_kind_advice(enum nemesis_kind kind);
 /* Returns the kind of the fault that a step begins, or NEMESIS_KINDS if it has none of them. */
 enum nemesis_kind experiment_nemesis_kind_of(const struct experiment_step *step);
+
+/* Returns whether the nemesis is to keep one fault on the leader until another node leads. */
+bool experiment_nemesis_forces_failover(const struct experiment *experiment);
+/* Returns that fault without its time and nodes. It is zeroed if no allowed kind is suitable. */
+struct experiment_step experiment_nemesis_failover_step(const struct experiment_nemesis *nemesis);
 
 /* Fails if the cluster can't play this step. */
 typedef int nemesis_check_fn(const void *context, const struct experiment_step *step,

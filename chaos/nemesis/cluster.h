@@ -224,6 +224,8 @@ struct nemesis_cluster {
     bool signals_are_slow;
     /* A power loss follows step->disk.aim. Its nodes keep running until it is confirmed. */
     bool aims_power_losses;
+    /* The nodes are arbitrary programs, so a failover may take any time. */
+    bool has_unknown_timeouts;
 };
 
 void cluster_rule_free(struct cluster_rule *rule);

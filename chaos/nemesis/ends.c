@@ -87,8 +87,9 @@ struct search {
 static bool is_overdue(struct search *search, size_t index, uint64_t at_ns)
 {
     const struct nemesis_record *fault = &search->nemesis->records[index];
-    uint64_t end_ns = fault->origin_ns + at_ns;
-    if (!fault->done_ns || search->origin_ns < fault->origin_ns + NEMESIS_LATE_NS ||
+    uint64_t origin_ns = fault->origin_ns + search->nemesis->periods.halted_ns - fault->halted_ns;
+    uint64_t end_ns = origin_ns + at_ns;
+    if (!fault->done_ns || fault->successors || search->origin_ns < origin_ns + NEMESIS_LATE_NS ||
         (step_has_link_fault(fault->step->action) && fault->proof == NEMESIS_PENDING))
         return false;
     if (end_ns > search->now_ns && end_ns < search->next_ns)

@@ -56,6 +56,13 @@ struct nemesis_membership {
     uint64_t next_look_ns;
 };
 
+struct nemesis_takeover {
+    size_t awaited; /* the number of records that have successors */
+    uint64_t
+        followed_ns; /* The origin includes the present halt up to this time, unless it is 0. */
+    uint64_t poll_ns;
+};
+
 struct nemesis {
     struct nemesis_setup setup;
     const struct cluster_operations *cluster;
@@ -73,6 +80,7 @@ struct nemesis {
     size_t command_count;                  /* the number of commands that are still running */
     size_t replacement_count;              /* the number of steps that wait for new pods */
     node_set replacing;                    /* the nodes whose pods are being replaced */
+    struct nemesis_takeover takeover;
 
     struct nemesis_rule *rules;
     size_t rule_count;
@@ -158,6 +166,15 @@ int nemesis_follow_membership(struct nemesis *nemesis, bool last, struct error *
 
 /* Records the nodes that have lost their pod or got a new one. */
 int nemesis_follow_replacements(struct nemesis *nemesis, struct error *error);
+
+/* ---- takeover.c ------------------------------------------------------------------------------ */
+
+/* Notes which nodes could take over. Call it just before a step with `until` acts. */
+void takeover_expect(struct nemesis *nemesis, struct nemesis_record *record, int leader);
+/* Returns whether the timeline stands still, so that no step may begin. */
+bool takeover_halts(const struct nemesis *nemesis);
+/* Begins, continues or ends a halt, and lowers *next_ns to the time of the next poll. */
+void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns);
 
 /* ---- startup.c ------------------------------------------------------------------------------- */
 

@@ -17,6 +17,9 @@ struct nemesis_events { /* Each may be NULL. A record is valid only during the c
     void (*on_play)(void *context, const struct nemesis_record *record);
     void (*on_step)(void *context, const struct nemesis_record *record);
     void (*on_proof)(void *context, const struct nemesis_record *record);
+    /* A step with `until` has finished waiting. `leaders` is empty if nobody has taken over. */
+    void (*on_takeover)(void *context, const struct nemesis_record *record, node_set leaders,
+                        uint64_t waited_ns);
     void (*on_exit)(void *context, const struct nemesis_exit *exit);
     /* The machine has not let Sever or a node run for stalled_ns, until now. */
     void (*on_stall)(void *context, uint64_t now_ns, uint64_t stalled_ns);

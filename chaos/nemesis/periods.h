@@ -49,6 +49,7 @@ struct periods {
     struct check_fault *faults; /* See spans.h. */
     size_t fault_count;
     uint64_t stalled_ns; /* for how long, in total, the machine did not let the nemesis run */
+    uint64_t halted_ns;  /* for how long, in total, the timeline waited for new leaders */
 };
 
 /* Ends the current period at at_ns and begins one with this state. If the checkers would see no

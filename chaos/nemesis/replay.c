@@ -1,5 +1,6 @@
 /* A simulation depends only on the seed and on the times and order of the steps. A replay keeps
- * both, and none of its steps has to wait, so it has the same history as the original run. */
+ * both, so it has the same history as the original run. Only a step with `until` waits again, so
+ * the times leave out the halts of the timeline. */
 #include "chaos/nemesis/replay.h"
 
 #include <stdlib.h>
@@ -138,6 +139,30 @@ static uint64_t find_planned_length(const struct nemesis_record *records, size_t
     return 0;
 }
 
+/* Another node may lead in a real replay, and only a fault of that node provokes a failover. A node
+ * that is stopped keeps its name if other steps come before its return, because they have names. */
+static void follow_leader(const struct experiment *experiment, const struct nemesis_record *records,
+                          size_t count, size_t index, struct experiment_step *step)
+{
+    static struct experiment_selector word = {.kind = EXPERIMENT_NODE_LEADER};
+    static struct experiment_group leader = {&word, 1};
+    const struct nemesis_record *record = &records[index];
+    bool ends_next = index + 1 < count && record[1].is_automatic && record[1].fault == index;
+    if (is_signal(step->action) && !ends_next)
+        return;
+    if (step_uses(record->step, EXPERIMENT_NODE_LEADER))
+        step->groups = record->step->groups;
+    else if (record->owned_step && !experiment->nemesis.spared)
+        step->groups = &leader;
+}
+
+/* A step with `until` always has an end, which must be within its limit. */
+static void keep_planned_end(const struct nemesis_record *record, struct experiment_step *step)
+{
+    if (step->limit_ns && (!step->for_ns || step->for_ns >= step->limit_ns))
+        step->for_ns = record->step->for_ns;
+}
+
 void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
                      bool has_virtual_time, struct experiment *experiment)
 {
@@ -152,7 +177,7 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
     for (; played < record_count && records[played].played_ns && !records[played].step->is_final;
          played++) {
         const struct nemesis_record *record = &records[played];
-        uint64_t at_ns = time_of(record, start_ns, has_virtual_time);
+        uint64_t at_ns = time_of(record, start_ns + record->halted_ns, has_virtual_time);
         at_ns = at_ns > aimed_ns ? at_ns - aimed_ns : 0;
         if (!has_virtual_time && follows_trigger(records, played))
             at_ns = last_ns;
@@ -161,6 +186,8 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
                                                                                   : *record->named;
         if (step_has_trigger(record->step))
             keep_trigger(record, experiment, has_virtual_time, &steps[played].when);
+        if (record->step->limit_ns && !has_virtual_time)
+            follow_leader(experiment, records, record_count, played, &steps[played]);
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
         steps[played].for_ns = record->is_skipped ? record->step->for_ns : 0;
         is_merged[played] = merge(&replay, played);
@@ -181,6 +208,7 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
     experiment->steps = steps;
     experiment->step_count = 0;
     for (size_t i = 0; i < played; i++) {
+        keep_planned_end(&records[i], &steps[i]);
         uint64_t end_ns = steps[i].at_ns + steps[i].for_ns;
         end_ns += is_merged[i] || steps[i].for_ns || step_ends_fault(&steps[i]) ? 0 : NS_PER_MS;
         if (end_ns > experiment->duration_ns)

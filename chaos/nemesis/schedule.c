@@ -7,7 +7,7 @@
  * The first step of the queue may have to wait, for example for a leader. A step that takes effect
  * late moves the origin, which postpones the rest of the timeline, so that its fault keeps its
  * length. The faults that are active by then keep theirs, too, because their ends may overtake the
- * queue (ends.c). */
+ * queue (ends.c). A fault with `until` halts the whole timeline instead (takeover.c). */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -194,7 +194,8 @@ bool nemesis_is_due(const struct nemesis *nemesis, uint64_t at_ns)
         if (!nemesis->records[i].done_ns && nemesis->records[i].step->at_ns < at_ns)
             return false;
     }
-    return nemesis->finished || nemesis_now(nemesis) >= nemesis->origin_ns + at_ns;
+    uint64_t now_ns = nemesis->takeover.followed_ns ?: nemesis_now(nemesis);
+    return nemesis->finished || now_ns >= nemesis->origin_ns + at_ns;
 }
 
 /* A node is down until its restart is complete, so a word such as `all` would skip it. */
@@ -314,6 +315,9 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
 static int begin_steps(struct nemesis *nemesis, uint64_t *next_ns, struct error *error)
 {
     int code;
+    takeover_follow(nemesis, next_ns);
+    if (takeover_halts(nemesis))
+        return 0;
     while ((code = begin_first(nemesis, next_ns, error)) == 0)
         continue;
     for (size_t index; code == -EAGAIN && nemesis_find_overdue_end(nemesis, &index, next_ns);) {
@@ -366,7 +370,7 @@ int nemesis_advance(struct nemesis *nemesis, uint64_t *next_ns, struct error *er
                                                     : nemesis->setup.experiment->duration_ns;
     uint64_t due_ns = nemesis->origin_ns + at_ns;
     bool is_ahead = due_ns > nemesis_now(nemesis);
-    if (is_ahead && due_ns < *next_ns)
+    if (is_ahead && due_ns < *next_ns && !takeover_halts(nemesis))
         *next_ns = due_ns;
     if (!is_ahead && nemesis->completed == nemesis->record_count && !nemesis_is_checking(nemesis))
         *next_ns = 0;

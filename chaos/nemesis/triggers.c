@@ -184,6 +184,7 @@ void triggers_skip_step(struct nemesis *nemesis)
     text_append(&description, "skipped '%s'", record->step->text);
     record->description = description.data;
     record->began_ns = record->played_ns = nemesis_now(nemesis);
+    record->halted_ns = nemesis->periods.halted_ns;
     record->match.armed_ns = nemesis->origin_ns + armed_at_ns(record->step);
     nemesis->memory.meant[EXPERIMENT_NODE_WRITER] = 0;
 }

@@ -349,6 +349,9 @@ json_t *report_journal_json(const struct report *report)
                         json_string(workload_type_of(report->experiment->workload.kind)->name));
     json_object_set_new(experiment, "duration_ns",
                         json_integer((json_int_t)report->experiment->duration_ns));
+    if (report->observed.periods && report->observed.periods->halted_ns)
+        json_object_set_new(experiment, "halted_ns",
+                            json_integer((json_int_t)report->observed.periods->halted_ns));
     if (report->experiment->workload.retry.first_ns)
         json_object_set_new(experiment, "retries", json_true());
     json_object_set_new(journal, "experiment", experiment);

@@ -247,7 +247,8 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
     }
     /* A busy guest is several times slower than real time, and a failure is run twice. */
     uint64_t factor = options->virtual.enabled ? 5 : 1;
-    return factor * (60 * NS_PER_S + waits_ns + 10 * experiment->duration_ns +
+    return factor * (60 * NS_PER_S + waits_ns +
+                     10 * (experiment->duration_ns + experiment_longest_halt_ns(experiment)) +
                      (cluster_mode_of(options->mode)->has_virtual_time
                           ? 0
                           : 4 * experiment->cluster.ready_within_ns + experiment->audit.within_ns +

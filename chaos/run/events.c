@@ -76,6 +76,20 @@ void events_print_step(const struct event_printer *printer, const struct nemesis
             printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
             "this step ended %.2f s late, so the rest of the timeline is postponed by as much",
             (double)record->postponed_ns / (double)NS_PER_S);
+    char limit[UNITS_TEXT_MAX];
+    if (record->successors)
+        event_log_print(printer->event_log, record->done_ns, EVENT_LOG_PLAIN,
+                        "the timeline halts until another node leads; this fault lasts at most %s",
+                        units_format_duration(record->step->limit_ns, limit));
+}
+
+void events_print_takeover(const struct event_printer *printer, const struct nemesis_record *record,
+                           node_set leaders, uint64_t waited_ns)
+{
+    event_log_print(printer->event_log, record->done_ns + waited_ns, EVENT_LOG_PLAIN,
+                    "%s has taken over after %.2f s, and the timeline continues",
+                    leaders ? node_name(printer, node_set_first(leaders)) : "no other node",
+                    (double)waited_ns / (double)NS_PER_S);
 }
 
 void events_print_proof(const struct event_printer *printer, uint64_t at_ns,

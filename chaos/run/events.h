@@ -29,6 +29,8 @@ void events_print_step(const struct event_printer *printer, const struct nemesis
                        const char *evidence);
 void events_print_proof(const struct event_printer *printer, uint64_t at_ns,
                         const struct nemesis_record *record);
+void events_print_takeover(const struct event_printer *printer, const struct nemesis_record *record,
+                           node_set leaders, uint64_t waited_ns);
 void events_print_exit(const struct event_printer *printer, const struct nemesis_exit *exit);
 /* Prints the outcomes on each side of a partition, periodically and whenever the sides change.
  * `side` is as in check_sides, and `now` has each node's totals. */

@@ -94,6 +94,13 @@ static void on_proof(void *argument, const struct nemesis_record *record)
     events_print_proof(&run->printer, monotonic_now_ns(), record);
 }
 
+static void on_takeover(void *argument, const struct nemesis_record *record, node_set leaders,
+                        uint64_t waited_ns)
+{
+    const struct run *run = argument;
+    events_print_takeover(&run->printer, record, leaders, waited_ns);
+}
+
 static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 {
     const struct run *run = argument;
@@ -281,6 +288,7 @@ static void begin_timeline(struct run *run, uint64_t start_ns)
         .events = {.context = run,
                    .on_step = on_step,
                    .on_proof = on_proof,
+                   .on_takeover = on_takeover,
                    .on_exit = on_exit_by_itself,
                    .on_stall = on_stall,
                    .on_tick = on_tick},

@@ -1,1 +1,2 @@
-$(eval $(call module,chaos/verdict,pure proxy/base,))
+$(eval $(call module,chaos/verdict,pure proxy/base chaos/nemesis,))
+$(eval $(call tests,unit,chaos/verdict,chaos/verdict,))

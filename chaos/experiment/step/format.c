@@ -125,6 +125,12 @@ void step_format(const struct experiment_step *step, struct text *out)
     text_append(out, ", ");
     trigger_format(step, out);
     step_format_action(step, out);
+    if (step->limit_ns)
+        text_append(out, ", until: new leader");
+    if (step->limit_ns && step->limit_ns != STEP_UNTIL_LIMIT_NS) {
+        text_append(out, ", limit: ");
+        step_format_number(out, RULESET_PARAMETER_NS, step->limit_ns);
+    }
     if (step->for_ns) {
         text_append(out, ", for: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->for_ns);

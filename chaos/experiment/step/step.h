@@ -61,9 +61,17 @@ struct experiment_trigger {
     uint64_t after_ns;                        /* the delay between the line and the step */
 };
 
+/* These are the defaults of a step with `until`. TCP retransmits about 51 s after a cut has begun,
+ * and then not for another 51 s, so a longer partition would delay the recovery by that much. */
+#define STEP_UNTIL_LIMIT_NS UINT64_C(50000000000)
+#define STEP_UNTIL_FOR_NS UINT64_C(2000000000)
+
 struct experiment_step {
     uint64_t at_ns;  /* from the start of the workload */
     uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
+    /* With `until`, for_ns counts from when another node leads, and the whole fault lasts at most
+     * this long. Otherwise this is 0. */
+    uint64_t limit_ns;
     struct experiment_trigger when;
     enum experiment_action action;
     /* The partition's or fault's name, which is never empty. For heal and clear, it names what to

@@ -123,14 +123,16 @@ static int find_action(const struct timeline *timeline, const struct document_no
     const struct reader *reader = timeline->reader;
     const struct action *actions = timeline->actions;
     size_t count = timeline->action_count;
-    const char *keys[ACTIONS_MAX + 4] = {"at"};
+    const char *keys[ACTIONS_MAX + 6] = {"at"};
     for (size_t i = 0; i < count; i++)
         keys[i + 1] = actions[i].word;
     keys[count + 1] = "name";
     keys[count + 2] = "for";
     keys[count + 3] = "when";
+    keys[count + 4] = "until";
+    keys[count + 5] = "limit";
     int result =
-        reader_check_map(reader, node, "a step", keys, count + 4, !document_get(node, "when"));
+        reader_check_map(reader, node, "a step", keys, count + 6, !document_get(node, "when"));
     if (result)
         return result;
     *action = NULL;
@@ -234,6 +236,51 @@ static int read_length(const struct reader *reader, const struct document_node *
     return result;
 }
 
+/* Returns why the step cannot wait for another leader, or NULL. */
+static const char *why_no_takeover(const struct experiment *experiment,
+                                   const struct experiment_step *step)
+{
+    if (!step_lasts(step))
+        return "this step begins no fault that could end: remove 'until'";
+    if (!experiment->cluster.leader_line)
+        return "'until' needs nodes that report their roles: add 'leader' to the cluster, or "
+               "'role' to its client";
+    if (step->at_ns < experiment->startup_ns)
+        return "a fault during the startup cannot wait for a leader: remove 'until'";
+    return NULL;
+}
+
+/* Reads `until` and `limit`, after `for`. */
+static int read_until(const struct reader *reader, const struct document_node *node,
+                      struct experiment_step *step)
+{
+    const struct document_node *until = document_get(node, "until");
+    const struct document_node *limit = document_get(node, "limit");
+    if (!until)
+        return limit ? reader_refuse(reader, limit, "'limit' needs 'until: new leader'") : 0;
+    if (!until->text || strcmp(until->text, "new leader") != 0)
+        return reader_refuse(reader, until,
+                             "'until' must be 'new leader': use 'for' to give a fixed length");
+    const char *reason = why_no_takeover(reader->experiment, step);
+    if (reason)
+        return reader_refuse(reader, until, "%s", reason);
+    uint64_t left_ns = reader->experiment->duration_ns - step->at_ns;
+    if (!step->for_ns)
+        step->for_ns = left_ns < STEP_UNTIL_FOR_NS ? left_ns : STEP_UNTIL_FOR_NS;
+    step->limit_ns = STEP_UNTIL_LIMIT_NS;
+    int result = limit ? reader_duration(reader, limit, "limit", NS_PER_MS, 24 * 3600 * NS_PER_S,
+                                         &step->limit_ns)
+                       : 0;
+    char longest[UNITS_TEXT_MAX], beyond[UNITS_TEXT_MAX];
+    if (!result && step->for_ns >= step->limit_ns)
+        return reader_refuse(reader, limit ? limit : until,
+                             "the limit of %s includes the %s after the failover, and leaves no "
+                             "time to wait: raise 'limit', or shorten 'for'",
+                             units_format_duration(step->limit_ns, longest),
+                             units_format_duration(step->for_ns, beyond));
+    return result;
+}
+
 /* Reads `at`, which is a duration or the word "end". A step with a trigger may lack it. */
 static int read_time(const struct reader *reader, const struct document_node *node,
                      struct experiment_step *step)
@@ -293,6 +340,8 @@ static int read_step(struct timeline *timeline, const struct document_node *node
     if (!result && document_get(node, "for"))
         result = read_length(reader, document_get(node, "for"), action->word, step);
     if (!result)
+        result = read_until(reader, node, step);
+    if (!result)
         result = read_name(timeline, node, action, step);
     if (!result)
         step->text = step_text(action->word, value);
@@ -322,7 +371,7 @@ static int check_quiet(const struct reader *reader, const struct document_node *
         return 0;
     uint64_t quiet_ns = fault_type_of(step->fault.type)->quiet_ns(&step->fault);
     uint64_t there_ns = fault_end_ns(experiment, index) - step->at_ns;
-    if (quiet_ns < there_ns)
+    if (quiet_ns < there_ns || quiet_ns < step->limit_ns)
         return 0;
     return reader_refuse(reader, node,
                          "the %s fault has no effect for the first %s, but ends after %s: make it "
@@ -330,6 +379,14 @@ static int check_quiet(const struct reader *reader, const struct document_node *
                          fault_type_of(step->fault.type)->name,
                          units_format_duration(quiet_ns, quiet),
                          units_format_duration(there_ns, there));
+}
+
+uint64_t experiment_longest_halt_ns(const struct experiment *experiment)
+{
+    uint64_t halt_ns = experiment_nemesis_forces_failover(experiment) ? STEP_UNTIL_LIMIT_NS : 0;
+    for (size_t i = 0; i < experiment->step_count; i++)
+        halt_ns += experiment->steps[i].limit_ns;
+    return halt_ns;
 }
 
 int experiment_read_timeline(const struct reader *reader, const struct document_node *node)

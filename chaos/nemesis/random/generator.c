@@ -154,7 +154,8 @@ const struct experiment_step *generator_add(struct generator *generator,
     assert(!((victims | first | second) & ~generator->all));
     struct nemesis *nemesis = generator->nemesis;
     bool is_network = step_is_partition(step.action) || step_has_link_fault(step.action);
-    bool has_two_groups = is_network && !step.shape;
+    bool has_two_groups =
+        is_network && !step.shape && step_type_of(step.action)->operand != STEP_TAKES_NODES;
     uint64_t *length_ns = step_sends_request(step.action) ? &step.within_ns : &step.for_ns;
     uint64_t end_ns = generator->now_ns + *length_ns;
     if (*length_ns) {
@@ -319,7 +320,7 @@ static void inject_on_timer(struct generator *generator)
         generator->deferred = NULL;
         return;
     }
-    if (!missing && fault_free_play(generator))
+    if (pattern_force_failover(generator) || (!missing && fault_free_play(generator)))
         return;
     uint64_t left_ns = generator->end_ns - generator->now_ns;
     bool has_one_kind = node_set_count(generator->options->kinds) == 1;
@@ -552,6 +553,9 @@ struct generator *generator_create(struct nemesis *nemesis)
     generator->waits_for_leader =
         experiment->cluster.leader_line && generator_chance(generator, 50);
     draw_weights(generator);
+    if (nemesis->setup.cluster.has_unknown_timeouts &&
+        experiment_nemesis_forces_failover(experiment))
+        generator->failover = FAILOVER_WANTED;
     generator->next_fault_ns = generator_duration(generator, interval_ns / 2, interval_ns);
     /* A cluster that has faults from its start may never serve. Most seeds therefore let it start
      * without faults, and the others have a fault-free interval after their first faults. Clients
@@ -594,7 +598,7 @@ bool generator_begin_turn(struct generator *generator)
         if (!record->owned_step && record->step->at_ns < generator->limit_ns)
             generator->limit_ns = record->step->at_ns;
     }
-    return nemesis->completed == nemesis->played &&
+    return nemesis->completed == nemesis->played && !takeover_halts(nemesis) &&
            (!nemesis->played ||
             nemesis->records[nemesis->played - 1].played_ns < nemesis_now(nemesis));
 }

@@ -56,6 +56,7 @@ struct generator {
     uint64_t postponed_until_ns;  /* Until then, only the planned stages of patterns are played. */
     uint64_t burst_ns, healed_ns; /* when the latest series of faults began, and when it ends */
     pattern_fn *deferred;         /* The timer plays this pattern next, on a calm cluster. */
+    enum { FAILOVER_NOT_WANTED, FAILOVER_WANTED, FAILOVER_DEFERRED } failover;
     uint64_t highest_term;
     size_t exit_count;                   /* the number of exits handled so far */
     const struct experiment_step *chase; /* the partition that has cut off the last new leader */
@@ -161,6 +162,10 @@ void generator_await(struct generator *generator, enum pattern_trigger trigger, 
 
 /* Injects a fault of one of these kinds, none of which may be a request, on or around the node. */
 void pattern_inject_simple(struct generator *generator, unsigned kinds, size_t node);
+
+/* Returns true if the forced failover (pattern_failover.c) takes the place of the timer's fault.
+ * It then sets the timer. */
+bool pattern_force_failover(struct generator *generator);
 
 /* pattern.c */
 pattern_fn pattern_delay_links, pattern_crash_briefly;

@@ -126,12 +126,15 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     if (!play.record->owned_step)
         nemesis->memory = memory;
     play.record->played_ns = nemesis_now(nemesis);
+    play.record->halted_ns = nemesis->periods.halted_ns;
     play.record->is_in_startup = nemesis->is_starting;
     name_step(&play);
     triggers_keep_writer(nemesis, play.record, &play.selection,
                          memory.meant[EXPERIMENT_NODE_WRITER]);
     if (play.step->group_count == 1 && !play.step->shape)
         play.record->nodes = play.selection.groups[0];
+    if (play.step->limit_ns)
+        takeover_expect(nemesis, play.record, leader);
     describe(&play);
     code = dispatch(&play, error);
     triggers_describe(nemesis, play.record, &play.description);

@@ -52,7 +52,7 @@ static double find_recovery(const double *ends, size_t count, double healed, dou
 static void measure_phases(const struct html_report *html, const double *ends, size_t count,
                            struct figures *figures)
 {
-    double end = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
+    double end = html->load_end;
     double first = end, last = end, faulty = 0, during = 0;
     for (size_t i = 0; i < html->span_count; i++) {
         const struct html_span *span = &html->spans[i];
@@ -85,7 +85,7 @@ static struct figures measure(const struct html_report *html)
     }
     qsort(times, answered, sizeof(*times), sorted_compare_double);
     qsort(ends, answered, sizeof(*ends), sorted_compare_double);
-    ends[answered] = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
+    ends[answered] = html->load_end;
     for (size_t i = 0; i <= answered; i++) {
         figures.silent = ends[i] - before > figures.silent ? ends[i] - before : figures.silent;
         before = ends[i];

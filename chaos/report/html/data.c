@@ -228,7 +228,10 @@ int html_read(struct html_report *html, const struct html_run *run, struct error
         return error_set_at(error, -EINVAL, "journal.json", "the verdict is missing");
     read_spans(html);
     int code = read_history(html, error);
-    html->duration = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
+    const json_t *experiment = json_object_get(html->journal, "experiment");
+    html->load_end =
+        html_seconds(experiment, "duration_ns") + html_seconds(experiment, "halted_ns");
+    html->duration = html->load_end;
     if (html->span_count && html->spans[html->span_count - 1].end > html->duration)
         html->duration = html->spans[html->span_count - 1].end;
     if (html->duration < DURATION_MIN)

@@ -35,6 +35,7 @@ struct html_report {
     const struct history *history;
     const json_t *proof;               /* The expectation whose counterexample is shown, or NULL. */
     double begin, duration;            /* the time range of all pictures, in seconds */
+    double load_end;                   /* the planned duration plus the halts of the timeline */
     struct html_operation *operations; /* in invocation order */
     size_t count;
     struct history_operation unanswered; /* The source of the final read's unanswered dequeues. */

@@ -86,7 +86,7 @@ static struct series_line *add_line(const struct maker *maker, const char *name,
 static double find_loaded(const struct maker *maker, double begin, double length)
 {
     const struct html_report *html = maker->html;
-    double last = html_seconds(json_object_get(html->journal, "experiment"), "duration_ns");
+    double last = html->load_end;
     double end = fmin(begin + length, last), sum = 0;
     if (maker->side == SERIES_ALL)
         return end - begin;

@@ -254,7 +254,8 @@ static uint64_t longest_silence_ns(const struct experiment *experiment)
         waits_ns += step->when.within_ns + step->when.after_ns + step->within_ns + step->retry_ns +
                     step->disk.delay_ns + step->disk.aim.within_ns;
     }
-    return FIXED_WAITS_NS + experiment->duration_ns + 4 * waits_ns;
+    return FIXED_WAITS_NS + experiment->duration_ns + experiment_longest_halt_ns(experiment) +
+           4 * waits_ns;
 }
 
 /* Boots one guest, and returns the result of interpret. */

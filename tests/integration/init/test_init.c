@@ -7,7 +7,7 @@
     "--data {dir}"
 
 /* A sed script that enables the optional requests of a client. */
-#define ENABLE "s/^    # \\(answers\\|ready\\|setup\\|role\\):/    \\1:/; "
+#define ENABLE "s/^    # \\(ready\\|setup\\):/    \\1:/; s/\\[role]/[ready, setup, role]/; "
 
 /* Runs a shell script in the test's directory, with the built programs in PATH. */
 static void start_script(struct child *child, const char *script)
@@ -45,15 +45,15 @@ static void the_program_and_the_shell_client_give_a_verdict(void **state)
         text_append(&script,
                     "d=%s; sever init --client $d --nodes a,b,c --out $d " RAFTKV "\n"
                     "grep 'isolate: \"a\"' $d/experiment.yaml\n"
-                    "sed -i '" ENABLE "s/25s/10s/; s/at: 12s/at: 6s/; "
-                    "s/at: 5s, isolate: \"a\"/at: 2s, isolate: leader/' $d/experiment.yaml\n"
+                    "sed -i '" ENABLE "s/25s/10s/; s/for: 7s/for: 3500ms/; "
+                    "s/at: 5s/at: 2s/' $d/experiment.yaml\n"
                     "sever run $d/experiment.yaml --out $d-run",
                     types[i]);
         start_script(&children[i], text_get(&script));
         text_free(&script);
     }
     for (size_t i = 0; i < 2; i++)
-        finish_script(&children[i], PASS, "Run it with: sever run ");
+        finish_script(&children[i], PASS, " has taken over after ");
 }
 
 static void the_http_client_gives_a_verdict(void **state)

@@ -86,6 +86,27 @@ static void a_replay_names_nodes_and_gives_faults_their_lengths(void **state)
     forget(&played);
 }
 
+static void a_replay_waits_for_the_same_failovers(void **state)
+{
+    (void)state;
+    static const char text[] =
+        CLUSTER("5") LIGHT "nemesis: {quiet: 1s}\ntimeline:\n"
+                           "  - {at: 0s, delay: {link: n1->n2, by: 3ms}, for: 2s}\n"
+                           "  - {at: 1s, isolate: leader, until: new leader, for: 300ms}\n"
+                           "  - {at: 3s, kill: leader, until: new leader, for: 100ms}\n";
+    for (uint64_t seed = 1; seed <= 8; seed++) {
+        struct played played;
+        play(text, seed, &played);
+        uint64_t halted_ns = played.result.periods.halted_ns;
+        assert_in_range(halted_ns, 100 * NS_PER_MS, 5 * NS_PER_S);
+        assert_compare(played.result.end_ns - played.result.start_ns, >=, 5 * NS_PER_S + halted_ns);
+        char *file = assert_replays(text, &played, seed);
+        assert_non_null(strstr(file, "until: new leader, for: 300ms"));
+        free(file);
+        forget(&played);
+    }
+}
+
 static void a_step_hits_the_writer_at_the_instant_of_its_line(void **state)
 {
     (void)state;
@@ -414,6 +435,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_replay_has_the_same_history),
+        cmocka_unit_test(a_replay_waits_for_the_same_failovers),
         cmocka_unit_test(a_replay_names_nodes_and_gives_faults_their_lengths),
         cmocka_unit_test(a_step_hits_the_writer_at_the_instant_of_its_line),
         cmocka_unit_test(random_triggers_hit_their_writers_and_replay),

@@ -1,0 +1,74 @@
+/* Halts the timeline while a fault with `until` waits for another node to lead.
+ *
+ * The halt begins when all steps that have been played are complete. No step begins or ends during
+ * it, and the origin of the timeline moves along with the clock. A halt therefore only inserts time
+ * into the run, and a replay gets its times by leaving the halts out. The roles are polled at fixed
+ * distances from the beginning of the halt, so a simulated replay halts for exactly as long. */
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/internal.h"
+#include "proxy/base/monotonic.h"
+
+#define POLL_NS (50 * NS_PER_MS)
+
+static node_set find_leaders(const struct nemesis *nemesis, node_set among)
+{
+    const struct cluster_operations *cluster = nemesis->cluster;
+    node_set leaders = 0;
+    for (size_t i = 0; cluster->leads && i < nemesis->state.count; i++)
+        if (node_set_has(among, i) && cluster->state(nemesis->context, i) == CLUSTER_RUNNING &&
+            cluster->leads(nemesis->context, i, &(uint64_t){0}))
+            leaders |= node_set_of(i);
+    return leaders;
+}
+
+/* A node that already claims to lead cannot take over, because its claim may be stale. */
+void takeover_expect(struct nemesis *nemesis, struct nemesis_record *record, int leader)
+{
+    node_set queried =
+        node_set_all(nemesis->state.count) & ~nemesis->setup.experiment->cluster.unqueried;
+    node_set leaders = leader == SELECT_NO_LEADER ? 0 : node_set_of((size_t)leader);
+    leaders |= find_leaders(nemesis, queried & ~leaders);
+    bool misses_leader = record->nodes && leaders && !(record->nodes & leaders);
+    record->successors = misses_leader ? 0 : queried & ~leaders & ~record->nodes;
+    nemesis->takeover.awaited += record->successors != 0;
+}
+
+bool takeover_halts(const struct nemesis *nemesis)
+{
+    return nemesis->takeover.awaited && nemesis->completed == nemesis->played && !nemesis->finished;
+}
+
+static void poll_successors(struct nemesis *nemesis, struct nemesis_record *record)
+{
+    const struct nemesis_events *events = &nemesis->setup.events;
+    node_set leaders = find_leaders(nemesis, record->successors);
+    uint64_t waited_ns = nemesis_now(nemesis) - record->done_ns;
+    if (!leaders && waited_ns + record->step->for_ns < record->step->limit_ns)
+        return;
+    record->successors = 0;
+    nemesis->takeover.awaited--;
+    if (events->on_takeover)
+        events->on_takeover(events->context, record, leaders, waited_ns);
+}
+
+void takeover_follow(struct nemesis *nemesis, uint64_t *next_ns)
+{
+    struct nemesis_takeover *takeover = &nemesis->takeover;
+    if (!takeover_halts(nemesis))
+        return;
+    if (!takeover->followed_ns) {
+        takeover->followed_ns = nemesis_now(nemesis);
+        takeover->poll_ns = takeover->followed_ns + POLL_NS;
+    } else if (nemesis_now(nemesis) >= takeover->poll_ns) {
+        for (size_t i = 0; i < nemesis->played; i++)
+            if (nemesis->records[i].successors)
+                poll_successors(nemesis, &nemesis->records[i]);
+        takeover->poll_ns = nemesis_now(nemesis) + POLL_NS;
+    }
+    uint64_t passed_ns = nemesis_now(nemesis) - takeover->followed_ns;
+    nemesis->origin_ns += passed_ns;
+    nemesis->periods.halted_ns += passed_ns;
+    takeover->followed_ns = takeover->awaited ? takeover->followed_ns + passed_ns : 0;
+    if (takeover->awaited && takeover->poll_ns < *next_ns)
+        *next_ns = takeover->poll_ns;
+}
