@@ -9,8 +9,6 @@
 #define WARNING_NS (10 * NS_PER_S)  /* the time to catch up if the result is only a warning */
 #define LONGEST_NS (3600 * NS_PER_S)
 
-/* A replay depends on the exact operations of its clients. One that does not mention `read_back`
- * was recorded without those reads. */
 int experiment_read_audit(const struct reader *reader, const struct document_node *map)
 {
     static const char *const keys[] = {"within", "catch_up", "replicated", "read_back"};
@@ -20,7 +18,7 @@ int experiment_read_audit(const struct reader *reader, const struct document_nod
     *audit = (struct experiment_audit){
         .within_ns = experiment->cluster.ready_within_ns + RECOVERY_NS,
         .is_replicated = system_type_of(experiment->cluster.system)->is_replicated,
-        .reads_back = !experiment_is_replay(reader->experiment),
+        .reads_back = experiment->format >= 2,
     };
     map = map ? map : &empty;
     int result = reader_check_map(reader, map, "the audit", keys, 4, 0);

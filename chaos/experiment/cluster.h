@@ -93,7 +93,7 @@ struct experiment_cluster {
     /* The file has a disk step, lists a disk fault for the nemesis, or has the key `disk`. */
     bool has_disks;
     bool power_off_only_kills; /* A node without power is not silent, and does not reboot. */
-    bool draws_aims;           /* The seed aims some power losses. A replay file states its aims. */
+    bool draws_aims;           /* The seed aims some power losses. */
     struct disk_options disk;
     struct experiment_membership membership;
     struct experiment_kubernetes kubernetes;

@@ -128,12 +128,6 @@ static int read_startup(const struct reader *reader, const struct document_node 
     return result;
 }
 
-bool experiment_is_replay(const struct experiment *experiment)
-{
-    return !experiment->nemesis.is_random && !experiment->virtual.is_original &&
-           (experiment->random_faults || experiment->paths[PATHS_FILES]);
-}
-
 static int read_sections(const struct reader *reader, const struct document_node *root)
 {
     const struct experiment *experiment = reader->experiment;
@@ -144,6 +138,7 @@ static int read_sections(const struct reader *reader, const struct document_node
         result = read_startup(reader, node);
     if (!result && (node = document_get(root, "nemesis")))
         result = experiment_read_nemesis(reader, node);
+    format_infer(reader->experiment);
     node = document_get(root, "workload");
     if (!result && experiment_lacks_clients(root))
         result = experiment_read_other_load(reader, root);
@@ -159,10 +154,10 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result)
         result = experiment_read_audit(reader, document_get(root, "audit"));
     if (!result && !document_get(cluster, "silent_power_off"))
-        reader->experiment->cluster.power_off_only_kills = experiment_is_replay(reader->experiment);
+        reader->experiment->cluster.power_off_only_kills = experiment->format < 2;
     if (!result && !document_get(cluster, "disk_model"))
-        reader->experiment->cluster.disk.is_first_model = experiment_is_replay(reader->experiment);
-    reader->experiment->cluster.draws_aims = !experiment_is_replay(reader->experiment);
+        reader->experiment->cluster.disk.is_first_model = experiment->format < 2;
+    reader->experiment->cluster.draws_aims = experiment->format >= 2;
     node = document_get(root, "expect");
     if (!result)
         result = experiment_read_expectations(
@@ -210,7 +205,7 @@ static int read_root(const struct reader *reader, const struct document *documen
     static const char *const keys[] = {"name",  "duration", "cluster",   "workload", "expect",
                                        "seed",  "timeline", "nemesis",   "replay",   "paths",
                                        "vars",  "matrix",   "expected",  "requires", "probes",
-                                       "audit", "startup",  "arguments", "virtual"};
+                                       "audit", "startup",  "arguments", "virtual",  "format"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
@@ -218,7 +213,9 @@ static int read_root(const struct reader *reader, const struct document *documen
         return reader_refuse(reader, &nothing,
                              "the file is empty: an experiment needs the keys name, duration, "
                              "cluster, workload and expect");
-    int result = reader_check_map(reader, root, "the experiment", keys, KEYS, 0);
+    int result = format_read(reader, root);
+    if (!result)
+        result = reader_check_map(reader, root, "the experiment", keys, KEYS, 0);
     if (!result)
         result = check_required(reader, root);
     if (result)
@@ -265,6 +262,7 @@ static int parse(const char *text, size_t length, const char *file,
     int result = document_parse(text, length, file, &document, error);
     if (result)
         return result;
+    experiment->legacy = format_recognize(text, length);
     result = variables_apply(&reader, overrides, &document);
     if (!result)
         result = read(&reader, &document);

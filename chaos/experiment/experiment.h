@@ -15,6 +15,7 @@
 #include "chaos/experiment/audit.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/experiment/expect/expectation.h"
+#include "chaos/experiment/format.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/overrides.h"
 #include "chaos/experiment/paths.h"
@@ -24,13 +25,15 @@
 
 struct experiment_virtual {
     bool enabled;
-    bool is_original; /* The file is a copy of the user's experiment, although it has `paths`. */
+    bool is_original; /* An older release has marked the file as a copy of the user's own. */
     uint64_t memory_bytes;
     struct experiment_words variables;
     struct experiment_words record; /* Names and values alternate. */
 };
 
 struct experiment {
+    unsigned format;
+    enum format_legacy legacy;
     char *name;
     uint64_t seed;
     uint64_t duration_ns;
@@ -62,9 +65,6 @@ struct experiment {
     bool has_triggers; /* A step or the random nemesis waits for log lines. */
 };
 
-/* Returns whether Sever wrote the timeline, for a replay or a shrunk run. Such a file keeps the
- * earlier behaviour of each setting that it does not mention. The nemesis must have been read. */
-bool experiment_is_replay(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 
 /* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On

@@ -77,7 +77,7 @@ static void append_words(struct text *out, const char *key, const struct experim
 static void append_head(struct text *out, const struct experiment *experiment)
 {
     char duration[UNITS_TEXT_MAX];
-    text_append(out, "name: ");
+    text_append(out, "format: %u\nname: ", experiment->format);
     append_string(out, experiment->name);
     text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
                 units_format_duration(experiment->duration_ns, duration),
@@ -102,21 +102,6 @@ void experiment_write_invocation(const struct experiment *experiment, struct tex
     text_append(out, "}\n");
 }
 
-/* Without these keys, a replay file gets the behaviour of the releases that lacked them. */
-static void append_power_keys(struct text *out, const struct experiment *experiment,
-                              const struct document_node *cluster)
-{
-    bool loses_power = false;
-    for (size_t i = 0; i < experiment->step_count; i++)
-        loses_power |= experiment->steps[i].disk.kind == DISK_POWER_OFF;
-    if (!loses_power)
-        return;
-    if (!experiment->cluster.power_off_only_kills && !document_get(cluster, "silent_power_off"))
-        text_append(out, "  silent_power_off: true\n");
-    if (!experiment->cluster.disk.is_first_model && !document_get(cluster, "disk_model"))
-        text_append(out, "  disk_model: 2\n");
-}
-
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
                      const struct experiment_edit *edits, size_t edit_count, struct text *out,
                      struct error *error)
@@ -132,7 +117,6 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     const struct document_node *root = document.root, *workload = document_get(root, "workload");
     append_head(out, experiment);
     append_section(out, "cluster", document_get(root, "cluster"), edits, edit_count);
-    append_power_keys(out, experiment, document_get(root, "cluster"));
     const struct document_node *probes = document_get(root, "probes");
     if (!workload && experiment_workload_has_clients(&experiment->workload))
         workload = experiment_nemesis_default_workload(experiment, &document);
@@ -141,9 +125,8 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     if (probes)
         append_section(out, "probes", probes, edits, edit_count);
     const struct document_node *audit = document_get(root, "audit");
-    struct experiment_edit read_back = {"audit", "read_back",
-                                        experiment->audit.reads_back ? "true" : "false"};
-    append_section(out, "audit", audit ? audit : &(struct document_node){0}, &read_back, 1);
+    if (audit && audit->count)
+        append_section(out, "audit", audit, edits, edit_count);
     for (size_t i = 0; i < experiment->step_count; i++) {
         text_append(out, "%s  - ", i ? "" : "timeline:\n");
         step_format(&experiment->steps[i], out);
@@ -169,7 +152,7 @@ static int compare_keys(const void *a, const void *b)
 static bool is_left_out(const char *key)
 {
     static const char *const keys[] = {"seed",     "arguments", "requires", "paths",
-                                       "expected", "virtual",   "duration"};
+                                       "expected", "virtual",   "duration", "format"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)
             return true;
@@ -205,6 +188,7 @@ int experiment_write_canonical(const char *text, size_t length, const struct exp
         code = variables_restore(experiment, &document, error);
     if (code == 0) {
         const struct document_node *root = document.root;
+        text_append(out, "format: %u\n", experiment->format);
         if (experiment->duration_given || document_get(root, "duration"))
             text_append(out, "duration: %s\n",
                         units_format_duration(experiment->duration_ns, duration));

@@ -73,6 +73,15 @@ static void print_combination(const struct run_context *context)
     text_free(&values);
 }
 
+static void print_format(const struct run_context *context)
+{
+    struct text rules = {0};
+    format_describe(&context->experiment, &rules);
+    if (rules.length && !context->options.text)
+        terminal_print_line(stderr, "sever: %s: %s", context->options.file, text_get(&rules));
+    text_free(&rules);
+}
+
 /* Only the simulator can look inside a node. A real run never passes such an expectation. */
 static int omit_invariants(struct run_context *context, struct error *error)
 {
@@ -132,6 +141,8 @@ int run_context_read(struct run_context *context, struct error *error)
         code = omit_invariants(context, error);
     if (code == 0)
         print_combination(context);
+    if (code == 0)
+        print_format(context);
     if (options->has_seed)
         context->experiment.seed = options->seed;
     if (options->has_network && !cluster_type_of(options->network)->adopts_nodes)

@@ -97,8 +97,8 @@ static int write_best(struct shrink *shrink, struct text *out)
     int code = write_candidate(shrink, shrink->best, out);
     const json_t *verdict = json_object_get(shrink->verdicts, text_get(out) + start);
     if (shrink->verdicts)
-        virtual_record_append(&shrink->run.options.virtual, false,
-                              json_object_get(verdict, "record"), out);
+        virtual_record_append(&shrink->run.options.virtual, json_object_get(verdict, "record"),
+                              out);
     return code;
 }
 
@@ -120,8 +120,7 @@ static bool save(struct shrink *shrink)
     if (shrink->minimizer.reproduced && shrink->saved != shrink->best->steps) {
         shrink->saved = shrink->best->steps;
         shrink->has_progress = true;
-        text_append(&text,
-                    "# Sever shrank a failed run to this experiment. To reproduce it:\n#   ");
+        text_append(&text, FORMAT_SHRUNK_HEADER " To reproduce it:\n#   ");
         shrunk_file_choose_name(run.directory_fd, shrink->file);
         append_command(shrink, shrink->file, &text);
         text_append(&text, "\n");

@@ -92,7 +92,6 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
 
 /* ---- the requests ---------------------------------------------------------------------------- */
 
-/* Of the key `paths`, the guest needs only its effect on the defaults of a replay. */
 static json_t *encode_canonical_run(const struct run_context *context)
 {
     const struct experiment *experiment = &context->experiment;
@@ -101,8 +100,6 @@ static json_t *encode_canonical_run(const struct run_context *context)
                                     .options.extra_count = context->options.extra_count};
     int code = experiment_write_canonical(text_get(&context->text), context->text.length,
                                           experiment, &canonical.text, &(struct error){0});
-    if (experiment_is_replay(experiment))
-        text_append(&canonical.text, "paths: {files: /, programs: /}\n");
     json_t *run = code < 0 ? NULL : request_encode_run(&canonical);
     text_free(&canonical.text);
     return run;

@@ -55,19 +55,18 @@ json_t *virtual_record_read(const struct experiment *experiment)
     return record;
 }
 
-void virtual_record_append(const struct virtual_options *options, bool is_original, json_t *record,
-                           struct text *out)
+void virtual_record_append(const struct virtual_options *options, json_t *record, struct text *out)
 {
     const char *name;
     const json_t *value;
-    text_append(out, "virtual:\n  original: %s\n", is_original ? "true" : "false");
-    if (options->memory_bytes)
-        text_append(out, "  memory: %" PRIu64 "MiB\n", options->memory_bytes >> 20);
+    text_append(out, "virtual:\n  env: [");
     for (size_t i = 0; i < options->variable_count; i++) {
-        text_append(out, "%s", i ? ", " : "  env: [");
+        text_append(out, "%s", i ? ", " : "");
         step_append_quoted(out, options->variables[i]);
     }
-    text_append(out, "%s", options->variable_count ? "]\n" : "");
+    text_append(out, "]\n");
+    if (options->memory_bytes)
+        text_append(out, "  memory: %" PRIu64 "MiB\n", options->memory_bytes >> 20);
     /* A huge list of files is cut short, so that the experiment can still be read. */
     size_t start = out->length;
     json_object_foreach(record, name, value)
@@ -97,13 +96,11 @@ static int write_exact_replay(const struct run_context *context, json_t *record,
     struct text text = {0};
     replay.arguments = (struct experiment_words){options->extra, options->extra_count};
     project_describe(context, replay.paths);
-    text_append(&text, "# This experiment repeats one run in virtual time.\nseed: %" PRIu64 "\n",
-                replay.seed);
+    text_append(&text, FORMAT_VIRTUAL_HEADER "\nseed: %" PRIu64 "\n", replay.seed);
     experiment_write_invocation(&replay, &text);
     int code = experiment_write_canonical(text_get(&context->text), context->text.length, &replay,
                                           &text, error);
-    virtual_record_append(&options->virtual, !experiment_is_replay(&context->experiment), record,
-                          &text);
+    virtual_record_append(&options->virtual, record, &text);
     if (code == 0)
         code = report_write_file(&context->report, "replay.yaml", &text, error);
     for (size_t i = 0; i < PATHS_COUNT; i++)
@@ -119,7 +116,7 @@ int virtual_record_write_replay(const struct run_context *context, json_t *recor
     int code = read_result(context, "replay.yaml", &steps, error);
     if (code < 0)
         return code == -ENOENT ? 0 : code;
-    virtual_record_append(&context->options.virtual, false, NULL, &steps);
+    virtual_record_append(&context->options.virtual, NULL, &steps);
     code = report_write_file(&context->report, VIRTUAL_TIMELINE_FILE, &steps, error);
     text_free(&steps);
     return code < 0 ? code : write_exact_replay(context, record, error);

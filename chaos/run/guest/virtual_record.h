@@ -19,8 +19,7 @@ json_t *virtual_record_hash_history(int directory_fd);
 /* Returns a new record from the experiment's key `virtual`, which may be empty. */
 json_t *virtual_record_read(const struct experiment *experiment);
 /* Appends that key to an experiment. The record may be NULL. */
-void virtual_record_append(const struct virtual_options *options, bool is_original, json_t *record,
-                           struct text *out);
+void virtual_record_append(const struct virtual_options *options, json_t *record, struct text *out);
 
 /* Renames the replay that the guest has written, if there is one, and writes the exact one. */
 int virtual_record_write_replay(const struct run_context *context, json_t *record,

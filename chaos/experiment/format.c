@@ -1,0 +1,83 @@
+#include "chaos/experiment/format.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/reader.h"
+
+/* The user may have added comments or keys above the header. */
+static bool has_line(const char *text, size_t length, const char *start)
+{
+    const char *found = length ? memmem(text, length, start, strlen(start)) : NULL;
+    return found && (found == text || found[-1] == '\n');
+}
+
+enum format_legacy format_recognize(const char *text, size_t length)
+{
+    if (has_line(text, length, FORMAT_SHRUNK_HEADER))
+        return FORMAT_LEGACY_SHRUNK;
+    return has_line(text, length, FORMAT_REPLAY_HEADER) ||
+                   has_line(text, length, FORMAT_VIRTUAL_HEADER)
+               ? FORMAT_LEGACY_REPLAY
+               : FORMAT_NOT_LEGACY;
+}
+
+int format_read(const struct reader *reader, const struct document_node *root)
+{
+    const struct document_node *node = document_get(root, "format");
+    int64_t version = 0;
+    if (!node)
+        return 0;
+    int result = reader_integer(reader, node, "format", 1, INT32_MAX, &version);
+    if (!result && version > EXPERIMENT_FORMAT)
+        return reader_refuse(reader, node,
+                             "this file has format %" PRId64 ", but this release of Sever reads "
+                             "only formats up to %d: upgrade Sever",
+                             version, EXPERIMENT_FORMAT);
+    reader->experiment->format = (unsigned)version;
+    reader->experiment->legacy = FORMAT_NOT_LEGACY;
+    return result;
+}
+
+/* A copy of the user's own experiment has always had the defaults of format 2. */
+void format_infer(struct experiment *experiment)
+{
+    if (experiment->format)
+        return;
+    if (!experiment->legacy && experiment->virtual.record.count)
+        experiment->legacy = FORMAT_LEGACY_REPLAY;
+    if (experiment->nemesis.is_random || experiment->virtual.is_original)
+        experiment->format = experiment->legacy ? 2 : EXPERIMENT_FORMAT;
+    else
+        experiment->format =
+            experiment->legacy || experiment->random_faults ? 1 : EXPERIMENT_FORMAT;
+}
+
+void format_describe(const struct experiment *experiment, struct text *out)
+{
+    bool loses_power = false, loses_data = false, may_be_aimed = false;
+    if (experiment->format == EXPERIMENT_FORMAT)
+        return;
+    for (size_t i = 0; i < experiment->step_count; i++) {
+        const struct disk_fault *disk = &experiment->steps[i].disk;
+        loses_power |= disk->kind == DISK_POWER_OFF;
+        may_be_aimed |= disk->torn && !disk->seed && !disk->aim.during;
+        loses_data |= step_can_lose_data(&experiment->steps[i]);
+    }
+    const char *const rules[] = {
+        loses_power && experiment->cluster.disk.is_first_model ? "disk_model is 1" : NULL,
+        loses_power && experiment->cluster.power_off_only_kills ? "silent_power_off is false"
+                                                                : NULL,
+        may_be_aimed ? "the seed aims no power loss" : NULL,
+        loses_data && !experiment->audit.reads_back ? "read_back is false" : NULL};
+    size_t count = 0;
+    text_append(out, "this file has the older format %u", experiment->format);
+    for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
+        if (rules[i])
+            text_append(out, "%s%s", count++ ? ", " : ", so these rules apply: ", rules[i]);
+    if (count)
+        text_append(out, "; 'format: %d' selects the current rules", EXPERIMENT_FORMAT);
+    else
+        text_append(out, ", which has the same rules for its steps as the current one");
+}

@@ -1,0 +1,33 @@
+/* The versions of the experiment format. Every file that Sever writes states its version in the key
+ * `format`, so that it keeps its meaning when a default changes. Other files have the current one.
+ *
+ * In format 1, a power loss only kills, follows the first disk model and is not aimed by the seed,
+ * and clients do not read keys back. The releases that wrote it did not state a version. Their
+ * files are recognized by `replay: true` or by the comment with which they begin. */
+#ifndef SEVER_CHAOS_EXPERIMENT_FORMAT_H
+#define SEVER_CHAOS_EXPERIMENT_FORMAT_H
+
+#include "proxy/base/text.h"
+
+enum { EXPERIMENT_FORMAT = 2 };
+
+#define FORMAT_REPLAY_HEADER "# These are the steps of one run, as they happened."
+#define FORMAT_VIRTUAL_HEADER "# This experiment repeats one run in virtual time."
+#define FORMAT_SHRUNK_HEADER "# Sever shrank a failed run to this experiment."
+
+/* What a file without a version is, according to its header. */
+enum format_legacy { FORMAT_NOT_LEGACY, FORMAT_LEGACY_REPLAY, FORMAT_LEGACY_SHRUNK };
+
+struct document_node;
+struct experiment;
+struct reader;
+
+enum format_legacy format_recognize(const char *text, size_t length);
+/* Reads the key `format`. It comes first, because a newer file may have unknown keys. */
+int format_read(const struct reader *reader, const struct document_node *root);
+/* Settles the version of a file that states none. Its nemesis must have been read. */
+void format_infer(struct experiment *experiment);
+/* Appends a sentence about the older rules that apply, unless the format is the current one. */
+void format_describe(const struct experiment *experiment, struct text *out);
+
+#endif

@@ -1,0 +1,78 @@
+#include "tests/lib/test.h"
+
+#include <string.h>
+
+#include "chaos/experiment/experiment.h"
+#include "chaos/experiment/write.h"
+
+#define BODY                                                                                       \
+    "name: x\nduration: 5s\ncluster: {nodes: 3, command: x, ports: {client: 1}}\n"                 \
+    "workload: {kind: register, clients: 3, rate: 10}\ntimeline: [{at: 1s, power-off: "            \
+    "n1}]\nexpect: [linearizable]\n"
+
+static void check_rules(const char *text, bool is_old, struct experiment *experiment)
+{
+    struct text rules = {0};
+    assert_int_equal(experiment_parse(text, strlen(text), "test", experiment, NULL), 0);
+    assert_int_equal(experiment->cluster.disk.is_first_model, is_old);
+    assert_int_equal(experiment->cluster.power_off_only_kills, is_old);
+    assert_int_equal(experiment->cluster.draws_aims, !is_old);
+    assert_int_equal(experiment->audit.reads_back, !is_old);
+    format_describe(experiment, &rules);
+    assert_int_equal(strstr(text_get(&rules), "disk_model is 1") != NULL, is_old);
+    text_free(&rules);
+}
+
+static void a_file_and_its_replays_have_the_rules_of_its_version(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        bool is_old;
+    } cases[] = {
+        {BODY, false},
+        {BODY "paths: {files: /, programs: /}\n", false},
+        {BODY "replay: true\nformat: 2\n", false},
+        {FORMAT_VIRTUAL_HEADER "\n" BODY "virtual: {original: true}\n", false},
+        {FORMAT_VIRTUAL_HEADER "\n" BODY "virtual: {original: false}\n", true},
+        {BODY "replay: true\n", true},
+        {BODY "format: 1\n", true},
+        {FORMAT_REPLAY_HEADER "\n" BODY, true},
+        {"expected: fail\n" FORMAT_SHRUNK_HEADER " To reproduce it:\n" BODY, true},
+    };
+    for (size_t i = 0; i < 2 * sizeof(cases) / sizeof(cases[0]); i++) {
+        const char *text = cases[i / 2].text;
+        struct experiment original, copy;
+        struct text out = {0};
+        check_rules(text, cases[i / 2].is_old, &original);
+        text_append(&out, FORMAT_REPLAY_HEADER "\n");
+        assert_int_equal(
+            i % 2 ? experiment_write(text, strlen(text), &original, NULL, 0, &out, NULL)
+                  : experiment_write_canonical(text, strlen(text), &original, &out, NULL),
+            0);
+        check_rules(text_get(&out), cases[i / 2].is_old, &copy);
+        experiment_free(&original);
+        experiment_free(&copy);
+        text_free(&out);
+    }
+}
+
+static void a_newer_version_is_refused_before_its_unknown_keys(void **state)
+{
+    (void)state;
+    static const char text[] = "novelty: 1\nformat: 3\n" BODY;
+    struct experiment experiment;
+    struct error error = {0};
+    assert_compare(experiment_parse(text, strlen(text), "test", &experiment, &error), <, 0);
+    assert_string_equal(error.place, "test:2:9");
+    assert_non_null(strstr(error.message, "upgrade Sever"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_file_and_its_replays_have_the_rules_of_its_version),
+        cmocka_unit_test(a_newer_version_is_refused_before_its_unknown_keys),
+    };
+    return cmocka_run_group_tests_name("format version", tests, NULL, NULL);
+}
