@@ -3,7 +3,9 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/experiment/virtual.h"
 #include "chaos/terminal/terminal.h"
+#include "proxy/base/monotonic.h"
 
 enum { HELP_COLUMN = 23 };
 
@@ -59,4 +61,14 @@ int command_stop(const struct command_line *line, int code, const struct error *
     fputs(text_get(&help), code == COMMAND_HELP ? stdout : stderr);
     text_free(&help);
     return (int)terminal_end_output(code == COMMAND_HELP ? VERDICT_PASS : VERDICT_CANNOT_RUN);
+}
+
+/* "today" is resolved here, so that all runs of a command share one date. */
+int command_read_date(const struct option_value *value)
+{
+    uint64_t *date_s = value->field;
+    int code = virtual_parse_date(value->text, date_s, value->error);
+    if (*date_s == VIRTUAL_DATE_TODAY)
+        *date_s = (uint64_t)wall_now_ns() / NS_PER_S;
+    return code;
 }

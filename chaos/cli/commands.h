@@ -50,6 +50,8 @@ int cli_run_parse_options(int argc, char **argv, struct run_options *options, st
 /* Opens the file in $BROWSER or the desktop's browser, or prints that there is none. */
 void command_open_browser(char *path);
 
+option_read_fn command_read_date;
+
 /* These are the options for a struct virtual_options at an offset of the command's arguments. */
 #define VIRTUAL_FIELD(base, member)                                                                \
     .offset = (base) + offsetof(struct virtual_options, member),                                   \
@@ -61,6 +63,8 @@ void command_open_browser(char *path);
     {"--env", "NAME", "with --virtual, pass this environment variable in; may be repeated",        \
      option_read_list, VIRTUAL_FIELD(base, variables),                                             \
      .count = (base) + offsetof(struct virtual_options, variable_count)},                          \
+    {"--date", "DATE", "with --virtual, start the clock at 'today' or DATE (default: 2027-01-15)", \
+     command_read_date, VIRTUAL_FIELD(base, date_s)},                                              \
     {"--memory", "SIZE", "with --virtual, the memory for all programs and files (default: 2GiB)",  \
      option_read_size, VIRTUAL_FIELD(base, memory_bytes), .minimum = VIRTUAL_MEMORY_MIN,           \
      .maximum = VIRTUAL_MEMORY_MAX}

@@ -26,7 +26,7 @@
 struct experiment_virtual {
     bool enabled;
     bool is_original; /* An older release has marked the file as a copy of the user's own. */
-    uint64_t memory_bytes;
+    uint64_t memory_bytes, date_s;
     struct experiment_words variables;
     struct experiment_words record; /* Names and values alternate. */
 };

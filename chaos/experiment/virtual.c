@@ -1,9 +1,24 @@
 /* Reads the key `virtual`, which Sever writes into the replays of runs in virtual time. */
 #include "chaos/experiment/virtual.h"
 
+#include <errno.h>
+#include <string.h>
+
 #include "chaos/experiment/reader.h"
 #include "proxy/base/array.h"
+#include "proxy/base/date.h"
 #include "proxy/base/units.h"
+
+int virtual_parse_date(const char *text, uint64_t *date_s, struct error *error)
+{
+    int64_t seconds = 0;
+    bool is_today = strcmp(text, "today") == 0;
+    int code = is_today ? 0 : date_parse(text, &seconds, error);
+    if (code == 0 && !is_today && seconds == 0)
+        return error_set(error, -EINVAL, "the date must be after 1970-01-01T00:00:00Z");
+    *date_s = is_today ? VIRTUAL_DATE_TODAY : (uint64_t)seconds;
+    return code;
+}
 
 static int read_words(const struct reader *reader, const struct document_node *list,
                       const char *what, size_t minimum, size_t maximum,
@@ -30,13 +45,17 @@ static int read_memory(const struct reader *reader, const struct document_node *
 
 int experiment_read_virtual(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"memory", "env", "original", "record"};
+    static const char *const keys[] = {"memory", "date", "env", "original", "record"};
     struct experiment_virtual *virtual = &reader->experiment->virtual;
     const struct document_node *node;
+    struct error cause = {0};
     virtual->enabled = true;
     int result = reader_check_map(reader, map, "virtual", keys, sizeof(keys) / sizeof(keys[0]), 0);
     if (!result && (node = document_get(map, "memory")))
         result = read_memory(reader, node, &virtual->memory_bytes);
+    if (!result && (node = document_get(map, "date")) &&
+        virtual_parse_date(node->text ?: "", &virtual->date_s, &cause) < 0)
+        result = reader_refuse(reader, node, "%s", cause.message);
     if (!result && (node = document_get(map, "env")))
         result = read_words(reader, node, "env", 0, VIRTUAL_VARIABLES_MAX, &virtual->variables);
     if (!result)

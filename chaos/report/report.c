@@ -10,6 +10,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/cluster.h"
 #include "chaos/report/html/html.h"
+#include "proxy/base/date.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/units.h"
@@ -113,6 +114,10 @@ static void append_virtual_options(const struct virtual_options *options, struct
 {
     if (options->enabled)
         text_append(out, " --virtual");
+    if (options->date_s) {
+        text_append(out, " --date ");
+        date_format((int64_t)options->date_s, out);
+    }
     if (options->memory_bytes)
         text_append(out, " --memory %" PRIu64 "MiB", options->memory_bytes >> 20);
     for (size_t i = 0; i < options->variable_count; i++) {

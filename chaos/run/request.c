@@ -73,14 +73,16 @@ void request_decode_run(const json_t *run, struct run_options *options)
 
 static json_t *encode_virtual(const struct virtual_options *options)
 {
-    return json_pack("{s:i, s:I, s:o}", "enabled", options->enabled, "memory_bytes",
-                     (json_int_t)options->memory_bytes, "variables",
+    return json_pack("{s:i, s:I, s:I, s:o}", "enabled", options->enabled, "date_s",
+                     (json_int_t)options->date_s, "memory_bytes", (json_int_t)options->memory_bytes,
+                     "variables",
                      request_encode_words(options->variables, options->variable_count));
 }
 
 static void decode_virtual(const json_t *object, struct virtual_options *options)
 {
     options->enabled = number_at(object, "enabled");
+    options->date_s = number_at(object, "date_s");
     options->memory_bytes = number_at(object, "memory_bytes");
     options->variable_count =
         decode_words(object, "variables", options->variables, VIRTUAL_VARIABLES_MAX);

@@ -153,15 +153,16 @@ static void pin_to(int core)
 
 static _Noreturn void execute_kernel(const char *kernel, const struct boot *boot, uint64_t entropy)
 {
-    char memory[32], seed[48], status[48], init[48];
+    char memory[32], seed[48], status[48], init[48], date[48];
+    snprintf(date, sizeof(date), "time-travel-start=%" PRIu64 "000000000", boot->date_s);
     snprintf(memory, sizeof(memory), "mem=%" PRIu64 "M", boot->memory_mib);
     snprintf(seed, sizeof(seed), "sever.seed=%" PRIu64, entropy);
     snprintf(status, sizeof(status), "sever.status=/proc/self/fd/%d", GUEST_FD_STATUS);
     snprintf(init, sizeof(init), "init=/proc/self/fd/%d", GUEST_FD_OWN);
-    execle(kernel, "sever-linux", memory, seed, status, init, "time-travel=inf-cpu",
-           "time-travel-start=1800000000000000000", "seccomp=on", "uml_dir=.", "umid=.kernel",
-           "rootfstype=hostfs", "ro", "con=null", "con0=null,fd:1", "quiet", "--",
-           GUEST_INIT_COMMAND, strchr(seed, '=') + 1, NULL, (const char *[]){"HOME=.", NULL});
+    execle(kernel, "sever-linux", memory, seed, status, init, "time-travel=inf-cpu", date,
+           "seccomp=on", "uml_dir=.", "umid=.kernel", "rootfstype=hostfs", "ro", "con=null",
+           "con0=null,fd:1", "quiet", "--", GUEST_INIT_COMMAND, strchr(seed, '=') + 1, NULL,
+           (const char *[]){"HOME=.", NULL});
     dprintf(STDERR_FILENO, "can't execute %s: %s\n", kernel, strerror(errno));
     _exit(127);
 }
@@ -204,6 +205,7 @@ static int spawn(const char *kernel, uint64_t entropy, struct boot *boot, struct
 int boot_start(const struct guest_setup *setup, struct boot *boot, struct error *error)
 {
     *boot = (struct boot){.core_lock = -1,
+                          .date_s = setup->date_s,
                           .memory_mib = setup->memory_bytes >> 20 ?: DEFAULT_MEMORY_MIB};
     for (int i = 0; i < GUEST_FD_COUNT; i++)
         boot->fds[i] = -1;

@@ -11,7 +11,7 @@ struct boot {
     pid_t pid;               /* This is 0 once the kernel has been reaped. */
     int fds[GUEST_FD_COUNT]; /* our descriptor for each of the kernel's, or -1 */
     int core_lock;
-    uint64_t memory_mib;
+    uint64_t memory_mib, date_s;
 };
 
 /* Call boot_end afterwards, even if this fails. */

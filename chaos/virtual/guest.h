@@ -24,6 +24,7 @@ struct guest_setup {
     struct guest_view view;
     int directory_fd; /* This directory receives the contents of GUEST_OUT. */
     uint64_t entropy;
+    uint64_t date_s;              /* the wall clock at boot, in seconds since 1970 */
     uint64_t memory_bytes;        /* 0 selects the default */
     uint64_t silence_ns;          /* A command without an event for this much virtual time hangs. */
     const char *const *variables; /* the names of our environment variables that the guest gets */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "chaos/virtual/layout.h"
+#include "proxy/base/date.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/kernel_file.h"
@@ -174,6 +175,10 @@ void record_add_guest(json_t *record, const struct guest_setup *setup,
 {
     char *kernel = guest_find_kernel(NULL);
     json_object_set_new(record, "kernel", kernel ? record_hash_file(AT_FDCWD, kernel) : NULL);
+    struct text date = {0};
+    date_format((int64_t)setup->date_s, &date);
+    json_object_set_new(record, "date", json_string(text_get(&date)));
+    text_free(&date);
     json_object_set_new(record, "cpu", describe_cpu());
     json_object_set_new(record, "rdrand",
                         json_string(outcome->hides_rdrand ? "hidden" : "visible"));

@@ -18,7 +18,7 @@ json_t *record_hash(const char *text);
 /* Does the same for a file below a directory. Returns NULL if the file cannot be read. */
 json_t *record_hash_file(int directory_fd, const char *name);
 
-/* Adds the kernel, the CPU model, the variables and the files that the guest has read. */
+/* Adds the kernel, the date, the CPU model, the variables and the files that the guest has read. */
 void record_add_guest(json_t *record, const struct guest_setup *setup,
                       const struct guest_outcome *outcome);
 /* Adds a private hash, unless the value is NULL. */

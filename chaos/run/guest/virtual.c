@@ -47,6 +47,9 @@ int run_virtual_merge_options(const struct experiment *experiment, struct run_op
         return 0;
     virtual->enabled = true;
     virtual->memory_bytes = virtual->memory_bytes ?: file->memory_bytes;
+    if (!virtual->date_s)
+        virtual->date_s = file->date_s == VIRTUAL_DATE_TODAY ? (uint64_t)wall_now_ns() / NS_PER_S
+                                                             : file->date_s;
     for (size_t i = 0; i < file->variables.count; i++) {
         size_t at = 0;
         while (at < virtual->variable_count &&
@@ -66,8 +69,11 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
                       struct error *error)
 {
     const struct virtual_options *options = &run->virtual;
-    if (!options->enabled && (options->variable_count || options->memory_bytes))
-        return error_set_at(error, -EINVAL, options->variable_count ? "--env" : "--memory",
+    if (!options->enabled && (options->variable_count || options->memory_bytes || options->date_s))
+        return error_set_at(error, -EINVAL,
+                            options->variable_count ? "--env"
+                            : options->date_s       ? "--date"
+                                                    : "--memory",
                             "this option needs --virtual");
     if (!options->enabled || run->origin)
         return 0;
@@ -266,6 +272,7 @@ static int execute(struct launch *launch, struct error *error)
         .directory_fd = launch->directory_fd,
         .entropy = launch->context->experiment.seed,
         .memory_bytes = options.memory_bytes ?: VIRTUAL_MEMORY_DEFAULT,
+        .date_s = options.date_s ?: VIRTUAL_DATE_DEFAULT,
         .silence_ns = longest_silence_ns(&launch->context->experiment),
         .variables = options.variables,
         .variable_count = options.variable_count,

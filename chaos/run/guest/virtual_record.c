@@ -9,6 +9,7 @@
 #include "chaos/report/json_fields.h"
 #include "chaos/run/project.h"
 #include "chaos/virtual/record.h"
+#include "proxy/base/date.h"
 #include "proxy/base/json_text.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
@@ -65,6 +66,11 @@ void virtual_record_append(const struct virtual_options *options, json_t *record
         step_append_quoted(out, options->variables[i]);
     }
     text_append(out, "]\n");
+    if (options->date_s) {
+        text_append(out, "  date: \"");
+        date_format((int64_t)options->date_s, out);
+        text_append(out, "\"\n");
+    }
     if (options->memory_bytes)
         text_append(out, "  memory: %" PRIu64 "MiB\n", options->memory_bytes >> 20);
     /* A huge list of files is cut short, so that the experiment can still be read. */
