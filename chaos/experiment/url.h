@@ -7,7 +7,8 @@
 
 /* Appends `value` to the beginning of a URL, percent-encoded for the component that it continues.
  * `rest` is the part of the template after the value. A value at the very beginning is itself a
- * URL. Placeholders such as {address} are kept. Returns -EINVAL if the value cannot stand there. */
+ * URL. Escapes such as %2F and placeholders such as {address} are kept, and so is the punctuation
+ * of a value that is the whole query. Returns -EINVAL if the value cannot stand there. */
 int url_append_value(struct text *url, const char *value, const char *rest, struct error *error);
 
 /* Like experiment_expand, for a template that is a URL. */

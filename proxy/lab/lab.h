@@ -70,7 +70,8 @@ struct lab_node {
 struct lab;
 
 /* Starts the supervisor, which takes a few milliseconds. Returns -EPERM with advice if the kernel
- * allows no namespaces, and -EINVAL with a location such as "subnet" for invalid options. */
+ * allows no namespaces, -ENOSPC if their limit is reached, and -EINVAL with a location such as
+ * "subnet" for invalid options. */
 int lab_create(const struct lab_options *options, struct lab **lab, struct error *error);
 /* Kills all processes in the lab, and waits until it is gone. A process that entered from outside
  * remains a zombie until its parent reaps it, and this waits at most 5 s for that. Accepts NULL. */

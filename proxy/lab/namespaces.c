@@ -14,9 +14,8 @@ static int refuse(const struct advice_facts *facts, int code, const char *what, 
 {
     char advice[ADVICE_MAX];
     advice_write(facts, code, advice, sizeof(advice));
-    /* The API takes ENOSPC for a full subnet, which is the client's mistake. */
-    return error_set(error, code == -ENOSPC ? -EPERM : code,
-                     "the kernel refused to create %s (%s): %s", what, strerror(-code), advice);
+    return error_set(error, code, "the kernel refused to create %s (%s): %s", what, strerror(-code),
+                     advice);
 }
 
 /* Maps the caller's IDs to themselves. This needs no privileges if only its own IDs are mapped and

@@ -173,7 +173,9 @@ static int request_lab(struct real_cluster *cluster, json_t **response, struct e
     int code = cluster_send_slow_request(cluster, "creating the lab", "PUT", "/v1/lab", body,
                                          response, error);
     json_decref(body);
-    if (code == -EIO) /* severd reports the kernel's refusal as a server error. */
+    /* The kernel's refusal is a server error. Its limit on namespaces is a client error that names
+     * no place in the request. */
+    if (code == -EIO || (code == -EINVAL && !error->place[0]))
         error_append_details(error, CLUSTER_VIRTUAL_ADVICE);
     return code;
 }

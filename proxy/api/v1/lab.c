@@ -37,7 +37,7 @@ static int code_of(int code, int missing)
     case EADDRNOTAVAIL:
     case EACCES:
         return code;
-    case ENOSPC: /* The subnet has no free address. */
+    case ENOSPC: /* The subnet has no free address, or a limit on namespaces is reached. */
         return -EINVAL;
     case ENOENT:
         return missing;

@@ -447,7 +447,7 @@ static void a_namespace_limit_is_reported_with_advice(void **state)
     seen[got] = '\0';
     close(pipe_fds[0]);
     assert_int_equal(waitpid(child, NULL, 0), child);
-    assert_int_equal(strtol(seen, NULL, 10), -EPERM);
+    assert_int_equal(strtol(seen, NULL, 10), -ENOSPC);
     if (!strstr(seen, "max_net_namespaces"))
         fail_msg("no advice: %s", seen);
 }
