@@ -96,6 +96,7 @@ const struct command_line wrap_command_line = {
              "  {name}, {id}        The node's name and number.\n"
              "  {address}           The node's address. {address.n1} is the address of n1.\n"
              "  {dir}               The node's own data directory.\n"
+             "  {experiment_dir}    The directory of the cluster's file, or the current one.\n"
              "  {peers}             The list of all nodes.\n"
              "\n"
              "If a node exits, the others keep running. severctl lab status shows its exit\n"

@@ -16,6 +16,7 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/load.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/experiment/experiment.h"
@@ -90,6 +91,7 @@ static int use_builtin_client(const struct real_cluster *cluster,
                                              &variables, error);
     if (code < 0)
         return code;
+    cluster_encode_secrets(cluster->experiment, TEMPLATE_SECRET, variables);
     char *requests = answer_encode(
         client, variables, workload_type_of(cluster->experiment->workload.kind)->reads_lists);
     placeholders_add_word(words, memory_copy_text(self));

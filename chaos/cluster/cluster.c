@@ -16,6 +16,7 @@
 #include "chaos/cluster/backend.h"
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
+#include "chaos/cluster/secrets.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
@@ -128,6 +129,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
                             "power loss and disk faults need a mount namespace for each node: "
                             "write 'network: lab'");
     int code = cluster_raise_file_limit(setup->experiment, error);
+    if (code == 0)
+        code = cluster_mask_secrets(setup->experiment, error);
     if (code < 0)
         return code;
     struct real_cluster *cluster = memory_allocate_zeroed(1, sizeof(*cluster));
@@ -139,6 +142,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->extra_count = setup->extra_count;
     cluster->abort_fd = setup->abort_fd;
     cluster->file_directory = memory_copy_text(setup->file_directory ? setup->file_directory : ".");
+    cluster->log_patterns = experiment_list_log_patterns(setup->experiment);
     cluster->progress = setup->progress;
     cluster->play_startup = setup->play_startup;
     cluster->context = setup->context;
@@ -148,6 +152,8 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->node_count = setup->experiment->cluster.node_count;
     cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        cluster->places[i].experiment_directory = cluster->file_directory;
     cluster->public_addresses =
         memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(struct address));
     local_node_create_all(cluster);
@@ -191,6 +197,7 @@ void cluster_destroy(struct real_cluster *cluster)
     free(cluster->client_addresses);
     free(cluster->severd_log);
     free(cluster->file_directory);
+    experiment_free_words(&cluster->log_patterns);
     free(cluster->directory);
     free(cluster->nodes);
     free(cluster);

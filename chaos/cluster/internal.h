@@ -72,6 +72,7 @@ struct real_cluster {
     size_t extra_count;
     int abort_fd;
     char *file_directory;
+    struct experiment_words log_patterns;
     uid_t user; /* the user of the nodes' processes, or 0 for our own */
     gid_t group;
     const struct cluster_type *type;

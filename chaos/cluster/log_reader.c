@@ -7,31 +7,40 @@
 #include "chaos/cluster/internal.h"
 #include "chaos/cluster/local/node.h"
 #include "chaos/process/log_file.h"
+#include "chaos/process/log_writer.h"
 #include "proxy/base/safe_path.h"
 
 enum { LINE_MAX_BYTES = 64 * 1024 }; /* An unfinished line of this length counts as complete. */
+
+struct followed_file {
+    struct text name; /* relative to the run's directory */
+    int fd;           /* It is negative until the file exists. */
+    uint64_t position;
+};
 
 struct log_reader {
     const struct real_cluster *cluster;
     size_t count;
     struct followed_log {
-        const char *path;
-        int fd; /* It is negative until the file exists. */
-        uint64_t position;
+        struct followed_file all, matches; /* See log_writer.h. */
+        bool is_flooded; /* The log has dropped unread lines, so only its matches are read. */
         struct text unfinished;
     } logs[1 + EXPERIMENT_FILES_MAX];
 };
 
-static void read_lines(const struct real_cluster *cluster, struct followed_log *log,
-                       struct text *lines)
+/* Returns false if something was dropped before it could be read. */
+static bool read_file(const struct real_cluster *cluster, struct followed_file *file,
+                      struct text *out)
 {
-    struct text *bytes = &log->unfinished, rest = {0};
-    if (log->fd < 0)
-        log->fd = safe_path_open_beneath(cluster->directory_fd, cluster->directory,
-                                         log->path + strlen(cluster->directory) + 1, NULL);
-    if (log->fd < 0)
-        return;
-    log_file_read_new(log->fd, &log->position, bytes);
+    if (file->fd < 0)
+        file->fd = safe_path_open_beneath(cluster->directory_fd, cluster->directory,
+                                          text_get(&file->name), NULL);
+    return file->fd < 0 || log_file_read_new(file->fd, &file->position, out);
+}
+
+static void take_lines(struct text *bytes, struct text *lines)
+{
+    struct text rest = {0};
     const char *last = memrchr(text_get(bytes), '\n', bytes->length);
     if (!last && bytes->length < LINE_MAX_BYTES)
         return;
@@ -41,6 +50,19 @@ static void read_lines(const struct real_cluster *cluster, struct followed_log *
     text_append_bytes(&rest, bytes->data + length, bytes->length - length);
     text_free(bytes);
     *bytes = rest;
+}
+
+/* The matches are read first, so those that are discarded have been read from the log. */
+static void read_lines(const struct real_cluster *cluster, struct followed_log *log,
+                       struct text *lines)
+{
+    struct text matches = {0};
+    read_file(cluster, &log->matches, &matches);
+    log->is_flooded = log->is_flooded || !read_file(cluster, &log->all, &log->unfinished);
+    if (log->is_flooded)
+        text_free(&log->unfinished);
+    take_lines(log->is_flooded ? &matches : &log->unfinished, lines);
+    text_free(&matches);
 }
 
 void log_reader_read(struct log_reader *reader, struct text *lines)
@@ -56,18 +78,30 @@ struct log_reader *log_reader_create(const struct real_cluster *cluster, size_t 
     struct text skipped = {0};
     reader->cluster = cluster;
     reader->count = 1 + local_node_sidecar_count(subject);
-    for (size_t i = 0; i < reader->count; i++)
-        reader->logs[i] = (struct followed_log){.path = local_node_log_path(subject, i), .fd = -1};
+    for (size_t i = 0; i < reader->count; i++) {
+        struct followed_log *log = &reader->logs[i];
+        const char *name = local_node_log_path(subject, i) + strlen(cluster->directory) + 1;
+        log->all.fd = log->matches.fd = -1;
+        text_append(&log->all.name, "%s", name);
+        text_append(&log->matches.name, "%s" LOG_MATCHES_SUFFIX, name);
+    }
     log_reader_read(reader, &skipped);
     text_free(&skipped);
     return reader;
 }
 
+static void close_file(struct followed_file *file)
+{
+    if (file->fd >= 0)
+        close(file->fd);
+    text_free(&file->name);
+}
+
 void log_reader_destroy(struct log_reader *reader)
 {
     for (size_t i = 0; reader && i < reader->count; i++) {
-        if (reader->logs[i].fd >= 0)
-            close(reader->logs[i].fd);
+        close_file(&reader->logs[i].all);
+        close_file(&reader->logs[i].matches);
         text_free(&reader->logs[i].unfinished);
     }
     free(reader);

@@ -7,14 +7,24 @@
 #include <unistd.h>
 
 #include "chaos/cluster/internal.h"
+#include "chaos/cluster/secrets.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 
-/* A name with a placeholder may refer to a file that exists only during the run. */
-static bool names_program(const struct experiment_words *command)
+/* Returns the name of the command's program, which the caller frees. Returns NULL if it has one of
+ * a node's placeholders, because it may then refer to a file that exists only during the run. */
+static char *name_program(const struct real_cluster *cluster,
+                          const struct experiment_words *command)
 {
-    return command->count && !strchr(command->items[0], '{');
+    if (!command->count)
+        return NULL;
+    char *name = step_replace_variable(command->items[0], "{" TEMPLATE_DIRECTORY "}",
+                                       cluster->file_directory);
+    if (!strchr(name, '{'))
+        return name;
+    free(name);
+    return NULL;
 }
 
 static bool is_found(char *program)
@@ -27,18 +37,21 @@ static bool is_found(char *program)
 static bool has_program(const struct real_cluster *cluster, const struct experiment_words *command,
                         const char *key, struct error *error)
 {
-    if (!names_program(command) ||
-        is_found(cluster_find_program(cluster, command->items[0], error)))
-        return true;
-    error_prefix_place(error, key);
-    return false;
+    char *name = name_program(cluster, command);
+    bool found = !name || is_found(cluster_find_program(cluster, name, error));
+    if (!found)
+        error_prefix_place(error, key);
+    free(name);
+    return found;
 }
 
 static bool has_client(const struct real_cluster *cluster, const struct experiment_words *command,
                        const char *key, struct error *error)
 {
-    return !names_program(command) ||
-           is_found(cluster_find_client_program(cluster, command->items[0], key, error));
+    char *name = name_program(cluster, command);
+    bool found = !name || is_found(cluster_find_client_program(cluster, name, key, error));
+    free(name);
+    return found;
 }
 
 static bool can_launch(const struct real_cluster *cluster, size_t node, struct error *error)
@@ -97,6 +110,8 @@ int cluster_validate(const struct experiment *experiment, char *file_directory, 
     cluster->type = cluster_type_of(experiment->cluster.network);
     cluster->file_directory = file_directory;
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
+    for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)
+        cluster->places[i].experiment_directory = cluster->file_directory;
     if (system_type_of(experiment->cluster.system)->needs_postgres_path)
         postgres_path_add("/usr");
     bool ok = cluster->type->runs_in_pod
@@ -104,5 +119,5 @@ int cluster_validate(const struct experiment *experiment, char *file_directory, 
                   : can_run_here(cluster, error) && cluster_launch_find_user(cluster, error) == 0;
     free(cluster->places);
     free(cluster);
-    return ok ? 0 : -EINVAL;
+    return ok ? cluster_check_secrets(experiment, error) : -EINVAL;
 }

@@ -8,7 +8,11 @@
 #include "chaos/experiment/reader.h"
 #include "chaos/experiment/shorthand.h"
 #include "chaos/experiment/type.h"
+#include "proxy/base/secret.h"
 #include "proxy/base/text.h"
+
+#define SECRET_OPENING "{" TEMPLATE_SECRET
+#define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789"
 
 enum { CLIENT_WORDS_MAX = 256, ENVIRONMENT_MAX = 128, HEADERS_MAX = 32 };
 
@@ -28,23 +32,22 @@ const char *experiment_pattern_name(enum experiment_pattern pattern)
 }
 
 /* Searches for a variable, ignoring the shell's ${key} and the escaped form {{key}}. */
-static bool has_variable(const char *text, const char *variable)
+static const char *find_variable(const char *text, const char *variable)
 {
     for (const char *at = text; (at = strstr(at, variable)); at++)
         if (at == text || (at[-1] != '$' && at[-1] != '{'))
-            return true;
-    return false;
+            return at;
+    return NULL;
 }
 
 /* Refuses forms such as $v{value}, which would expand to an undefined shell variable like $v512. */
 static int check_names(const struct reader *reader, const struct document_node *node,
                        const char *const *more)
 {
-    static const char word[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
     char variable[24];
     for (const char *at = node->text; (at = strchr(at, '$')); at++) {
         /* $1 ends after its digit. */
-        size_t length = strchr("0123456789", at[1]) ? 0 : strspn(at + 1, word);
+        size_t length = strchr("0123456789", at[1]) ? 0 : strspn(at + 1, NAME_CHARACTERS);
         for (size_t i = 0; length && i < EXPERIMENT_VARIABLES_MAX && more[i]; i++) {
             snprintf(variable, sizeof(variable), "{%s}", more[i]);
             if (strncmp(at + 1 + length, variable, strlen(variable)) == 0)
@@ -68,7 +71,7 @@ static int check_operation(const struct reader *reader, const struct document_no
     for (size_t i = 0; more && i < EXPERIMENT_VARIABLES_MAX && more[i]; i++)
         text_append(&known, "%s{%s}", i ? ", " : "", more[i]);
     for (size_t i = 0; !result && i < sizeof(all) / sizeof(all[0]); i++)
-        if (has_variable(node->text, all[i]) && !strstr(text_get(&known), all[i]))
+        if (find_variable(node->text, all[i]) && !strstr(text_get(&known), all[i]))
             result = reader_refuse(reader, node, "%s is not available here: %s%s", all[i],
                                    known.length ? "this operation has "
                                                 : "it exists only in operations of the workload",
@@ -187,6 +190,37 @@ static int read_program(const struct reader *reader, const struct document_node 
 static const char *const methods[] = {"get", "put", "post", "delete", "patch"};
 enum { METHODS = sizeof(methods) / sizeof(methods[0]) };
 
+/* Adds the NAME of each {env.NAME} in a part of an HTTP request to the experiment's secrets. */
+static int read_secrets(const struct reader *reader, const struct document_node *node)
+{
+    struct experiment_words *secrets = &reader->experiment->secrets;
+    for (const char *at = node->text; (at = find_variable(at, SECRET_OPENING));) {
+        at += strlen(SECRET_OPENING);
+        size_t length = strspn(at, NAME_CHARACTERS);
+        if (!length || at[length] != '}')
+            return reader_refuse(
+                reader, node,
+                "write a secret as {env.NAME}, with only letters, digits and '_' in its name");
+        char *name = memory_must(strndup(at, length));
+        experiment_add_unique_word(secrets, name);
+        free(name);
+        if (secrets->count > SECRETS_MAX)
+            return reader_refuse(reader, node, "the file has more than %d secrets", SECRETS_MAX);
+    }
+    return 0;
+}
+
+/* A secret in a script would be visible in the list of processes. */
+static int read_script(const struct reader *reader, const struct document_node *node,
+                       const char *what, const char *const *more, char **text)
+{
+    int result = read_template(reader, node, what, more, text);
+    if (!result && find_variable(*text, SECRET_OPENING))
+        return reader_refuse(
+            reader, node, "{env.NAME} is only for HTTP requests: write $NAME in a shell command");
+    return result;
+}
+
 static int read_http(const struct reader *reader, const struct document_node *node,
                      const char *const *more, struct experiment_request *request)
 {
@@ -200,7 +234,8 @@ static int read_http(const struct reader *reader, const struct document_node *no
         if (!url)
             continue;
         request->method = memory_copy_text(methods[i]);
-        result = read_template(reader, url, "a URL", more, &request->url);
+        result =
+            read_template(reader, url, "a URL", more, &request->url) ?: read_secrets(reader, url);
     }
     if (!result && !request->method)
         return reader_refuse(
@@ -209,15 +244,18 @@ static int read_http(const struct reader *reader, const struct document_node *no
     const struct document_node *body = document_get(node, "body");
     const struct document_node *headers = document_get(node, "headers");
     if (!result && body)
-        result = read_text(reader, body, "body", more, &request->body);
+        result =
+            read_text(reader, body, "body", more, &request->body) ?: read_secrets(reader, body);
     if (result || !headers)
         return result;
     result = read_pairs(reader, headers, "headers", HEADERS_MAX, more, &request->headers,
                         &request->header_count);
-    for (size_t i = 1; i < headers->count && !result; i += 2)
+    for (size_t i = 1; i < headers->count && !result; i += 2) {
         if (strpbrk(headers->items[i]->text, "\r\n"))
             return reader_refuse(reader, headers->items[i],
                                  "the value of a header can't contain a line break");
+        result = read_secrets(reader, headers->items[i]);
+    }
     return result;
 }
 
@@ -234,7 +272,7 @@ int experiment_read_request(const struct reader *reader, const struct document_n
     const char *const *none = request_type_of(EXPERIMENT_REQUEST_READY)->variables;
     return node->kind == DOCUMENT_MAP
                ? read_http(reader, node, none, request)
-               : read_template(reader, node, "a shell command", none, &request->command);
+               : read_script(reader, node, "a shell command", none, &request->command);
 }
 
 int experiment_check_regex(const struct reader *reader, const struct document_node *node,
@@ -317,8 +355,8 @@ static int read_requests(const struct reader *reader, const struct document_node
             return reader_refuse(reader, part,
                                  "transactions need a client program: give the client a 'command'");
         if (part->kind != DOCUMENT_MAP)
-            result = read_template(reader, part, request_names[i], request_type_of(i)->variables,
-                                   &request->command);
+            result = read_script(reader, part, request_names[i], request_type_of(i)->variables,
+                                 &request->command);
         else if ((result = check_http_keys(reader, part)) == 0)
             result = read_http(reader, part, request_type_of(i)->variables, request);
         if (!result && request->command)

@@ -314,6 +314,28 @@ int experiment_parse_cluster(const char *text, size_t length, const char *file,
     return parse(text, length, file, &no_overrides, NULL, experiment, read_cluster_alone, error);
 }
 
+struct experiment_words experiment_list_log_patterns(const struct experiment *experiment)
+{
+    struct experiment_words patterns = {0};
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        if (experiment->expectations[i].pattern)
+            experiment_add_unique_word(&patterns, experiment->expectations[i].pattern);
+    for (size_t i = 0; i < experiment->step_count; i++)
+        if (step_has_trigger(&experiment->steps[i]))
+            experiment_add_unique_word(&patterns, experiment->steps[i].when.pattern);
+    for (size_t i = 0; i < experiment->nemesis.trigger_count; i++)
+        experiment_add_unique_word(&patterns, experiment->nemesis.triggers[i]);
+    return patterns;
+}
+
+void experiment_add_unique_word(struct experiment_words *words, const char *word)
+{
+    for (size_t i = 0; i < words->count; i++)
+        if (strcmp(words->items[i], word) == 0)
+            return;
+    ARRAY_APPEND(words->items, words->count, memory_copy_text(word));
+}
+
 void experiment_free_words(struct experiment_words *words)
 {
     for (size_t i = 0; i < words->count; i++)
@@ -379,6 +401,7 @@ void experiment_free(struct experiment *experiment)
     free(experiment->probes);
     experiment_free_words(&experiment->workload.command);
     experiment_free_words(&experiment->requirements);
+    experiment_free_words(&experiment->secrets);
     free(experiment->expected_failure);
     experiment_free_words(&experiment->assignments);
     free(experiment->steps);

@@ -56,6 +56,7 @@ struct experiment {
     bool expected_to_fail;
     char *expected_failure;               /* the expectation that must fail; NULL accepts any */
     struct experiment_words requirements; /* shell commands, which are not templates */
+    struct experiment_words secrets;      /* the NAME of each {env.NAME} in an HTTP request */
     size_t combination_count;             /* the size of the matrix, or 1 without one */
     struct experiment_words assignments;  /* "NAME=VALUE" for each value from --set or the matrix */
     bool duration_given;                  /* The duration comes from --duration. */
@@ -65,6 +66,9 @@ struct experiment {
     bool has_triggers; /* A step or the random nemesis waits for log lines. */
 };
 
+/* Returns the patterns of all expectations and triggers that search the nodes' logs. The caller
+ * frees them. */
+struct experiment_words experiment_list_log_patterns(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 
 /* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On

@@ -7,7 +7,7 @@
 #include "chaos/experiment/shell.h"
 #include "proxy/base/text.h"
 
-enum { VARIABLES_MAX = 6 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
+enum { VARIABLES_MAX = 7 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX };
 
 struct variables {
     struct experiment_pair pairs[VARIABLES_MAX];
@@ -48,10 +48,11 @@ static void add_common(struct variables *variables, const struct experiment_clus
     }
 }
 
-/* Adds the address at which `node` reaches each node. For itself, that is its bind address. */
-static void add_addresses(struct variables *variables, const struct experiment_cluster *cluster,
-                          const struct template_place *places, size_t node)
+/* Adds where `node` finds the experiment and each node. It reaches itself at its bind address. */
+static void add_places(struct variables *variables, const struct experiment_cluster *cluster,
+                       const struct template_place *places, size_t node)
 {
+    add(variables, TEMPLATE_DIRECTORY, places[node].experiment_directory ?: ".");
     for (size_t i = 0; i < cluster->node_count; i++) {
         char key[RULESET_NAME_MAX + 16];
         snprintf(key, sizeof(key), "address.%s", cluster->nodes[i]);
@@ -73,7 +74,7 @@ static int expand_peers(const struct experiment_cluster *cluster,
             continue;
         char *entry;
         struct variables variables = {0};
-        add_addresses(&variables, cluster, places, node);
+        add_places(&variables, cluster, places, node);
         add_common(&variables, cluster, i, i == node ? places[i].own : places[i].seen);
         int code = experiment_expand(cluster->peer_template, variables.pairs, variables.count,
                                      &entry, error);
@@ -97,7 +98,7 @@ static int make_variables(const struct experiment_cluster *cluster,
 {
     add_common(variables, cluster, node, places[node].own);
     add(variables, "dir", directory);
-    add_addresses(variables, cluster, places, node);
+    add_places(variables, cluster, places, node);
     if (!cluster->peer_template)
         return 0;
     char *peers;

@@ -10,10 +10,11 @@
 
 enum { TEMPLATE_ADDRESS_MAX = 64 };
 
-struct template_place {              /* a node's addresses */
-    char own[TEMPLATE_ADDRESS_MAX];  /* where it binds */
-    char seen[TEMPLATE_ADDRESS_MAX]; /* where others reach it */
-    node_set peers;                  /* the nodes in its {peers}, or 0 for the founders */
+struct template_place {               /* where a node and its files are */
+    char own[TEMPLATE_ADDRESS_MAX];   /* where it binds */
+    char seen[TEMPLATE_ADDRESS_MAX];  /* where others reach it */
+    node_set peers;                   /* the nodes in its {peers}, or 0 for the founders */
+    const char *experiment_directory; /* It is borrowed, and NULL in a simulation. */
 };
 
 /* Expands a node's command into a NULL-terminated array, without resolving the program's path.

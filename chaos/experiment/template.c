@@ -95,8 +95,13 @@ struct expansion {
 static int append_value(struct expansion *now, const struct experiment_pair *variable,
                         struct error *error)
 {
-    if (now->syntax == FIELD_URL)
-        return url_append_value(&now->text, variable->value, now->at, error);
+    if (now->syntax == FIELD_URL) {
+        int code = url_append_value(&now->text, variable->value, now->at, error);
+        if (code < 0 && strncmp(variable->key, TEMPLATE_SECRET, strlen(TEMPLATE_SECRET)) == 0)
+            error_set(error, code, "the value of {%s} is not valid in this part of a URL",
+                      variable->key);
+        return code;
+    }
     if (now->syntax != FIELD_SCRIPT) {
         text_append(&now->text, "%s", variable->value);
         return 0;
@@ -226,7 +231,8 @@ static int try_expand(const struct reader *reader, const char *template, bool sc
                       const char *const *more, char **out, struct error *error)
 {
     const struct experiment_cluster *cluster = &reader->experiment->cluster;
-    static const char *const fixed[] = {"name", "id", "address", "dir", "peers"};
+    static const char *const fixed[] = {"name", "id", "address", "dir", TEMPLATE_DIRECTORY,
+                                        "peers"};
     enum { FIXED = sizeof(fixed) / sizeof(fixed[0]) };
     struct experiment_pair variables[FIXED + 1 + EXPERIMENT_PORTS_MAX + EXPERIMENT_NODES_MAX +
                                      EXPERIMENT_VARIABLES_MAX];

@@ -6,6 +6,9 @@
 
 #include "proxy/base/error.h"
 
+#define TEMPLATE_DIRECTORY "experiment_dir"
+#define TEMPLATE_SECRET "env." /* The name of an environment variable follows this prefix. */
+
 struct experiment_pair { /* owned strings */
     char *key;
     char *value;
@@ -16,6 +19,8 @@ struct experiment_words { /* owned templates */
     size_t count;
 };
 
+/* Appends a copy of the word, unless the list has it already. */
+void experiment_add_unique_word(struct experiment_words *words, const char *word);
 void experiment_free_words(struct experiment_words *words);
 
 /* Replaces placeholders such as {name} with the values of the `count` variables, and returns a new

@@ -3,18 +3,18 @@
  * because a fault that comes long after its line would test something else. */
 #include "chaos/nemesis/triggers.h"
 
-#include <regex.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/random/generator.h"
+#include "proxy/base/log_pattern.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 
 struct matcher {
-    const char *pattern; /* the source of `regex`, or NULL */
-    regex_t regex;
+    const char *pattern; /* the source of `compiled`, or NULL */
+    struct log_pattern compiled;
 };
 
 struct triggers {
@@ -26,7 +26,7 @@ struct triggers {
 static void clear_matcher(struct matcher *matcher)
 {
     if (matcher->pattern)
-        regfree(&matcher->regex);
+        log_pattern_free(&matcher->compiled);
     matcher->pattern = NULL;
 }
 
@@ -35,12 +35,13 @@ static bool has_match(struct matcher *matcher, const char *pattern, const struct
 {
     if (matcher->pattern != pattern) {
         clear_matcher(matcher);
-        if (regcomp(&matcher->regex, pattern, REG_EXTENDED | REG_NOSUB) != 0)
+        if (!log_pattern_compile(&matcher->compiled, pattern))
             return false;
         matcher->pattern = pattern;
     }
     for (size_t at = 0; at < lines->length; at += strlen(lines->data + at) + 1)
-        if (lines->data[at] && regexec(&matcher->regex, lines->data + at, 0, NULL, 0) == 0)
+        if (lines->data[at] &&
+            log_pattern_matches(&matcher->compiled, lines->data + at, strlen(lines->data + at), 0))
             return true;
     return false;
 }

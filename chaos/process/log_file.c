@@ -56,18 +56,20 @@ void log_file_append(int fd, const void *bytes, size_t length)
     flock(fd, LOCK_UN);
 }
 
-void log_file_read_new(int fd, uint64_t *position, struct text *out)
+bool log_file_read_new(int fd, uint64_t *position, struct text *out)
 {
     char buffer[COPY_BYTES];
     flock(fd, LOCK_SH);
     uint64_t dropped = read_dropped(fd), shift = dropped ? dropped - MARKER_BYTES : 0;
-    if (dropped && *position < LOG_FILE_KEPT_BYTES + dropped)
+    bool is_complete = !dropped || *position >= LOG_FILE_KEPT_BYTES + dropped;
+    if (!is_complete)
         *position = LOG_FILE_KEPT_BYTES + dropped;
     for (ssize_t n; (n = pread(fd, buffer, sizeof(buffer), (off_t)(*position - shift))) > 0;) {
         text_append_bytes(out, buffer, (size_t)n);
         *position += (uint64_t)n;
     }
     flock(fd, LOCK_UN);
+    return is_complete;
 }
 
 bool log_file_describe_loss(int fd, const char *name, struct text *warning)

@@ -21,8 +21,8 @@ int log_file_open(const char *path);
  * does not allocate, so it is safe after fork. */
 void log_file_append(int fd, const void *bytes, size_t length);
 /* Appends what was written after the first *position bytes, unless it has been dropped, and
- * advances the position. */
-void log_file_read_new(int fd, uint64_t *position, struct text *out);
+ * advances the position. Returns false if something was dropped before it could be read. */
+bool log_file_read_new(int fd, uint64_t *position, struct text *out);
 /* If the open log has lost its middle, appends a sentence about that to `warning` and returns true.
  * `name` is what the sentence calls the log. */
 bool log_file_describe_loss(int fd, const char *name, struct text *warning);

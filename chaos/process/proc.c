@@ -36,7 +36,7 @@ bool proc_parse_stat(const char *text, struct proc_stat *stat)
 }
 
 /* The functions that read processes do not call malloc. A reaper is forked from a process with
- * threads, so the allocator may be locked in it forever (see process.c). */
+ * threads, so a sanitizer's allocator may be locked in it forever (see process.c). */
 static bool read_stat(const char *pid, struct proc_stat *stat)
 {
     char path[64], text[512];

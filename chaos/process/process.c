@@ -6,7 +6,7 @@
  *
  * The reaper is a fork of sever that never calls exec. It is a subreaper, so orphans become its
  * children and all descendants stay below it. It copies the process's output from a pipe to a log
- * of bounded size (log_file.h), and it handles these signals:
+ * of bounded size (log_writer.h), and it handles these signals:
  *
  *   SIGTERM  is forwarded to the process.
  *   SIGUSR1  kills all descendants. It comes from process_kill, or from the kernel when sever dies,
@@ -37,6 +37,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <limits.h>
 #include <poll.h>
 #include <sched.h>
 #include <signal.h>
@@ -52,6 +53,7 @@
 #include <unistd.h>
 
 #include "chaos/process/log_file.h"
+#include "chaos/process/log_writer.h"
 #include "chaos/process/proc.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
@@ -60,10 +62,10 @@
 #include "proxy/wire/lab_entry.h"
 
 #define GIVE_UP_NS (PROCESS_GIVE_UP_S * NS_PER_S)
-enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = 64 * 1024 };
+enum { POLL_PAUSE_MS = 2, KILL_PAUSE_MS = 20, PIPE_BYTES = LOG_WRITER_BYTES };
 
 /* These are the descriptors of a reaper. kept_fd follows them. */
-enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_SIGNALS, REAPER_FILES_END };
+enum { REAPER_OUTPUT = 3, REAPER_LOG, REAPER_MATCHES, REAPER_SIGNALS, REAPER_FILES_END };
 
 struct process_shared {
     pid_t pid;
@@ -73,6 +75,7 @@ struct process_shared {
 };
 
 static int kept_fd = -1;
+static struct log_writer writer; /* Only a reaper uses this. */
 
 int process_init(int keep_fd, struct error *error)
 {
@@ -85,9 +88,9 @@ int process_init(int keep_fd, struct error *error)
 /* ---- the reaper ------------------------------------------------------------------------------ */
 
 /* Moves `files` to the descriptors from REAPER_OUTPUT on, and closes all others. */
-static void reaper_arrange_files(int files[4])
+static void reaper_arrange_files(int files[5])
 {
-    int count = files[3] >= 0 ? 4 : 3;
+    int count = files[4] >= 0 ? 5 : 4;
     for (int i = 0; i < count; i++) /* First move them out of the target range. */
         files[i] = fcntl(files[i], F_DUPFD, REAPER_FILES_END + 1);
     int null = open("/dev/null", O_RDWR);
@@ -110,7 +113,7 @@ static int reaper_wait(int *output, int timeout_ms)
         return 0;
     ssize_t n = wait[0].revents ? read(*output, bytes, sizeof(bytes)) : -1;
     if (n > 0)
-        log_file_append(REAPER_LOG, bytes, (size_t)n);
+        log_writer_write(&writer, bytes, (size_t)n);
     if (n == 0)
         *output = -1;
     return wait[1].revents && read(REAPER_SIGNALS, &received, sizeof(received)) > 0
@@ -126,9 +129,11 @@ static void reaper_finish_log(int output, bool shares_node)
     ioctl(REAPER_OUTPUT, FIONREAD, &unread);
     for (int turns = unread / PIPE_BYTES + 2; turns > 0; turns--)
         reaper_wait(&output, 0);
-    if (shares_node && output >= 0 && fork() == 0)
-        while (output >= 0)
-            reaper_wait(&output, -1);
+    pid_t child = shares_node && output >= 0 ? fork() : -1;
+    while (child == 0 && output >= 0)
+        reaper_wait(&output, -1);
+    if (child <= 0)
+        log_writer_finish(&writer);
 }
 
 /* Reads the descendants of the roots. The node init counts only while init_fd shows that it is
@@ -294,6 +299,14 @@ static void reaper_start(const struct process_setup *setup, int log_fd, int repo
         shared->pid = pid;
 }
 
+/* Returns a descriptor, or -1 with errno set. */
+static int open_matches(const struct process_setup *setup)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s" LOG_MATCHES_SUFFIX, setup->own_log_path);
+    return log_file_open(path);
+}
+
 static void reaper_main(const struct process_setup *setup, pid_t parent, int log_fd, int report_fd,
                         struct process_shared *shared)
 {
@@ -307,13 +320,17 @@ static void reaper_main(const struct process_setup *setup, pid_t parent, int log
     if (getppid() != parent || prctl(PR_SET_CHILD_SUBREAPER, 1) < 0)
         _exit(127);
     int ends[2], signals = signalfd(-1, &all, SFD_CLOEXEC), output = REAPER_OUTPUT;
-    if (signals < 0 || pipe2(ends, O_CLOEXEC) < 0) {
+    int matches = setup->log_pattern_count ? open_matches(setup) : log_fd;
+    if (signals < 0 || matches < 0 || pipe2(ends, O_CLOEXEC) < 0) {
         report_failure(report_fd);
         _exit(127);
     }
     reaper_start(setup, ends[1], report_fd, shared);
     /* This closes our end of the report, so from here on only the exec holds it open. */
-    reaper_arrange_files((int[]){ends[0], log_fd, signals, kept_fd});
+    reaper_arrange_files((int[]){ends[0], log_fd, matches, signals, kept_fd});
+    writer.log_fd = REAPER_LOG;
+    writer.matches_fd = REAPER_MATCHES;
+    log_writer_set_patterns(&writer, setup->log_patterns, setup->log_pattern_count);
     reaper_watch(shared, setup->shares_node ? 0 : setup->init_pid, &output);
     reaper_finish_log(output, setup->shares_node);
     _exit(0);

@@ -49,12 +49,14 @@ struct process_clock {
 struct process_setup {
     char *const *arguments; /* a NULL-terminated list that begins with an absolute path */
     char *const *environment;
-    const char *directory;    /* the working directory, or NULL for ours */
-    const char *log_path;     /* the absolute path of the log for its output (log_file.h) */
-    const char *own_log_path; /* the path by which we open the log, or NULL to use log_path */
-    int log_fd;               /* an open log, which is used if log_path is NULL */
-    bool cleans_up;           /* If we die, it gets SIGTERM instead of SIGKILL. */
-    uid_t user;               /* the user to run as, which needs root, or 0 for our own */
+    const char *directory;     /* the working directory, or NULL for ours */
+    const char *log_path;      /* the absolute path of the log for its output (log_file.h) */
+    const char *own_log_path;  /* the path by which we open the log, or NULL to use log_path */
+    int log_fd;                /* an open log, which is used if log_path is NULL */
+    char *const *log_patterns; /* These need own_log_path. See log_writer.h. */
+    size_t log_pattern_count;
+    bool cleans_up; /* If we die, it gets SIGTERM instead of SIGKILL. */
+    uid_t user;     /* the user to run as, which needs root, or 0 for our own */
     gid_t group;
     pid_t init_pid; /* the init process of the lab node to run in, or 0 */
     bool

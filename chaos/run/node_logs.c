@@ -10,6 +10,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/process/log_file.h"
+#include "chaos/process/log_writer.h"
 #include "proxy/base/safe_path.h"
 
 enum { COMMAND_LINES = 25, READ_BYTES = 32 * 1024 };
@@ -18,6 +19,7 @@ struct log {
     struct text name; /* relative to the run's directory */
     struct text content;
     struct text gap; /* It says why the content is incomplete. */
+    bool is_shortened;
 };
 
 static void read_file(const struct report *report, struct log *log)
@@ -37,7 +39,7 @@ static void read_file(const struct report *report, struct log *log)
                              : length < 0 ? errno
                                           : EFBIG));
     else
-        log_file_describe_loss(fd, name, &log->gap);
+        log->is_shortened = log_file_describe_loss(fd, name, &log->gap);
     if (fd >= 0)
         close(fd);
 }
@@ -103,6 +105,21 @@ void node_logs_append_command_tail(const struct report *report, const char *name
     free_log(&log);
 }
 
+/* Replaces a shortened log with the lines that matched as they arrived (log_writer.h). Returns the
+ * number of lines that the log had kept. */
+static size_t replace_with_matches(const struct report *report, struct log *log)
+{
+    size_t lines = 0;
+    for (size_t i = 0; i < log->content.length; i++)
+        lines += log->content.data[i] == '\n';
+    text_append(&log->name, LOG_MATCHES_SUFFIX);
+    text_clear(&log->content);
+    text_clear(&log->gap);
+    read_file(report, log);
+    replace_nul_bytes(log);
+    return lines;
+}
+
 void node_logs_search(const struct report *report, const char *pattern,
                       struct check_log_search *search)
 {
@@ -112,6 +129,8 @@ void node_logs_search(const struct report *report, const char *pattern,
             cluster->launches ? &cluster->launches[node] : NULL;
         for (size_t i = 0; i <= (launch ? launch->also_count : 0); i++) {
             struct log log = read_log(report, node, i ? launch->also[i - 1].name : NULL);
+            if (log.is_shortened)
+                search->lines += replace_with_matches(report, &log);
             log_search_add(search, pattern, text_get(&log.name), &log.content);
             if (search->gap.length == 0)
                 text_append(&search->gap, "%s", text_get(&log.gap));

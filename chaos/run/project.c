@@ -190,12 +190,13 @@ static bool refers_to_origin(struct text *text, char *const *paths)
 }
 
 /* cluster_find_program reports a missing directory of programs when it needs one. */
-static bool needs_files(const struct experiment *experiment)
+static bool needs_files(const struct experiment *experiment, const struct text *text)
 {
     const struct experiment_cluster *cluster = &experiment->cluster;
     bool needs = experiment->workload.command.count || experiment->probe_count ||
                  cluster->kubernetes.files.count || cluster->kubernetes.template ||
                  experiment->requirements.count ||
+                 strstr(text_get(text), "{" TEMPLATE_DIRECTORY "}") ||
                  (cluster->has_system && system_type_of(cluster->system)->answers_by_program);
     for (size_t i = 0; cluster->launches && i < cluster->node_count; i++)
         needs |= cluster->launches[i].files.count > 0;
@@ -235,7 +236,7 @@ int project_parse(const struct run_options *options, struct text *text,
         return code;
     char *project = paths[PATHS_MARKER] ? find_project(options->file, paths) : copy("/");
     bool has_absolute_paths = paths[PATHS_MARKER] && refers_to_origin(text, paths);
-    if (!project && (has_absolute_paths || needs_files(experiment)))
+    if (!project && (has_absolute_paths || needs_files(experiment, text)))
         return error_set_at(error, -ENOENT, options->file,
                             "can't tell which checkout to test: put this file into the project "
                             "that contains %s, or set 'marker' in 'paths' to another of its files",
@@ -249,7 +250,7 @@ int project_parse(const struct run_options *options, struct text *text,
         return code;
     experiment->file_directory = resolve(project, paths[PATHS_FILES]);
     experiment->program_directory = resolve(project, paths[PATHS_PROGRAMS]);
-    if (needs_files(experiment) && access(experiment->file_directory, F_OK) < 0)
+    if (needs_files(experiment, text) && access(experiment->file_directory, F_OK) < 0)
         return error_set_at(error, -ENOENT, options->file,
                             "the directory %s is missing: correct 'files' in 'paths'",
                             experiment->file_directory);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/run/project.h"
 #include "proxy/base/array.h"
@@ -38,10 +39,12 @@ json_t *request_encode_run(const struct run_context *context)
 {
     const struct run_options *options = &context->options;
     const struct experiment_overrides *overrides = &options->overrides;
+    json_t *login =
+        json_pack("{s:s*, s:s*}", "SEVER_USER", driver_user(), "SEVER_PASSWORD", driver_password());
+    cluster_encode_secrets(&context->experiment, "", login);
     return json_pack(
-        "{s:s%, s:{s:s*, s:s*}, s:o, s:o, s:I, s:I, s:I, s:i, s:i}", "text",
-        text_get(&context->text), context->text.length, "login", "SEVER_USER", driver_user(),
-        "SEVER_PASSWORD", driver_password(), "assignments",
+        "{s:s%, s:o, s:o, s:o, s:I, s:I, s:I, s:i, s:i}", "text", text_get(&context->text),
+        context->text.length, "login", login, "assignments",
         request_encode_words(overrides->assignments, overrides->assignment_count), "arguments",
         request_encode_words((const char *const *)options->extra, options->extra_count), "seed",
         (json_int_t)context->experiment.seed, "duration_ns", (json_int_t)overrides->duration_ns,

@@ -92,8 +92,13 @@ static json_t *check_in_child(void *context, uint64_t number)
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = end_group}, NULL);
     prctl(PR_SET_PDEATHSIG, SIGTERM);
     bool met = has_programs(&needs->experiment->cluster, &error);
-    for (size_t i = 0; met && i < requirements->count; i++)
-        met = succeeds(requirements->items[i], needs->directory, &error);
+    for (size_t i = 0; met && i < requirements->count; i++) {
+        /* A requirement runs in the experiment's directory. */
+        char *command =
+            step_replace_variable(requirements->items[i], "{" TEMPLATE_DIRECTORY "}", ".");
+        met = succeeds(command, needs->directory, &error);
+        free(command);
+    }
     return json_pack("{s:s, s:s}", "verdict", met ? "pass" : "fail", "obstacle", error.message);
 }
 

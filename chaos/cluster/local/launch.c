@@ -14,6 +14,7 @@
 
 #include "chaos/cluster/local/disks.h"
 #include "chaos/cluster/local/internal.h"
+#include "chaos/cluster/local/node.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/placeholders.h"
 #include "proxy/base/text_file.h"
@@ -212,6 +213,10 @@ int cluster_launch_in_node(const struct real_cluster *cluster, struct cluster_no
     char own[PATH_MAX];
     struct process_setup setup = cluster_setup_in_node(cluster, node, arguments, log_path, own);
     setup.shares_node = shares_node;
+    setup.log_patterns = cluster->log_patterns.items;
+    for (size_t k = 0; k <= node->local->sidecar_count; k++)
+        if (strcmp(log_path, local_node_log_path(node, k)) == 0)
+            setup.log_pattern_count = cluster->log_patterns.count;
     return process_start(&setup, process, error);
 }
 

@@ -8,6 +8,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/cluster/secrets.h"
 #include "chaos/driver/driver.h"
 #include "chaos/experiment/write.h"
 #include "chaos/process/process.h"
@@ -102,6 +103,7 @@ static json_t *encode_canonical_run(const struct run_context *context)
 {
     const struct experiment *experiment = &context->experiment;
     struct run_context canonical = {.experiment.seed = experiment->seed,
+                                    .experiment.secrets = experiment->secrets,
                                     .options.extra = context->options.extra,
                                     .options.extra_count = context->options.extra_count};
     int code = experiment_write_canonical(text_get(&context->text), context->text.length,
@@ -229,6 +231,9 @@ static json_t *make_record(const struct launch *launch, const struct guest_setup
                         json_string(launch->is_repository ? "repository" : "directory"));
     record_add_secret(record, "SEVER_USER", driver_user());
     record_add_secret(record, "SEVER_PASSWORD", driver_password());
+    const struct experiment_words *secrets = &launch->context->experiment.secrets;
+    for (size_t i = 0; i < secrets->count; i++)
+        record_add_secret(record, secrets->items[i], cluster_find_secret(secrets->items[i]));
     record_add_guest(record, setup, &launch->outcome);
     return record;
 }

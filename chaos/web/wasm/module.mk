@@ -12,7 +12,7 @@ WASM_DIRECTORIES := $(addprefix chaos/,sim audit workload nemesis check check/re
 WASM_DIRECTORIES += $(addprefix chaos/,check/coverage check/data check/kv check/liveness check/txn experiment/expect)
 WASM_SOURCES := $(filter-out chaos/experiment/document.c chaos/experiment/write.c %/store/posix.c, \
     $(wildcard $(WASM_DIRECTORIES:=/*.c))) \
-    $(patsubst %,proxy/base/%.c,address reply_limit clock_words crc32c date error log memory option plain random text units version) \
+    $(patsubst %,proxy/base/%.c,address reply_limit clock_words crc32c date error log log_pattern memory option plain random text units version) \
     $(patsubst %,chaos/history/%.c,history kv operation reads txn) \
     chaos/web/wasm/exports.c chaos/web/wasm/sort.c
 WASM_OBJECTS := $(WASM_SOURCES:%.c=$(WASM)/%.o)

@@ -2,6 +2,7 @@
 OpenAPI description and the fixtures in examples/fixtures."""
 import contextlib
 import ctypes
+import http.client
 import json
 import os
 import pty
@@ -39,6 +40,20 @@ def severd(*options):
 def wrap(name):
     return started('sever', 'wrap', '--json', '--nodes', '2', '--port', '80', '--out', name, '--',
                    'sleep', '600')
+
+
+def test_the_api_answers_a_namespace_limit_with_400():
+    if subprocess.run(['unshare', '-Ur', 'true']).returncode:
+        sys.exit(SKIPPED)
+    with started('unshare', '-Ur', 'sh', '-c', 'echo 0 >/proc/sys/user/max_net_namespaces; '
+                 'exec severd --die-with-parent --ready-fd 1 --listen unix:$PWD/api'):
+        api = http.client.HTTPConnection('localhost')
+        api.sock = socket.socket(socket.AF_UNIX)
+        api.sock.connect('api')
+        api.request('PUT', '/v1/lab', '{"nodes": [{"name": "a"}]}',
+                    {'Content-Type': 'application/json'})
+        response = api.getresponse()
+        assert response.status == 400 and b'max_net_namespaces' in response.read()
 
 
 def test_doctor_says_that_the_loopback_device_is_down():

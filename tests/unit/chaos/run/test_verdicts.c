@@ -172,7 +172,7 @@ static void a_missing_or_shortened_log_is_noticed(void **state)
                         "  The last lines of n1/log at that time were:\n    one\n");
     assert_int_equal(ftruncate(log, LOG_FILE_MAX_BYTES), 0);
     log_file_append(log, "\n", 1);
-    expect_search(&report, 1, "n1/log exceeded the limit");
+    expect_search(&report, 0, "n1/log.matches can't be read");
     text_free(&tail);
     close(log);
     close(report.directory_fd);

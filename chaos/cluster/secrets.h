@@ -1,0 +1,25 @@
+/* Provides the values of {env.NAME} in HTTP requests.
+ *
+ * An experiment holds only the names, so nothing that is derived from it can reveal a value. The
+ * values go to `sever answer` in its environment, and to a guest or a pod with the run's request.
+ * A server may repeat a value, so responses and the output of all processes are masked. */
+#ifndef SEVER_CHAOS_CLUSTER_SECRETS_H
+#define SEVER_CHAOS_CLUSTER_SECRETS_H
+
+#include <jansson.h>
+
+#include "proxy/base/error.h"
+
+struct experiment;
+
+/* Returns the value that Sever was started with, or NULL. */
+const char *cluster_find_secret(const char *name);
+/* Returns -EINVAL if one of the experiment's secrets has no usable value. */
+int cluster_check_secrets(const struct experiment *experiment, struct error *error);
+/* Checks the secrets, and has them masked from now on. Call it before any thread starts. */
+int cluster_mask_secrets(const struct experiment *experiment, struct error *error);
+/* Adds each secret that is set to the object, with the prefix before its name. */
+void cluster_encode_secrets(const struct experiment *experiment, const char *prefix,
+                            json_t *object);
+
+#endif

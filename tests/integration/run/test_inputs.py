@@ -1,0 +1,132 @@
+"""Tests what a run takes from its surroundings: secrets, its directory, logs and commands."""
+# requires: namespaces
+import json
+import os
+import shutil
+import subprocess
+import sys
+from pathlib import Path
+
+PASS, FAIL, CANNOT_RUN = 0, 1, 2
+TOKEN = 'canary/+&= "canary'
+SERVER = Path(__file__).with_name('token_server.py')
+WEB = {'nodes': 1, 'ports': {'client': 8080}, 'ready': {'within': '30s'},
+       'command': sys.executable + ' {experiment_dir}/token_server.py {address}'}
+PAUSE = {'at': '200ms', 'pause': 'n1', 'for': '100ms'}
+
+
+def write(directory='.', cluster=(), **keys):
+    os.makedirs(directory, exist_ok=True)
+    shutil.copy(SERVER, directory)
+    Path(directory, 'e.yaml').write_text(json.dumps({
+        'name': 'inputs', 'duration': '1s', 'cluster': {**WEB, **dict(cluster)},
+        'expect': ['no node crashes'], **keys}))
+
+
+def sever(status, *words, before=(), cwd=None, **environment):
+    shutil.rmtree('out', ignore_errors=True)
+    done = subprocess.run([*before, 'sever', *(words or ['run', 'e.yaml', '--out', 'out'])],
+                          env={**os.environ, **environment}, cwd=cwd, text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    print(done.stdout)
+    assert status in (None, done.returncode), done.returncode
+    return done.stdout
+
+
+def request(status):
+    return {'post': 'http://{address}:8080/%d?token={env.TOKEN}' % status, 'body': '{env.TOKEN}',
+            'headers': {'Token': '{env.TOKEN}'}}
+
+
+def assert_no_canary(output):
+    files = [path for path in Path('out').rglob('*') if path.is_file()]
+    assert files and 'canar' not in output
+    assert not [path for path in files if b'canar' in path.read_bytes()]
+
+
+def test_a_secret_reaches_the_server_but_no_result():
+    write(probes={'good': request(200), 'bad': request(500)}, timeline=[PAUSE])
+    for _ in 'original', 'replay':
+        assert_no_canary(sever(None, TOKEN=TOKEN))
+        log = Path('out/n1/log').read_text()
+        assert 'accepted ****' in log and 'rejected' not in log
+        shutil.copy('out/replay.yaml', 'e.yaml')
+
+
+def test_errors_do_not_show_a_secret():
+    for read, token, message in [(request(500), TOKEN, '**** is in /500'),
+                                 (request(200), TOKEN, '**** is in /200'),
+                                 (request(200), TOKEN + '\n', 'contains a line break'),
+                                 ({'get': 'http://{address}:{env.TOKEN}/'}, TOKEN * 9, 'not valid'),
+                                 (request(200), '', 'unset, empty')]:
+        write(cluster={'system': 'client', 'ready': {'within': '2s'}, 'client': {'read': read}},
+              workload={'kind': 'register', 'clients': 1, 'keys': 1})
+        output = sever(CANNOT_RUN, TOKEN=token)
+        assert message in output
+        assert_no_canary(output)
+
+
+def test_validate_finds_a_missing_or_misplaced_secret():
+    write(probes={'p': {'get': 'http://{address}/{env.SEVER_PASSWORD}/{{env.OTHER}}'}})
+    sever(PASS, 'validate', 'e.yaml', SEVER_PASSWORD='x')
+    assert '{env.SEVER_PASSWORD}' in sever(CANNOT_RUN, 'validate', 'e.yaml')
+    write(probes={'p': {'shell': 'echo {env.TOKEN}'}})
+    assert 'write $NAME' in sever(CANNOT_RUN, 'validate', 'e.yaml')
+
+
+def test_every_command_finds_the_experiment_in_any_checkout():
+    def touch(name):
+        return 'touch {experiment_dir}/seen/' + name
+
+    first, second = Path("one 'a' $b"), Path('two; "c"')
+    write(first / 'tests', requires=[touch('requires')], probes={'p': {'shell': touch('probe')}},
+          cluster={'init': touch('init'), 'once': touch('once'), 'network': 'lab',
+                   'environment': {'HERE': '{experiment_dir}'},
+                   'also': {'a': ['sh', '-c', 'touch "$HERE/seen/also"; exec sleep 99']}},
+          timeline=[{'at': '0s', 'run': {'node': 'n1', 'command': ['sh', '-c', touch('run')]}},
+                    {'at': 'end', 'check': touch('check')}])
+    for name in '.git', 'tests/seen':
+        (first / name).mkdir()
+    shutil.copytree(first, second)
+    names = {'probe', 'init', 'once', 'also', 'run', 'check'}
+    sever(None, 'run', 'tests/e.yaml', '--out', 'out', cwd=first)
+    assert set(os.listdir(first / 'tests/seen')) == names
+    shutil.copy(first / 'out/replay.yaml', second / 'bug.yaml')
+    sever(None, 'test', 'bug.yaml', '--out', 'out', cwd=second)
+    assert set(os.listdir(second / 'tests/seen')) == names | {'requires'}
+
+
+def test_validate_looks_for_a_program_beside_the_experiment():
+    write('a b', cluster={'command': '{experiment_dir}/server'})
+    assert 'a b/server' in sever(CANNOT_RUN, 'validate', 'a b')
+    Path('a b/server').touch(0o755)
+    sever(PASS, 'validate', 'a b')
+
+
+def test_a_coloured_line_in_a_flood_is_matched():
+    Path('flood.sh').write_text(r"""
+        flood() { yes "$(printf %0999d 0)" | head -n 40000; }
+        until test -e go; do sleep .02; done
+        flood; printf '\033[31mERROR\033[0m lost a write\n'; flood; touch over; exec sleep 99""")
+    write(cluster={'also': {'flood': 'sh {experiment_dir}/flood.sh'}},
+          probes={'p': {'shell': 'true'}},
+          timeline=[{'at': '0s', 'run': {'node': 'n1', 'command': 'touch go'}},
+                    {'when': {'logs': '^ERROR lost', 'within': '60s'}, 'run': 'touch triggered'},
+                    {'at': 'end', 'check': {'command': 'test -e n1/data/over', 'retry': '60s'}}],
+          expect=['logs never match "^ERROR lost"', 'logs never match "exceeded|31m"'])
+    output = sever(FAIL)
+    assert b'ERROR' not in Path('out/n1/flood.log').read_bytes()
+    assert '1 line matched, first n1/flood.log.matches:1: ERROR lost a write' in output
+    assert 'no line matched' in output and Path('out/triggered').exists()
+
+
+def test_a_namespace_limit_suggests_virtual_time():
+    limit = 'ip link set lo up; echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
+    write(cluster={'network': 'lab'})
+    assert '--virtual' in sever(CANNOT_RUN, before=['unshare', '-Urn', 'sh', '-c', limit, 'sh'])
+    write(cluster={'network': 'lab', 'nodes': 9, 'subnet': '10.9.0.0/29'})
+    assert '--virtual' not in sever(CANNOT_RUN)
+
+
+os.chdir(sys.argv[2])
+globals()[sys.argv[1]]()
