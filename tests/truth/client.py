@@ -2,6 +2,7 @@
 
 usage: client.py program PORT ADDRESS
        client.py tests PORT ADDRESS RUN_DIRECTORY SECONDS_BUSY SECONDS_IDLE
+       client.py skip PORT ADDRESS RUN_DIRECTORY SECONDS_BUSY SECONDS_IDLE
        client.py check PORT ADDRESS HISTORY
 """
 import json
@@ -70,7 +71,7 @@ def program(server):
     os._exit(0)
 
 
-def tests(server, run_directory, busy_s, idle_s):
+def tests(server, run_directory, busy_s, idle_s, may_skip=False):
     """Tolerates outages, but demands that the last request succeeds.
 
     A pass needs a request during each fault, so an unanswered request must not hold up the next
@@ -81,20 +82,25 @@ def tests(server, run_directory, busy_s, idle_s):
         request.start()
         request.join(0.07)
         time.sleep(0.03)
-    passed = get(server, ['echo', 1], 1) == (OK, '1')
+    passed = get(server, ['echo', 1], 1) == (OK, '1') or may_skip
     time.sleep(float(idle_s))
-    Record(run_directory, 'records', 'tests').add('tests', passed=passed)
+    Record(run_directory, None, 'tests').add('tests', passed=passed)
     sys.exit(not passed)
+
+
+def skip(*arguments):
+    """These tests skip themselves if their service is down."""
+    tests(*arguments, may_skip=True)
 
 
 def check(server, history):
     passed = os.path.exists(history) and get(server, ['echo', 1], 2)[0] == OK
-    Record(os.path.dirname(history), 'records', 'check').add('check', passed=passed)
+    Record(os.path.dirname(history), None, 'check').add('check', passed=passed)
     sys.exit(not passed)
 
 
 if __name__ == '__main__':
     role, port, address, *rest = sys.argv[1:]
-    roles = {'program': program, 'tests': tests, 'check': check}
+    roles = {'program': program, 'tests': tests, 'skip': skip, 'check': check}
     # The address is passed as bytes, because a string would load the slow IDNA codec.
     roles[role]((address.encode(), int(port)), *rest)

@@ -3,13 +3,16 @@ import json
 import sys
 from pathlib import Path
 
+from resp import ROLES
 from server import PORT, RESTART_STATUS
-from table import (BROKEN, DEAD, EXPECTATIONS, FAULTS, ON_ONE_PROCESS, RESTARTING, SCRIPTED,
-                   UNREACHABLE, WITH_RESTART_POLICY, WORKLOADS)
+from table import (BROKEN, BUILT_IN, DEAD, EXPECTATIONS, FAULTS, ON_ONE_PROCESS, RESTARTING,
+                   SCRIPTED, UNREACHABLE, WITH_KNOWN_LOG, WITH_RESTART_POLICY, WORKLOADS)
 
 HERE = Path(__file__).resolve().parent
 PYTHON = [sys.executable, '-BES']
 QUIET_S, RANDOM_FAULTS_S = 1.5, 1.2
+KNOWN_LOG = 'logs never match "starting"'
+MISSING_MODULE = [*PYTHON, '-c', 'import no_such_module']
 WITNESS = [*PYTHON, '-c', 'import signal, socket; '
            f'listener = socket.create_server(("{{address}}", {PORT + 2})); signal.pause()']
 
@@ -23,6 +26,8 @@ def nodes(cell):
 
 
 def rate(cell):
+    if cell.behaviour == 'sparse-load':
+        return 1
     if cell.workload == 'probes':
         return 20 * len(nodes(cell))
     return 40 if cell.cluster == 'single' else 60
@@ -43,6 +48,8 @@ def port(mistake):
 
 
 def request(client, path, mistake):
+    if mistake == 'wrong-key' and path.startswith(('read', 'final')):
+        path = path.replace('{key}', 'other{key}') if '{key}' in path else f'{path}/other'
     if client == 'shell':
         program = 'no-such-program' if mistake == 'missing-program' else f'"{HERE}/get.sh"'
         return f'{program} {{address}} {port(mistake)} {path}'
@@ -74,9 +81,9 @@ def client(cell):
 
 def load(cell):
     # With a long timeout, every response that the server has sent counts, even on a busy machine.
-    timeout = '500ms' if cell.behaviour == 'hangs' else '20s'
+    timeout = '500ms' if cell.behaviour.startswith('hangs') else '20s'
     if cell.behaviour == 'tests-exit-early':
-        return {'workload': {'command': [*PYTHON, '-c', 'import no_such_module']}, 'duration': '2m'}
+        return {'workload': {'command': MISSING_MODULE}, 'duration': '2m'}
     if cell.workload == 'command':
         busy_s = 0 if cell.behaviour == 'tests-go-idle' else duration_s(cell)
         times = busy_s, duration_s(cell) - busy_s
@@ -90,20 +97,47 @@ def load(cell):
     options = WORKLOADS[cell.workload].options
     if (cell.behaviour, cell.workload) == ('loses-all', 'register'):
         options = {'mix': {'read': 5, 'write': 95}}  # A write is then likely to hide the loss.
+    if cell.behaviour in ('lone-locker', 'minority-without-client'):
+        options = options | {'clients': 1 if cell.behaviour == 'lone-locker' else 2}
     return {'workload': {'kind': cell.workload, 'clients': len(nodes(cell)), 'rate': rate(cell),
                          'timeout': timeout} | options}
 
 
 def faults(cell):
     fault = FAULTS[cell.fault]
+    if cell.behaviour == 'slow-start':
+        return {'nemesis': {'faults': fault.random}}
     if fault.random:
         quiet_s = QUIET_S + (60 if cell.workload == 'command' else 0)
         return {'nemesis': {'faults': fault.random, 'interval': '150ms',
                             'quiet': milliseconds(quiet_s)}}
     offset_s = 60 if cell.behaviour == 'tests-exit-early' else fault.startup_s
     early = [(-0.2, 0.1, {'kill': 'all'})] if fault.startup_s else []
-    return {'timeline': [{'at': milliseconds(offset_s + at), 'for': milliseconds(length)} | action
-                         for at, length, action in [*early, *fault.steps]]}
+    steps = [{'at': milliseconds(offset_s + at)} | action
+             | ({'for': milliseconds(length)} if length else {})
+             for at, length, action in [*early, *fault.steps]]
+    if cell.behaviour == 'minority-without-client':
+        steps[0]['isolate'] = 'n3'
+    return {'timeline': steps}
+
+
+def add_check(cell, timeline):
+    if cell.behaviour == 'check-too-early':
+        return [{'at': '100ms', 'check': {'node': 'n1', 'command': ['true']}}, *timeline]
+    command = (MISSING_MODULE if cell.behaviour == 'check-always-fails'
+               else program(cell, 'check', '{address}', '{history}'))
+    return [*timeline, {'at': 'end', 'check': {'node': 'n1', 'command': command}}]
+
+
+def expectations(cell):
+    sentence = EXPECTATIONS[cell.expectation].sentence
+    keys = {'expect': [sentence]} if sentence else {}
+    if cell.way in WITH_KNOWN_LOG:
+        keys['expect'].append(KNOWN_LOG)
+    expected = {'expected-fail': 'fail', 'named-fail': f'fail {sentence}',
+                'list-fail': [f'fail {sentence}'], 'named-log': f'fail {KNOWN_LOG}',
+                'list-log': [f'fail {KNOWN_LOG}']}
+    return keys | ({'expected': expected[cell.way]} if cell.way in expected else {})
 
 
 def processes(cell, server):
@@ -121,38 +155,55 @@ def processes(cell, server):
     return keys
 
 
-def write(cell, directory):
-    """Writes experiment.yaml and the server's settings."""
+def is_timed(cell):
+    """Says whether a defect begins by itself, and therefore also in a run without faults."""
+    return cell.fault not in RESTARTING or cell.fault not in SCRIPTED
+
+
+def server_command(cell, directory, port=PORT):
+    """Writes the server's settings, and returns the beginning of its command."""
     (directory / 'records').mkdir()
     (directory / 'settings.json').write_text(json.dumps({
-        'records': f'{directory}/records', 'kind': cell.workload, 'behaviour': cell.behaviour,
-        'has_defect': cell.behaviour in BROKEN, 'on_node': cell.client == 'on-node',
-        'timed': cell.fault not in RESTARTING or cell.fault not in SCRIPTED,
+        # A guest writes back only its run directory.
+        'records': None if cell.way == 'virtual' else f'{directory}/records',
+        'kind': cell.workload, 'behaviour': cell.behaviour, 'has_defect': cell.behaviour in BROKEN,
+        'client': cell.client, 'port': port, 'timed': is_timed(cell),
         'second_seed_only': cell.way.startswith('mixed')}))
+    place = '{experiment_dir}' if cell.way == 'virtual' else directory
+    return [*PYTHON, f'{HERE}/server.py', f'{place}/settings.json']
+
+
+def with_arguments(cell, service, run_directory):
+    """Returns the arguments of `sever with`. Its command connects to the service's local port."""
+    fault = ['--nemesis', 'random', '--seed', '1'] if FAULTS[cell.fault].random else ['--delay=5ms']
+    return ['--network', cell.way.removeprefix('with-'), '--port', f'db={service}', *fault, '--',
+            *PYTHON, f'{HERE}/client.py', 'skip' if cell.behaviour == 'tests-skip' else 'tests',
+            '{port.db}', '127.0.0.1', str(run_directory), str(duration_s(cell)), '0']
+
+
+def write(cell, directory):
+    """Writes experiment.yaml and the server's settings."""
     # A time limit is short only where Sever would wait in vain.
     never_ready = cell.behaviour in UNREACHABLE and WORKLOADS[cell.workload].requests
     ready_s = 4 if never_ready else 8 if cell.behaviour == 'never-starts-again' else 30
-    server = [*PYTHON, f'{HERE}/server.py', f'{directory}/settings.json',
-              '{name}', '{address}', '{dir}', '{peers}']
+    server = [*server_command(cell, directory), '{name}', '{address}', '{dir}', '{peers}']
     cluster = {'network': 'lab', 'ports': {'client': PORT}, 'peers': '{address}',
                'ready': {'within': f'{ready_s}s'}} | processes(cell, server)
     audit = {'within': '2s' if cell.behaviour in (*DEAD, *UNREACHABLE, 'two-masters') else '20s',
-             'catch_up': '500ms' if cell.behaviour in BROKEN else '10s'}
-    if cell.cluster != 'undeclared':
+             'catch_up': '500ms' if cell.behaviour in (*BROKEN, 'wrong-key') else '10s'}
+    if cell.cluster != 'undeclared' and cell.client not in BUILT_IN:
         audit['replicated'] = True
-    if WORKLOADS[cell.workload].requests:
+    if cell.client in BUILT_IN:
+        cluster |= {'system': cell.client, 'leader': f'role:{ROLES[cell.client]["leader"]}'}
+    elif WORKLOADS[cell.workload].requests:
         cluster |= {'system': 'client', 'client': client(cell)}
     experiment = {'name': 'cell', 'duration': milliseconds(duration_s(cell)), 'cluster': cluster,
-                  'audit': audit} | load(cell) | faults(cell)
+                  'audit': audit} | load(cell) | faults(cell) | expectations(cell)
     if startup_s := FAULTS[cell.fault].startup_s:
         experiment |= {'startup': milliseconds(startup_s),
                        'duration': milliseconds(startup_s + duration_s(cell))}
-    if sentence := EXPECTATIONS[cell.expectation].sentence:
-        experiment['expect'] = [sentence]
+    if cell.behaviour == 'slow-start':  # Sever has to choose all times by itself.
+        del experiment['duration'], experiment['audit']
     if cell.expectation == 'checks':
-        experiment.setdefault('timeline', []).append(
-            {'at': 'end', 'check': {'node': 'n1',
-                                    'command': program(cell, 'check', '{address}', '{history}')}})
-    if cell.way == 'expected-fail':
-        experiment['expected'] = 'fail'
+        experiment['timeline'] = add_check(cell, experiment.get('timeline', []))
     (directory / 'experiment.yaml').write_text(json.dumps(experiment, indent=2))

@@ -3,7 +3,7 @@ from types import SimpleNamespace
 
 import experiment
 import record
-from table import DEAD, FAULTS, GARBLING
+from table import DEAD, EXPECTATIONS, FAULTS, GAPS, GARBLING
 
 
 class Run:
@@ -83,6 +83,25 @@ class Run:
         return (self.as_planned and self.served_before_faults() and self.faults_had_effect()
                 and all(self.served_after_faults(node)
                         for node in self.nodes_in_use() if node not in stopped))
+
+    def unexercised(self):
+        """Says whether the run certainly lacked something that a pass needs."""
+        cell, restarts = self.cell, self.find('restart')
+        if cell.behaviour == 'tests-go-idle':
+            return self.begin < self.find('start')[-1].at + 1
+        if cell.behaviour == 'sparse-load':  # Only a request that is very late can meet the fault.
+            return all((each.at - self.begin + 0.1) % 1 < 0.3 for each in self.work)
+        if cell.behaviour in (*GAPS, 'data-outside') or cell.fault == 'kill-for-good':
+            return True
+        if not self.as_planned:
+            return False
+        if cell.fault == 'disk-full':
+            return not self.find('rejection')
+        if self.fault.random or not restarts or EXPECTATIONS[cell.expectation].subject != 'data':
+            return False
+        # A restart can lose only what was written before it, and only a later response shows that.
+        return not (any(each.at < restarts[-1].at for each in self.writes)
+                    and self.answered[-1].at > restarts[0].at)
 
     def nodes_in_use(self):
         return ['n1'] if self.cell.workload == 'command' else self.nodes

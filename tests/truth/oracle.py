@@ -2,11 +2,13 @@
 
 Each expectation has a rule, which returns the set of right verdicts. That is one verdict if the
 record proves it. There are several if the record leaves doubt, for example because a busy machine
-restarted a node so late that it served no more requests.
+restarted a node so late that it served no more requests. They never include a pass if the record
+shows that the run was not exercised. The rules say what a user may conclude from a verdict. They
+must not repeat Sever's own exemptions, because they would then share its mistakes.
 """
 import itertools
-import os
 
+import experiment
 from store import ACCOUNTS, BALANCE, GARBAGE, INVENTED
 from table import DEAD, EXPECTATIONS, HOLD_S, LOSING, REACTING, UNREACHABLE, WORKLOADS
 
@@ -78,10 +80,13 @@ def lost(run):
         if set(taken) - {None} != set(run.results('dequeue')):
             return NO_PASS if missing else consistent(run, False) | UNTESTED
         return consistent(run, missing)
-    return HELD if only_a_warning(run) or not run.shows(*LOSING) else ANY
+    if survives_elsewhere(run):
+        return HELD | VIOLATED  # In both cases, the report must name the node.
+    return ANY if run.shows(*LOSING) else HELD
 
 
-def only_a_warning(run):
+def survives_elsewhere(run):
+    """Says whether one node has lost writes, but the experiment does not call it a replica."""
     return run.cell.cluster == 'undeclared' and run.shows('loses-all-on-one', 'loses-last-on-one')
 
 
@@ -108,6 +113,8 @@ def exclusion(run):
     overlaps = any(max(first[1], second[1]) - first[0] < 2 * HOLD_S
                    for first, second in itertools.combinations(holds, 2))
     verdicts = consistent(run, overlaps)
+    if run.shows('forgets-locks') and run.as_planned and not run.fault.random and not overlaps:
+        return verdicts - HELD | UNTESTED
     # The holds are too short to outlast a restart of all nodes.
     return verdicts | UNTESTED if run.fault.restarts and not overlaps else verdicts
 
@@ -119,10 +126,9 @@ def tokens(run):
 
 
 def in_time(run, violated, held):
-    """Sever rightly withdraws a failure that an overloaded machine may explain."""
     if not run.as_planned:
         return ANY
-    if violated and (os.getloadavg()[0] > 4 * os.cpu_count() or not run.served_before_faults()):
+    if violated and not run.served_before_faults():
         return NO_PASS
     return decide(violated, held)
 
@@ -157,9 +163,16 @@ def come_back(run):
     return in_time(run, run.find('stuck', 'crash'), run.longest_outage_s() < 0.9)
 
 
-def command(run):
-    results = [each.passed for each in run.find('tests')]
-    return decide(results == [False], results == [True])
+def own_test(run, event):
+    """A check or a command that would also fail without the faults says nothing about them."""
+    results = [each.passed for each in run.find(event)]
+    if results != [False]:
+        return decide(False, results == [True])
+    if not run.as_planned or not run.dead:
+        return NO_PASS
+    if run.cell.fault != 'none' and experiment.is_timed(run.cell):
+        return {CANNOT_RUN}
+    return VIOLATED
 
 
 def reaction(*behaviours, undecided=()):
@@ -191,8 +204,9 @@ def single_leader(run):
 
 
 def checks(run):
-    results = [each.passed for each in run.find('check')]
-    return decide(results == [False], results == [True])
+    if run.cell.behaviour == 'check-always-fails':
+        return VIOLATED if run.cell.fault == 'none' else {CANNOT_RUN}
+    return HELD if run.cell.behaviour == 'check-too-early' else own_test(run, 'check')
 
 
 RULES = {
@@ -215,7 +229,7 @@ RULES = {
     'recovers': recovers,
     'availability': availability,
     'latency': availability,
-    'command': command,
+    'command': lambda run: own_test(run, 'tests'),
     'no-crash': no_crash,
     'come-back': come_back,
     'logs': lambda run: decide(run.shows('crashes'), True),
@@ -246,7 +260,7 @@ def expectations(run):
 def judge(run, name):
     if EXPECTATIONS[name].subject == 'data' and any(each.falsified for each in run.operations):
         if run.garbled:
-            return VIOLATED if is_proven_garbage(run) else ANY
+            return VIOLATED if is_proven_garbage(run) else NO_PASS
         if not run.shows('reverses'):
             return ANY  # Sever may not have received the garbage.
     if EXPECTATIONS[name].subject == 'data' and lacks_data_for_good(run):
@@ -261,7 +275,7 @@ def lacks_data_for_good(run):
                                           if each.direct and each.wrong and not each.wrote
                                           and each.name != 'cas' and run.find('restart'))
     return (run.cell.workload in ('set', 'kv', 'counter', 'log', 'list-append', 'long-fork')
-            and run.lost_writes() and not only_a_warning(run))
+            and run.lost_writes() and not survives_elsewhere(run))
 
 
 def is_proven_garbage(run):
@@ -281,18 +295,21 @@ def of_run(run):
                               for last in run.find('launch', 'exit')[-1:]):
         return set()  # Sever has ignored the restart policy.
     if run.as_planned and cell.behaviour == 'never-starts-again' and run.find('stuck'):
-        return VIOLATED if cell.expectation in ('serves-again', 'recovers') else {CANNOT_RUN}
+        return VIOLATED if cell.expectation in ('serves-again', 'recovers') else NO_PASS
+    if cell.behaviour == 'wrong-key':
+        return {CANNOT_RUN}
+    if cell.behaviour == 'slow-start':  # The defaults must give a healthy system its verdict.
+        return HELD if run.find('restart') else set()
     if not run.work:
         if cell.behaviour in (*UNREACHABLE, 'tests-exit-early') or cell.expectation == 'invariants':
             return {CANNOT_RUN}
         return NO_PASS if run.events or not run.as_planned else set()
     if cell.fault == 'none' and any(not each.passed for each in run.find('tests')):
-        return {CANNOT_RUN}  # Tests that fail without faults count as broken.
+        return NO_PASS
     verdicts = set(map(worst, itertools.product(*(judge(run, name) for name in expectations(run)))))
-    idle = cell.behaviour == 'tests-go-idle' and run.begin < run.find('start')[-1].at + 1
-    if PASS in verdicts and (run.dead or idle or cell.behaviour == 'data-outside'):
+    if PASS in verdicts and (run.dead or run.unexercised()):
         return verdicts - HELD | UNTESTED
-    if PASS in verdicts and (not run.exercised() or run.shows(*LOSING) and not only_a_warning(run)):
+    if PASS in verdicts and (not run.exercised() or run.shows(*LOSING)):
         return verdicts | UNTESTED
     return verdicts
 
@@ -305,7 +322,34 @@ def of_seeds(runs):
     served = [run for run in runs if run.work]
     if served and served != runs and runs[0].fault.random:
         return of_seeds(served) | UNTESTED
-    return set(map(worst, itertools.product(*map(of_run, runs))))
+    verdicts = set(map(worst, itertools.product(*map(of_run, runs))))
+    if len(runs) > 1 and all(run.shows('forgets-locks') for run in runs):
+        return verdicts - HELD  # One seed may miss that by chance, but a search must notice.
+    return verdicts
+
+
+def with_known_log(run, verdicts):
+    """Returns the right statuses of a suite whose known failure, a log line, occurs as well."""
+    name = run.cell.expectation
+    is_grave = (name in ('no-crash', 'one-leader', 'single-leader')
+                or EXPECTATIONS[name].subject == 'data')
+    statuses = set(verdicts)
+    # The single form may excuse another failure, but never wrong data, a split brain or a crash.
+    if UNKNOWN in verdicts or FAIL in verdicts and run.cell.way == 'named-log' and not is_grave:
+        statuses.add(PASS)
+    if run.find('crash') and run.defect.at < run.end - 0.3 and not run.find('rejection'):
+        return NO_PASS
+    return statuses
+
+
+def of_with(run):
+    """Returns the right statuses of `sever with`, which must run its command exactly once."""
+    results = [each.passed for each in run.find('tests')]
+    if len(results) != 1:
+        return set()
+    if not results[0]:
+        return VIOLATED
+    return HELD if run.work else {CANNOT_RUN}
 
 
 def required_text(run):
@@ -319,4 +363,7 @@ def required_text(run):
     if (run.shows('loses-all-on-one', 'loses-last-on-one') and run.lost_writes()
             and run.cell.workload == 'set' and 'lost' in expectations(run)):
         return 'n3'
+    if (run.cell.cluster == 'leader' and run.cell.fault in ('partition', 'long-partition')
+            and run.cell.behaviour == 'healthy' and run.as_planned):
+        return 'no failover was tested'
     return ''

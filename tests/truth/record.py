@@ -11,10 +11,11 @@ class Record:
 
     def __init__(self, run_directory, records, node):
         # A search deletes run directories and shrinking reuses their names, so the record lies
-        # elsewhere. The first node that starts chooses its name.
+        # in `records`, if that is given. The first node that starts chooses its name.
         link = f'{run_directory}/record'
         try:
-            os.symlink(f'{records}/{time.monotonic_ns():020}', link)
+            if records:
+                os.symlink(f'{records}/{time.monotonic_ns():020}', link)
         except FileExistsError:
             pass
         self.writer = os.open(link, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)

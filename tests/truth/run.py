@@ -4,6 +4,7 @@ import collections
 import fnmatch
 import os
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
@@ -20,12 +21,23 @@ from oracle import CANNOT_RUN, FAIL, PASS, UNKNOWN
 SEARCH = ['run', '--search', '2', '--jobs', '2', '--keep-going']
 TEST = ['test', '--no-skips']
 COMMANDS = {'run': ['run'], 'shrink': ['run'], 'search': SEARCH, 'mixed-search': SEARCH,
-            'test': TEST, 'expected-fail': [*TEST, '--seeds', '1'],
-            'mixed-test': [*TEST, '--seeds', '2', '--jobs', '2']}
+            'replay': ['run'], 'virtual': ['run', '--virtual', '--memory', '512MiB'], 'test': TEST,
+            'mixed-test': [*TEST, '--seeds', '2', '--jobs', '2'],
+            **{way: [*TEST, '--seeds', '1'] for way in (*table.EXPECTING, *table.WITH_KNOWN_LOG)}}
+ATTEMPTS = 3
+SKIPPED = 'nothing, because they were skipped'
 
 
 class WrongVerdict(Exception):
     pass
+
+
+class Overloaded(WrongVerdict):
+    """Sever gave no verdict, and said that the machine had stalled the run."""
+
+
+def has_kernel():
+    return (Path(shutil.which('sever')).parent.parent / 'lib/sever-linux').exists()
 
 
 def describe(verdicts):
@@ -43,43 +55,90 @@ class Trial:
         self.directory = Path(tempfile.mkdtemp(prefix='sever-truth-', dir=parent))
         self.output = ''
 
-    def sever(self, *arguments, as_planned=True):
-        """Returns the exit status, and the runs that the servers recorded meanwhile."""
-        earlier = set(self.directory.glob('records/*'))
-        done = subprocess.run(['timeout', '-k', '10', '180', 'sever', *arguments, '--quiet'],
+    def records(self):
+        return set(self.directory.glob('out/record' if self.cell.way == 'virtual' else 'records/*'))
+
+    def execute(self, *arguments):
+        done = subprocess.run(['timeout', '-k', '10', '180', 'sever', *arguments],
                               cwd=self.directory, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, errors='replace')
         self.output = done.stdout
-        texts = [path.read_bytes()
-                 for path in sorted(set(self.directory.glob('records/*')) - earlier)]
-        return done.returncode, [Run(self.cell, text, as_planned) for text in texts or [b'']]
+        return done.returncode
+
+    def sever(self, *arguments, as_planned=True):
+        """Returns the exit status, and the runs that the servers recorded meanwhile."""
+        earlier = self.records()
+        status = self.execute(*arguments, '--quiet')
+        texts = [path.read_bytes() for path in sorted(self.records() - earlier)]
+        return status, [Run(self.cell, text, as_planned) for text in texts or [b'']]
 
     def demand(self, what, verdict, right):
         if verdict not in right:
-            raise WrongVerdict(f'{what} is {describe([verdict])}, '
-                               f'but the record demands {describe(right)}')
+            kind = Overloaded if verdict == UNKNOWN and 'overload' in self.output else WrongVerdict
+            raise kind(f'{what} is {describe([verdict])}, but the record demands {describe(right)}')
 
     def check(self):
         """Returns the right verdicts, or raises WrongVerdict."""
-        experiment.write(self.cell, self.directory)
-        verdict, runs = self.sever(*COMMANDS[self.cell.way], 'experiment.yaml', '--out', 'out')
-        if self.cell.way == 'expected-fail':
-            verdict = {PASS: FAIL, FAIL: PASS}.get(verdict, verdict)
-        right = oracle.of_seeds(runs)
-        self.demand('the verdict', verdict, right)
-        self.check_report(runs)
-        if any(run.work for run in runs):
-            self.check_junit(verdict)
-        if self.cell.way == 'shrink':
-            self.check_shrinking(verdict)
+        right = self.check_with() if self.cell.way in table.UNDER_WITH else self.check_experiment()
         shutil.rmtree(self.directory)
         return right
 
-    def check_junit(self, verdict):
+    def check_experiment(self):
+        way = self.cell.way
+        experiment.write(self.cell, self.directory)
+        status, runs = self.sever(*COMMANDS[way], 'experiment.yaml', '--out', 'out')
+        verdict = {PASS: FAIL, FAIL: PASS}.get(status, status) if way in table.EXPECTING else status
+        right = own = oracle.of_seeds(runs)
+        if way in table.WITH_KNOWN_LOG:
+            right = oracle.with_known_log(runs[0], own)
+        self.demand('the verdict', verdict, right)
+        self.check_report(runs)
+        sentence = table.EXPECTATIONS[self.cell.expectation].sentence
+        if way in table.WITH_KNOWN_LOG and own == {FAIL} and sentence not in self.output:
+            kind = Overloaded if 'overload' in self.output else WrongVerdict
+            raise kind(f'the suite does not report that "{sentence}" failed too')
+        if any(run.work for run in runs):
+            self.check_junit(status)
+        if way == 'shrink':
+            self.check_shrinking(verdict)
+        if way == 'replay' and verdict != CANNOT_RUN:
+            verdict, runs = self.sever('run', 'out/replay.yaml', '--out', 'again')
+            self.demand('the verdict of replay.yaml', verdict, oracle.of_seeds(runs))
+        return right
+
+    def start_service(self, port):
+        """Starts the server on another address than that of its clients, and waits for it."""
+        data = self.directory / 'n1/data'
+        data.mkdir(parents=True)
+        server = subprocess.Popen([*experiment.server_command(self.cell, self.directory, port),
+                                   'n1', '127.0.0.2', data, '127.0.0.2'],
+                                  cwd=data, stdout=subprocess.DEVNULL)
+        while server.poll() is None and not any(b'"listen"' in path.read_bytes()
+                                                for path in self.records()):
+            time.sleep(0.02)
+        return server
+
+    def check_with(self):
+        with socket.socket() as reservation:
+            reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            reservation.bind(('127.0.0.2', 0))
+            port = reservation.getsockname()[1]
+            with self.start_service(port) as server:
+                try:
+                    if self.cell.behaviour == 'tests-skip':
+                        server.kill()
+                    status = self.execute('with', *experiment.with_arguments(
+                        self.cell, f'{port}:127.0.0.2:{port}', self.directory))
+                finally:
+                    server.kill()
+        right = oracle.of_with(Run(self.cell, (self.directory / 'record').read_bytes()))
+        self.demand('the status', status, right)
+        return right
+
+    def check_junit(self, status):
         junit = (self.directory / 'out/junit.xml').read_text()
-        green = verdict == (FAIL if self.cell.way == 'expected-fail' else PASS)
-        if green == ('<failure' in junit or '<error' in junit):
-            raise WrongVerdict(f'junit.xml contradicts the verdict {describe([verdict])}')
+        if (status == PASS) == ('<failure' in junit or '<error' in junit):
+            raise WrongVerdict(f'junit.xml contradicts the exit status {status}')
 
     def check_report(self, runs):
         # The warning about the shared record names every node.
@@ -100,13 +159,25 @@ class Trial:
             self.demand('the verdict of shrunk.yaml', verdict, oracle.of_seeds(runs))
 
 
-def run_cell(cell):
-    """Returns the right verdicts or None, and a description of the result."""
-    trial, name = Trial(cell), '.'.join(cell)
+def run_cell(cell, attempts=ATTEMPTS):
+    """Returns the right verdicts or None, and a description of the result.
+
+    A stall makes no other verdict right. The cell is repeated, and in the end it is skipped if the
+    load average confirms that the machine is too busy."""
+    name = '.'.join(cell)
+    if cell.way == 'virtual' and not has_kernel():
+        return SKIPPED, f'skip  {name}: it needs the kernel of "make virtual"'
+    trial = Trial(cell)
     try:
         right = trial.check()
         return describe(right), f'ok    {name}: {describe(right)}'
     except (WrongVerdict, FileNotFoundError) as error:
+        is_busy = os.getloadavg()[0] > 2 * len(os.sched_getaffinity(0))
+        if isinstance(error, Overloaded) and (attempts > 1 or is_busy):
+            shutil.rmtree(trial.directory)
+            if attempts > 1:
+                return run_cell(cell, attempts - 1)
+            return SKIPPED, f'skip  {name}: the machine stalled it {ATTEMPTS} times'
         lines = [f'WRONG {name}: {error}', *trial.output.splitlines()[:25],
                  f'The files are in {trial.directory}. To repeat: make truth CELLS={name}']
         return None, '\n    | '.join(lines)

@@ -2,10 +2,12 @@
 
 usage: server.py SETTINGS NAME ADDRESS DIRECTORY PEERS
 
-A request is `GET /OPERATION/ARGUMENT/...`. The nodes replicate through the record of the run,
-which no fault reaches, so they are correct unless their behaviour says otherwise. Each node also
-syncs its requests to a journal in its directory, and reads it when it starts, so that disk faults
-affect it. A defect begins at a restart, or at a fixed time if the timeline has none.
+A request is `GET /OPERATION/ARGUMENT/...`, or a command that resp.py translates.
+
+The nodes replicate through the record of the run, which no fault reaches, so they are correct
+unless their behaviour says otherwise. Each node also syncs its requests to a journal in its
+directory, and reads it when it starts, so that disk faults affect it. A defect begins at a restart,
+or at a fixed time if the timeline has none.
 """
 import json
 import os
@@ -15,6 +17,7 @@ import sys
 import threading
 import time
 
+import resp
 from record import Record
 from store import ERROR, GARBAGE, INVENTED, MISMATCH, OK, REFUSED, Operation, damage
 
@@ -22,6 +25,7 @@ PORT = 8080
 RESTART_STATUS = 12
 HEARTBEAT_S, SILENCE_S = 0.05, 0.25
 SLOW_S, LAG_S, LOADING_S, DEFECT_AT_S = 0.22, 0.3, 0.7, 0.8
+START_S = {'slow-start': 4}
 RESTART_S = {'slow-restart': 0.4, 'very-slow-restart': 2}
 OPERATIONS_BEFORE_DEFECT = 2
 
@@ -30,15 +34,21 @@ def hang():
     threading.Event().wait()
 
 
+def encode_http(status, result):
+    body = json.dumps(result).strip('"') if result is not None else ''
+    return f'HTTP/1.0 {status} Status\r\nContent-Length: {len(body)}\r\n\r\n{body}'
+
+
 class Server:
     def __init__(self, settings, name, address, directory, peers):
         self.settings, self.name, self.address = settings, name, address
         self.peers = peers.split(',')
         run_directory = os.path.dirname(os.path.dirname(directory))
-        # The oracle does not judge the rehearsal that precedes a startup with faults.
-        records = run_directory if run_directory.endswith('/rehearsal') else settings['records']
+        # The oracle does not judge the runs without faults that Sever adds for its own purposes.
+        judged = run_directory.removesuffix('/rehearsal').removesuffix('/control')
+        records = settings['records'] if judged == run_directory else None
         self.record = Record(run_directory, records, name)
-        spared = settings['second_seed_only'] and not run_directory.endswith('-2')
+        spared = settings['second_seed_only'] and not judged.endswith('-2')
         self.behaviour = 'healthy' if spared else settings['behaviour']
         self.has_defect = settings['has_defect'] and not spared
         if self.behaviour == 'data-outside':
@@ -60,22 +70,28 @@ class Server:
             self.record.add('restart' if self.restarted else 'start', behaviour=self.behaviour)
             if self.restarted:
                 self.begin_defect()
-        print('starting', flush=True)
+        self.log('starting')
         self.exit_if_broken('keeps-exiting', RESTART_STATUS)
         if self.shows('stays-down') or self.is_broken_by_startup():
             self.record.add('stuck')
             hang()
+        time.sleep(START_S.get(self.behaviour, 0))
         if self.restarted:
             time.sleep(RESTART_S.get(self.behaviour, 0))
         if not (self.restarted and self.behaviour == 'loads-on-demand'):
             self.load()
-        threading.Thread(target=self.exchange_heartbeats).start()
-        listener = socket.create_server((self.address, PORT))
-        if self.settings['on_node']:
+        if len(self.peers) > 1:
+            threading.Thread(target=self.exchange_heartbeats).start()
+        listener = socket.create_server((self.address, self.settings['port']))
+        if self.settings['client'] == 'on-node':
             local = socket.create_server(('127.0.0.1', PORT))
             threading.Thread(target=self.accept, args=[local]).start()
         self.record.add('listen')
         self.accept(listener)
+
+    def log(self, line):
+        if self.behaviour != 'logs-nothing':
+            os.write(1, f'{line}\n'.encode())
 
     def accept(self, listener):
         while True:
@@ -103,6 +119,9 @@ class Server:
     def shows(self, *behaviours):
         return self.behaviour in behaviours and bool(self.record.find('defect'))
 
+    def shows_here(self, behaviour):
+        return self.shows(behaviour) or self.name != 'n1' and self.shows(f'{behaviour}-on-some')
+
     def workload_so_far(self):
         return [each for each in self.record.find('operation')
                 if not each['direct'] and (each['wrote'] or each['name'] == 'echo')]
@@ -114,7 +133,7 @@ class Server:
         writes = [each['id'] for each in self.record.find('operation') if each['wrote']]
         lost = {'loses-all': writes, 'loses-last': writes[len(writes) // 2:]}
         if self.behaviour == 'crashes':
-            print('panic: the defect has begun', flush=True)
+            self.log('panic: the defect has begun')
         self.record.add('defect', lost=lost.get(self.behaviour.removesuffix('-on-one'), []))
         self.record.refresh()
 
@@ -126,6 +145,9 @@ class Server:
         if self.shows('grants-twice'):  # Every earlier owner seems to have released the lock.
             return writes + [each | {'wrote': [['released', each['wrote'][0][1]]]}
                              for each in writes]
+        if self.shows('forgets-locks'):
+            restart = max((each['at'] for each in self.record.find('restart')), default=0)
+            return [each for each in writes if each['at'] > restart]
         for defect in self.record.find('defect'):
             if self.behaviour == 'two-masters':
                 return [each for each in writes if each['at'] < defect['at']
@@ -150,7 +172,7 @@ class Server:
             return ERROR
         if self.shows('stays-locked'):
             return MISMATCH
-        if self.shows('errors', 'stays-down'):
+        if self.shows_here('errors') or self.shows('stays-down'):
             return ERROR
         if self.shows('refuses') or not self.loaded or self.has_resigned():
             return REFUSED
@@ -193,7 +215,7 @@ class Server:
             self.exit_if_broken('keeps-exiting', RESTART_STATUS)
             if name in ('ready', 'role'):
                 return OK, self.role()
-        if self.shows('hangs'):
+        if self.shows_here('hangs'):
             hang()
         if self.behaviour == 'slow':
             time.sleep(SLOW_S)
@@ -202,27 +224,34 @@ class Server:
         with self.record:
             return self.execute(name, arguments, request)
 
-    def serve(self, connection, peer):
+    def answer(self, connection, peer, words, encode):
         # Sever's own requests, before and after the workload, come from the node's address.
         request = {'id': f'{self.name}-{time.monotonic_ns()}', 'arrived': time.monotonic(),
                    'direct': peer[0] == self.address}
+        name, *arguments = [int(word) if word.isdigit() else word for word in words]
+        if not request['direct']:
+            self.log('a client has sent a request')
+        connection.sendall(encode(*self.respond(name, arguments, request)).encode())
+        if name not in ('ready', 'role'):
+            self.record.add('response', id=request['id'])
+
+    def serve_http(self, connection, peer, lines):
+        words = lines.readline().split()
+        while lines.readline().strip():
+            pass
+        if words:
+            self.answer(connection, peer, words[1].split('/')[1:], encode_http)
+
+    def serve_resp(self, connection, peer, lines):
+        while command := resp.read_command(lines):
+            self.answer(connection, peer, resp.translate(command),
+                        lambda *reply: resp.reply(self.settings['client'], command, *reply))
+
+    def serve(self, connection, peer):
+        serve = self.serve_resp if self.settings['client'] in resp.ROLES else self.serve_http
         try:
             with connection, connection.makefile() as lines:
-                words = lines.readline().split()
-                while lines.readline().strip():
-                    pass
-                if not words:
-                    return
-                name, *arguments = [int(word) if word.isdigit() else word
-                                    for word in words[1].split('/')[1:]]
-                if not request['direct']:
-                    os.write(1, b'a client has sent a request\n')
-                status, result = self.respond(name, arguments, request)
-                body = json.dumps(result).strip('"') if result is not None else ''
-                connection.sendall(f'HTTP/1.0 {status} Status\r\nContent-Length: {len(body)}\r\n'
-                                   f'\r\n{body}'.encode())
-                if name not in ('ready', 'role'):
-                    self.record.add('response', id=request['id'])
+                serve(connection, peer, lines)
         except ConnectionError:
             pass
 
@@ -232,7 +261,7 @@ class Server:
     def role(self):
         """n1 leads the first term, and n2 the second."""
         term = 2 if self.record.find('election') else 1
-        leads = self.name == f'n{term}' and not self.has_resigned()
+        leads = self.name == f'n{term}' and not self.has_resigned() and not self.shows('leaderless')
         leads = leads or self.name == 'n2' and self.shows('two-masters')
         if self.reported_role != (leads, term):
             self.reported_role = leads, term
@@ -243,7 +272,7 @@ class Server:
         channel = socket.socket(type=socket.SOCK_DGRAM | socket.SOCK_NONBLOCK)
         channel.bind((self.address, PORT))
         heard = {}
-        while len(self.peers) > 1:
+        while True:
             for peer in set(self.peers) - {self.address}:
                 channel.sendto(self.name.encode(), (peer, PORT))
             time.sleep(HEARTBEAT_S)

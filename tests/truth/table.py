@@ -6,16 +6,23 @@ from collections import namedtuple
 
 # The last three react to a partition, which the other servers ignore.
 HEALTHY = ('healthy', 'slow', 'slow-restart', 'very-slow-restart', 'loads-on-demand', 'lags',
-           'exits-once', 'fails-over', 'shuts-down', 'waits')
+           'slow-start', 'exits-once', 'fails-over', 'shuts-down', 'waits')
 REACTING = HEALTHY[-3:]
 LOSING = 'loses-all', 'loses-last', 'loses-all-on-one', 'loses-last-on-one', 'two-masters'
-DEAD = 'refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked', 'keeps-exiting'
+PARTLY_DEAD = 'hangs-on-some', 'errors-on-some', 'leaderless'
+DEAD = ('refuses', 'errors', 'hangs', 'stays-down', 'crashes', 'stays-locked', 'keeps-exiting',
+        *PARTLY_DEAD)
 WITH_RESTART_POLICY = 'exits-once', 'keeps-exiting'
 GARBLING = 'garbage', 'garbage-once', 'garbage-at-the-end', 'invents-once'
-BROKEN = *LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice', 'never-starts-again'
+BROKEN = (*LOSING, *DEAD, *GARBLING, 'reverses', 'errors-once', 'grants-twice', 'forgets-locks',
+          'never-starts-again')
 # In the remaining behaviours, the server is healthy and the experiment has a mistake.
 UNREACHABLE = 'wrong-port', 'missing-program', 'invalid-url'
-MISTAKES = *UNREACHABLE, 'tests-exit-early', 'tests-go-idle', 'data-outside'
+# These experiments run, but cannot tell a broken server from a healthy one.
+GAPS = ('minority-without-client', 'sparse-load', 'lone-locker', 'logs-nothing', 'check-too-early',
+        'check-always-fails')
+MISTAKES = (*UNREACHABLE, *GAPS, 'tests-exit-early', 'tests-go-idle', 'tests-skip', 'wrong-key',
+            'data-outside')
 
 HOLD_S = 0.08
 Workload = namedtuple('Workload', 'requests default options', defaults=[{}])
@@ -84,6 +91,7 @@ EXPECTATIONS = {
 
 # A step is its start and its length in seconds, and its action. `random` lists kinds of faults.
 # With `startup_s`, all nodes are also killed during a startup of that length, before the steps.
+# A step of length 0 never ends.
 Fault = namedtuple('Fault', 'steps restarts random startup_s', defaults=[(), False, (), 0])
 SERVER_PROCESS = {'node': 'all', 'process': 'server'}
 ON_ONE_PROCESS = 'pause-process', 'kill-process'
@@ -97,6 +105,7 @@ FAULTS = {
     'clock': Fault([(0.6, 0.3, {'clock': {'node': 'all', 'offset': '+1h'}})]),
     'disk-full': Fault([(0.6, 0.3, {'disk': {'node': 'all', 'fault': 'full'}})]),
     'kill': Fault([(0.6, 0.2, {'kill': 'all'})], True),
+    'kill-for-good': Fault([(0.6, 0, {'kill': 'all'})]),
     'triggered-kill': Fault([(0.6, 0.2, {'when': '^a client has', 'kill': 'all'})], True),
     'startup-kill': Fault([(0.6, 0.2, {'kill': 'all'})], True, startup_s=1),
     'pause-process': Fault([(0.6, 0.3, {'pause': SERVER_PROCESS})]),
@@ -106,9 +115,17 @@ FAULTS = {
     'power-off': Fault([(0.6, 0.2, {'power-off': 'all'})], True),
     'power-off-twice': Fault([(at, 0.1, {'power-off': 'all'}) for at in (0.6, 1.4)], True),
     'random-pause': Fault(random=['pause']),
+    'random-network': Fault(random=['partition', 'delay', 'loss']),
     'random-kill': Fault(restarts=True, random=['kill']),
     'random-power-off': Fault(restarts=True, random=['power-off']),
 }
+
+# These suites mark a failure as known: the cell's own, or a log line that always fails. The "list"
+# ways use the list form of `expected`.
+EXPECTING = 'expected-fail', 'named-fail', 'list-fail'
+WITH_KNOWN_LOG = 'named-log', 'list-log'
+UNDER_WITH = 'with-lab', 'with-routes'
+BUILT_IN = 'redis', 'raftkv'  # The server imitates these systems for Sever's own drivers.
 
 # Where the choice is free, earlier values are preferred in the last three, because they cost less.
 DIMENSIONS = {
@@ -117,11 +134,12 @@ DIMENSIONS = {
     'expectation': tuple(EXPECTATIONS),
     'fault': tuple(FAULTS),
     # With "mixed", the server is healthy in the first of the two seeds.
-    'way': ('run', 'test', 'expected-fail', 'search', 'mixed-search', 'mixed-test', 'shrink'),
+    'way': ('run', 'test', *EXPECTING, *WITH_KNOWN_LOG, *UNDER_WITH, 'search', 'mixed-search',
+            'mixed-test', 'replay', 'virtual', 'shrink'),
     # All but the first have three servers. "undeclared" does not say that each has all data, and
     # "witness" has a fourth node without clients.
     'cluster': ('single', 'replicas', 'leader', 'undeclared', 'witness'),
-    'client': ('http', 'program', 'shell', 'on-node'),
+    'client': ('http', *BUILT_IN, 'program', 'shell', 'on-node'),
 }
 Cell = namedtuple('Cell', DIMENSIONS)
 
@@ -136,6 +154,9 @@ def other_than(dimension, *values):
 
 RESTARTING = [name for name in FAULTS if FAULTS[name].restarts]
 SCRIPTED = [name for name in FAULTS if FAULTS[name].steps]
+# Some values are paired with only a few others, which keeps the table within ten minutes.
+COMMON_FAULTS = 'none', 'pause', 'partition', 'kill', 'power-off', 'random-pause'
+COMMON_WAYS = 'run', 'search', 'expected-fail'
 THREE_NODES = other_than('cluster', 'single')
 STATEFUL = other_than('workload', 'echo', 'probes', 'command')
 
@@ -163,7 +184,8 @@ NEEDS = [
     ('workload', [*TRANSACTIONAL, 'command'], {'client': ['program']}),
     ('workload', ['probes'], {'client': ['http', 'shell', 'on-node']}),
     ('workload', ['probes', 'command'], {'cluster': ['single', 'replicas', 'witness']}),
-    ('cluster', ['undeclared'], {'workload': ['set'], 'expectation': ['lost', 'defaults']}),
+    ('cluster', ['undeclared'], {'workload': ['set'],
+                                 'expectation': ['lost', 'defaults', 'serves-again']}),
     ('way', ['mixed-search', 'mixed-test'], {'behaviour': BROKEN}),
     ('behaviour', ['exits-once'], {'fault': ['none', 'delay', 'pause', 'partition']}),
     ('behaviour', ['never-starts-again'],
@@ -190,6 +212,61 @@ NEEDS = [
     ('behaviour', ['tests-go-idle'], {'workload': ['command'], 'fault': ['delay-then-kill']}),
     ('behaviour', ['data-outside'], {'fault': ['power-off', 'power-off-twice'],
                                      'workload': STATEFUL, 'expectation': about('data')}),
+    ('behaviour', PARTLY_DEAD, {'cluster': THREE_NODES, 'fault': COMMON_FAULTS,
+                                'expectation': ['serves-again', 'defaults'],
+                                'workload': ['register', 'set', 'counter', 'queue', 'probes'],
+                                'way': [*COMMON_WAYS, 'mixed-search', 'list-log']}),
+    ('behaviour', ['leaderless'], {'cluster': ['leader']}),
+    ('behaviour', ['slow-start'], {'expectation': ['defaults'], 'workload': ['probes', 'set'],
+                                   'fault': ['random-kill'], 'cluster': ['single'],
+                                   'way': ['run', 'virtual'], 'client': ['http']}),
+    ('behaviour', ['forgets-locks'], {'expectation': ['exclusion'], 'cluster': ['single'],
+                                      'fault': ['kill', 'power-off', 'random-kill'],
+                                      'way': COMMON_WAYS}),
+    ('behaviour', ['wrong-key'], {'expectation': ['linearizable', 'lost', 'adds-up', 'defaults'],
+                                  'workload': ['register', 'kv', 'set', 'counter'],
+                                  'fault': COMMON_FAULTS, 'way': COMMON_WAYS,
+                                  'client': ['http', 'shell']}),
+    ('behaviour', ['minority-without-client'],
+     {'fault': ['partition'], 'cluster': ['replicas'], 'expectation': about('data')}),
+    ('behaviour', ['sparse-load'], {'fault': ['clock'], 'cluster': ['single'],
+                                    'workload': ['echo', 'unique-ids', 'set'],
+                                    'expectation': ['echoes', 'unique', 'lost', 'no-crash']}),
+    ('behaviour', ['lone-locker'], {'expectation': ['exclusion'], 'cluster': ['single'],
+                                    'fault': ['pause', 'delay']}),
+    ('behaviour', ['logs-nothing'], {'expectation': ['logs'], 'fault': ['pause', 'kill']}),
+    ('behaviour', ['check-too-early'], {'expectation': ['checks'], 'fault': ['pause', 'kill']}),
+    ('behaviour', ['check-always-fails'],
+     {'expectation': ['checks'], 'fault': ['none', 'pause', 'kill', 'random-pause']}),
+    ('behaviour', GAPS, {'way': COMMON_WAYS,
+                         'client': ['http', 'program', 'redis']}),
+    ('behaviour', ['logs-nothing', 'check-too-early', 'check-always-fails'],
+     {'workload': ['echo', 'set']}),
+    ('behaviour', ['tests-skip'], {'way': UNDER_WITH}),
+    ('fault', ['kill-for-good'], {'behaviour': ['healthy'], 'way': COMMON_WAYS,
+                                  'expectation': ['linearizable', 'lost', 'unique']}),
+    ('fault', ['random-network'], {'way': UNDER_WITH}),
+    ('way', UNDER_WITH, {'behaviour': ['healthy', 'errors', 'hangs', 'tests-skip'],
+                         'expectation': ['command'], 'fault': ['delay', 'random-network'],
+                         'cluster': ['single']}),
+    # These need a file in which Sever adds no expectation of its own.
+    ('way', ['named-fail', 'list-fail', *WITH_KNOWN_LOG],
+     {'fault': ['none', *SCRIPTED], 'workload': WITH_HISTORY}),
+    ('way', ['named-fail', 'list-fail', 'list-log', 'replay', 'virtual'],
+     {'expectation': ['defaults', 'linearizable', 'lost', 'adds-up', 'serves-again', 'recovers',
+                      'availability', 'no-crash', 'checks', 'command'],
+      'workload': ['register', 'kv', 'set', 'counter', 'echo', 'probes', 'command'],
+      'behaviour': ['healthy', 'slow-start', 'loses-all', 'loses-last', 'two-masters', 'errors',
+                    'hangs', 'crashes', 'garbage-once', 'wrong-port', *PARTLY_DEAD],
+      'fault': [*COMMON_FAULTS, 'random-kill', 'triggered-kill', 'clock']}),
+    ('way', WITH_KNOWN_LOG, {'behaviour': HEALTHY + BROKEN}),
+    ('way', ['virtual'], {'client': other_than('client', 'shell')}),  # Processes are slow there.
+    ('client', BUILT_IN, {'behaviour': other_than('behaviour', *UNREACHABLE, 'garbage-at-the-end',
+                                                  'reverses'),
+                          'expectation': other_than('expectation', 'checks', 'order'),
+                          'cluster': ['single', 'leader']}),
+    ('client', ['redis'], {'workload': ['set', 'counter', 'kv']}),
+    ('client', ['raftkv'], {'workload': ['register', 'counter', 'kv']}),
 ]
 CONFLICTS = {frozenset([(dimension, value), (other, excluded)])
              for dimension, values, needs in NEEDS for value in values
@@ -197,6 +274,7 @@ CONFLICTS = {frozenset([(dimension, value), (other, excluded)])
 
 # `make test` runs these cells. Most of them need more than two values to show a wrong verdict.
 SAMPLE = '''
+    slow-start.probes.defaults.random-kill.run.single.http
     errors.set.lost.random-power-off.mixed-search.single.http
     two-masters.set.lost.random-pause.mixed-search.leader.http
     refuses.register.defaults.random-pause.run.single.http
@@ -244,6 +322,28 @@ SAMPLE = '''
     tests-exit-early.command.command.kill.expected-fail.single.program
     tests-go-idle.command.command.delay-then-kill.run.single.program
     data-outside.register.behind.power-off.run.single.http
+    hangs-on-some.set.serves-again.pause.run.undeclared.http
+    errors-on-some.counter.serves-again.pause.run.leader.redis
+    leaderless.register.defaults.random-pause.run.leader.raftkv
+    healthy.register.steps-down.long-partition.run.leader.raftkv
+    wrong-key.set.lost.kill.expected-fail.single.http
+    check-always-fails.echo.checks.pause.expected-fail.single.http
+    loses-all.set.lost.kill.named-log.single.redis
+    errors.echo.serves-again.pause.list-log.single.http
+    loses-all.counter.adds-up.kill.list-fail.single.raftkv
+    loses-last.kv.linearizable.power-off.replay.single.redis
+    loses-all.set.lost.kill.virtual.single.redis
+    healthy.command.command.delay.with-lab.single.program
+    tests-skip.command.command.random-network.with-routes.single.program
+    forgets-locks.lock.exclusion.kill.run.single.http
+    forgets-locks.lock.exclusion.random-kill.search.single.http
+    minority-without-client.register.linearizable.partition.run.replicas.http
+    minority-without-client.set.lost.partition.run.replicas.http
+    sparse-load.echo.echoes.clock.run.single.http
+    lone-locker.lock.exclusion.pause.run.single.http
+    logs-nothing.echo.logs.pause.run.single.http
+    check-too-early.echo.checks.pause.run.single.http
+    healthy.unique-ids.unique.kill-for-good.run.single.http
 '''.split()
 
 
