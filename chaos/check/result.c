@@ -5,7 +5,7 @@
 
 const char *check_verdict_name(enum check_verdict verdict)
 {
-    static const char *const names[] = {"pass", "fail", "unknown"};
+    static const char *const names[] = {"unknown", "pass", "fail"};
     return names[verdict];
 }
 

@@ -6,7 +6,7 @@
 #include "chaos/history/history.h"
 #include "proxy/base/text.h"
 
-enum check_verdict { CHECK_PASS, CHECK_FAIL, CHECK_UNKNOWN };
+enum check_verdict { CHECK_UNKNOWN, CHECK_PASS, CHECK_FAIL }; /* A zeroed result is unknown. */
 const char *check_verdict_name(enum check_verdict verdict);
 /* Fail outranks unknown, and unknown outranks pass. */
 enum check_verdict check_worse(enum check_verdict a, enum check_verdict b);

@@ -5,12 +5,12 @@
 
 #include "chaos/cli/check_finding.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/verdict.h"
 #include "proxy/base/plain.h"
 
 enum verdict_outcome cli_check_exit_code(const struct check_outcome *outcome)
 {
-    static const enum verdict_outcome codes[] = {VERDICT_PASS, VERDICT_FAIL, VERDICT_UNKNOWN};
-    return outcome->error.code ? VERDICT_CANNOT_RUN : codes[outcome->finding.verdict];
+    return outcome->error.code ? VERDICT_CANNOT_RUN : verdict_of_check(outcome->finding.verdict);
 }
 
 /* Bytes that are not UTF-8 are escaped. */

@@ -59,7 +59,7 @@ option_read_fn command_read_date;
 /* clang-format off */
 #define VIRTUAL_OPTION_ROWS(base)                                                                  \
     {"--virtual", NULL, "run the real programs in virtual time, so that a seed repeats exactly",   \
-     option_read_flag, VIRTUAL_FIELD(base, enabled)},                                              \
+     option_read_flag, VIRTUAL_FIELD(base, is_requested)},                                         \
     {"--env", "NAME", "with --virtual, pass this environment variable in; may be repeated",        \
      option_read_list, VIRTUAL_FIELD(base, variables),                                             \
      .count = (base) + offsetof(struct virtual_options, variable_count)},                          \

@@ -11,7 +11,7 @@
 #include "chaos/cli/commands.h"
 #include "chaos/cli/lessons.h"
 #include "chaos/run/directory.h"
-#include "chaos/run/run.h"
+#include "chaos/search/single.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/safe_path.h"
 
@@ -89,7 +89,7 @@ static enum verdict_outcome play(const struct lesson *lesson, const char *direct
         .file = file.data, .out = out.data, .extra = (char **)(uintptr_t)lesson->arguments};
     while (lesson->arguments[options.extra_count])
         options.extra_count++;
-    enum verdict_outcome outcome = run_experiment(&options);
+    enum verdict_outcome outcome = single_run(&options);
     text_free(&file);
     text_free(&out);
     return outcome;

@@ -6,6 +6,7 @@
 #include "chaos/run/run.h"
 #include "chaos/search/children.h"
 #include "chaos/search/search.h"
+#include "chaos/search/single.h"
 #include "proxy/base/monotonic.h"
 
 static int read_network(const struct option_value *value)
@@ -94,8 +95,7 @@ int cli_run_parse_options(int argc, char **argv, struct run_options *options, st
     struct option_words words;
     *options = (struct run_options){.mode = strcmp(argv[0], "sim") == 0 ? CLUSTER_MODE_SIMULATED
                                                                         : CLUSTER_MODE_REAL,
-                                    .shrinks = true,
-                                    .search_with = search_run};
+                                    .shrinks = true};
     int code = command_parse(lines[options->mode], argc, argv, options, &words, error);
     if (code != 0)
         return code;
@@ -112,6 +112,8 @@ int cli_run_parse_options(int argc, char **argv, struct run_options *options, st
         return error_set_at(error, -EINVAL, "--hold",
                             "a search can't hold a cluster: search first, and then run the seed "
                             "that fails with --seed N --hold");
+    if (options->virtual.is_requested)
+        options->mode = CLUSTER_MODE_VIRTUAL;
     options->file = words.operands[0];
     options->extra = words.rest;
     options->extra_count = words.rest_count;
@@ -125,5 +127,5 @@ int cli_run(int argc, char **argv)
     int code = cli_run_parse_options(argc, argv, &options, &error);
     if (code != 0)
         return command_stop(lines[options.mode], code, &error);
-    return (int)run_in_mode(&options);
+    return (int)(run_is_search(&options) ? search_run(&options) : single_run(&options));
 }

@@ -66,13 +66,15 @@ int cli_test(int argc, char **argv)
     struct option_words words;
     struct error error = {0};
     int code = command_parse(&test_line, argc, argv, &arguments, &words, &error);
-    if (code == 0 && arguments.simulated && arguments.suite.run.virtual.enabled)
+    if (code == 0 && arguments.simulated && arguments.suite.run.virtual.is_requested)
         code = error_set_at(&error, -EINVAL, "--virtual",
                             "this option runs real programs, so it can't be combined with --sim");
     if (code != 0)
         return command_stop(&test_line, code, &error);
     struct suite_options options = arguments.suite;
     options.run.mode = arguments.simulated ? CLUSTER_MODE_SIMULATED : CLUSTER_MODE_REAL;
+    if (options.run.virtual.is_requested)
+        options.run.mode = CLUSTER_MODE_VIRTUAL;
     options.paths = words.operands;
     options.path_count = words.operand_count;
     options.run.extra = words.rest;

@@ -1,6 +1,6 @@
 /* `sever validate` plans a suite as `sever test` does, but only prints the plan. */
 #include "chaos/cli/commands.h"
-#include "chaos/run/context.h"
+#include "chaos/run/publish.h"
 #include "chaos/search/suite.h"
 #include "chaos/terminal/terminal.h"
 
@@ -69,7 +69,7 @@ int cli_validate(int argc, char **argv)
     options.path_count = words.operand_count;
     enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
     if (suite_plan(&options, &suite, &error) < 0)
-        run_context_refuse(&(struct run_context){.options = options.run}, &error);
+        run_publish_refusal(&options.run, &error);
     else
         outcome = print_results(&suite, options.run.json);
     suite_free(&suite);

@@ -17,9 +17,9 @@
 #include <sys/wait.h>
 
 #include "chaos/cluster/observer.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
+#include "chaos/verdict/input.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/wire/lab_process.h"
 

@@ -175,10 +175,12 @@ static int read_expected(const struct reader *reader, const struct document_node
     unsigned verdict = 1;
     int result = reader_line(reader, node, "expected", READER_ARGUMENT_MAX, &text);
     if (!result && strncmp(text, prefix, strlen(prefix)) == 0)
-        reader->experiment->expected_failure = memory_copy_text(text + strlen(prefix));
+        ARRAY_APPEND(reader->experiment->expected.failures.items,
+                     reader->experiment->expected.failures.count,
+                     memory_copy_text(text + strlen(prefix)));
     else if (!result)
         result = reader_one_of(reader, node, "expected verdict", verdicts, 2, &verdict);
-    reader->experiment->expected_to_fail = verdict == 1;
+    reader->experiment->expected.fails = verdict == 1;
     return result;
 }
 
@@ -402,7 +404,7 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&experiment->workload.command);
     experiment_free_words(&experiment->requirements);
     experiment_free_words(&experiment->secrets);
-    free(experiment->expected_failure);
+    experiment_free_words(&experiment->expected.failures);
     experiment_free_words(&experiment->assignments);
     free(experiment->steps);
     free(experiment->expectations);

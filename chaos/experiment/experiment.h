@@ -15,6 +15,7 @@
 #include "chaos/experiment/audit.h"
 #include "chaos/experiment/cluster.h"
 #include "chaos/experiment/expect/expectation.h"
+#include "chaos/experiment/expected.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/overrides.h"
@@ -53,8 +54,7 @@ struct experiment {
     size_t step_count;
     struct experiment_expectation *expectations;
     size_t expectation_count;
-    bool expected_to_fail;
-    char *expected_failure;               /* the expectation that must fail; NULL accepts any */
+    struct experiment_expected expected;
     struct experiment_words requirements; /* shell commands, which are not templates */
     struct experiment_words secrets;      /* the NAME of each {env.NAME} in an HTTP request */
     size_t combination_count;             /* the size of the matrix, or 1 without one */

@@ -17,8 +17,7 @@ enum { VIRTUAL_VARIABLES_MAX = 32 };
 #define VIRTUAL_DATE_TODAY UINT64_MAX
 
 struct virtual_options {
-    bool enabled;
-    bool runs_once;                               /* A failure is not run a second time. */
+    bool is_requested; /* The command line asks for the mode, which everything else then reads. */
     uint64_t memory_bytes;                        /* 0 selects the default */
     uint64_t date_s;                              /* 0 selects the default */
     const char *variables[VIRTUAL_VARIABLES_MAX]; /* the names of the variables to pass in */

@@ -88,11 +88,11 @@ static bool merge(struct replay *replay, size_t index)
 
 /* A real step is always a little late, so it gets the time for which it was due. */
 static uint64_t time_of(const struct nemesis_record *record, uint64_t start_ns,
-                        bool has_virtual_time)
+                        bool has_simulated_time)
 {
     uint64_t at_ns = record->played_ns - start_ns;
     uint64_t due_ns = record->origin_ns + record->step->at_ns - start_ns;
-    if (has_virtual_time)
+    if (has_simulated_time)
         return at_ns;
     if (record->done_ns && record->origin_ns && due_ns < at_ns && !step_has_trigger(record->step))
         at_ns = due_ns;
@@ -102,14 +102,14 @@ static uint64_t time_of(const struct nemesis_record *record, uint64_t start_ns,
 /* A triggered step gets the time at which it was played, and accepts its line from as early on as
  * it did in the run. In a simulation, exactly the same line has to fire it. */
 static void keep_trigger(const struct nemesis_record *record, const struct experiment *experiment,
-                         bool has_virtual_time, struct experiment_trigger *when)
+                         bool has_simulated_time, struct experiment_trigger *when)
 {
     const struct nemesis_match *match = &record->match;
     uint64_t waited_ns = record->played_ns - match->armed_ns;
     when->early_ns = waited_ns - waited_ns % NS_PER_MS;
     if (record->is_skipped) {
         when->within_ns = 0;
-    } else if (has_virtual_time) {
+    } else if (has_simulated_time) {
         when->early_ns = when->after_ns = record->played_ns - match->seen_ns;
         memcpy(when->node, experiment->cluster.nodes[match->writer], sizeof(when->node));
     }
@@ -164,7 +164,7 @@ static void keep_planned_end(const struct nemesis_record *record, struct experim
 }
 
 void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
-                     bool has_virtual_time, struct experiment *experiment)
+                     bool has_simulated_time, struct experiment *experiment)
 {
     const struct experiment_step *planned = experiment->steps;
     size_t planned_count = experiment->step_count;
@@ -177,16 +177,16 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
     for (; played < record_count && records[played].played_ns && !records[played].step->is_final;
          played++) {
         const struct nemesis_record *record = &records[played];
-        uint64_t at_ns = time_of(record, start_ns + record->halted_ns, has_virtual_time);
+        uint64_t at_ns = time_of(record, start_ns + record->halted_ns, has_simulated_time);
         at_ns = at_ns > aimed_ns ? at_ns - aimed_ns : 0;
-        if (!has_virtual_time && follows_trigger(records, played))
+        if (!has_simulated_time && follows_trigger(records, played))
             at_ns = last_ns;
         /* A check of the leader must go to whichever node leads in the replay. */
         steps[played] = record->is_skipped || step_is_check(record->step->action) ? *record->step
                                                                                   : *record->named;
         if (step_has_trigger(record->step))
-            keep_trigger(record, experiment, has_virtual_time, &steps[played].when);
-        if (record->step->limit_ns && !has_virtual_time)
+            keep_trigger(record, experiment, has_simulated_time, &steps[played].when);
+        if (record->step->limit_ns && !has_simulated_time)
             follow_leader(experiment, records, record_count, played, &steps[played]);
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
         steps[played].for_ns = record->is_skipped ? record->step->for_ns : 0;
@@ -197,7 +197,7 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
         else
             shift_ns += record->postponed_ns;
     }
-    experiment->duration_ns += has_virtual_time ? shift_ns : shift_ns - shift_ns % NS_PER_MS;
+    experiment->duration_ns += has_simulated_time ? shift_ns : shift_ns - shift_ns % NS_PER_MS;
     /* If the run has ended early, the faults that were still active keep their planned lengths. */
     for (size_t i = played; i < record_count; i++)
         if (records[i].is_automatic && !replay.is_over[records[i].fault])

@@ -11,6 +11,6 @@ struct experiment;
  * end in `for` if that can express it. The steps borrow from the records, so the caller frees only
  * the array. Virtual times are exact, and real times are rounded. */
 void replay_timeline(const struct nemesis_record *records, size_t record_count, uint64_t start_ns,
-                     bool has_virtual_time, struct experiment *experiment);
+                     bool has_simulated_time, struct experiment *experiment);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
+#include "chaos/report/render.h"
 #include "chaos/report/report.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
@@ -81,21 +82,32 @@ int report_write_history(const struct report *report, struct error *error)
     return code;
 }
 
-int report_write_files(const struct report *report, const char *event_log, struct error *error)
+int report_write_journal(const struct report *report, const struct run_result *result,
+                         json_t *journal, struct error *error)
 {
-    enum { FILES = VERDICT_FILES - 1 }; /* all but the HTML report */
-    struct text texts[FILES] = {0};
+    struct text text = {0};
+    json_object_set_new(journal, "verdict", run_result_encode(result));
+    append_json(json_incref(journal), JSON_INDENT(1) | JSON_REAL_PRECISION(9), &text);
+    int code = report_write_file(report, "journal.json", &text, error);
+    text_free(&text);
+    return code;
+}
+
+int report_write_files(const struct report *report, const struct run_result *result,
+                       json_t *journal, const char *event_log, struct error *error)
+{
+    struct text texts[2] = {0};
     int code = 0;
-    report_append_junit(report, &texts[0]);
+    render_junit(result, &texts[0]);
     text_append(&texts[1], "%s\n", event_log);
-    report_append_verdict(report, &texts[1]);
-    append_json(report_journal_json(report), JSON_INDENT(1) | JSON_REAL_PRECISION(9), &texts[2]);
-    for (size_t i = 0; i < FILES; i++) {
+    render_text(result, &texts[1]);
+    for (size_t i = 0; i < 2; i++) {
         int written = report_write_file(report, verdict_files[i], &texts[i], code ? NULL : error);
         code = code ? code : written;
         text_free(&texts[i]);
     }
-    return code;
+    int written = report_write_journal(report, result, journal, code ? NULL : error);
+    return code ? code : written;
 }
 
 int report_read_journal(int directory_fd, const char *directory, json_t **journal,
@@ -112,16 +124,21 @@ int report_read_journal(int directory_fd, const char *directory, json_t **journa
     return code;
 }
 
+static int read_history(int directory_fd, const char *directory, const char *name,
+                        struct history *history, struct error *error)
+{
+    struct text text = {0};
+    int code = text_file_read_beneath(directory_fd, directory, name, REPORT_FILE_MAX, &text, error);
+    if (code == 0)
+        code = history_read_run(text_get(&text), text.length, name, history, error);
+    text_free(&text);
+    return code == -ENOENT ? 0 : code;
+}
+
 int report_read_history(int directory_fd, const char *directory, struct history *history,
                         struct error *error)
 {
-    struct text text = {0};
-    int code = text_file_read_beneath(directory_fd, directory, "history.jsonl", REPORT_FILE_MAX,
-                                      &text, error);
-    if (code == 0)
-        code = history_read_run(text_get(&text), text.length, "history.jsonl", history, error);
-    text_free(&text);
-    return code == -ENOENT ? 0 : code;
+    return read_history(directory_fd, directory, "history.jsonl", history, error);
 }
 
 void report_remove_verdict(const struct report *report)
@@ -236,30 +253,39 @@ int report_rebuild_html(int directory_fd, const char *directory, struct error *e
 }
 
 /* Draws the probes that ran beside a workload. The evidence refers to the workload's history. */
-static int write_probes_html(const struct report *report, json_t *journal, struct error *error)
+static int write_probes_html(const struct report *report, const json_t *original,
+                             const struct history *probes, struct error *error)
 {
+    json_t *journal = json_deep_copy(original);
     struct text html = {0};
     json_t *item;
     size_t i;
     json_array_foreach(json_object_get(json_object_get(journal, "verdict"), "expectations"), i,
                        item) json_object_del(item, "evidence");
     json_object_set_new(json_object_get(journal, "experiment"), "workload", json_string("probes"));
-    int code =
-        html_write(&(struct html_run){journal, report->observed.probes}, NULL, 0, &html, error);
+    int code = html_write(&(struct html_run){journal, probes}, NULL, 0, &html, error);
     if (code == 0)
         code = report_write_file(report, "probes.html", &html, error);
+    json_decref(journal);
     text_free(&html);
     return code;
 }
 
-int report_write_html(const struct report *report, struct error *error)
+int report_write_html(const struct report *report, const json_t *journal, struct error *error)
 {
-    const struct history none = {0};
-    json_t *journal = report_journal_json(report);
-    int code = make_html(report->directory_fd, report->directory, journal,
-                         report->observed.history ? report->observed.history : &none, error);
-    if (code == 0 && report->observed.probes && report->observed.probes != report->observed.history)
-        code = write_probes_html(report, journal, error);
-    json_decref(journal);
+    const struct history *history = report->observed.history, *probes = report->observed.probes;
+    struct history stored = {0}, stored_probes = {0};
+    int fd = report->directory_fd, code = 0;
+    if (!history) {
+        code = report_read_history(fd, report->directory, &stored, error);
+        code = code ?: read_history(fd, report->directory, "probes.jsonl", &stored_probes, error);
+        history = &stored;
+        probes = stored_probes.count ? &stored_probes : NULL;
+    }
+    code = code ?: make_html(fd, report->directory, journal, history, error);
+    if (code == 0 && probes && probes != history)
+        code = write_probes_html(report, journal, probes, error);
+    history_free(&stored);
+    history_free(&stored_probes);
     return code;
 }

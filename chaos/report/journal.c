@@ -6,8 +6,8 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/type.h"
 #include "chaos/nemesis/suspects.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"
+#include "chaos/verdict/input.h"
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"
 
@@ -30,48 +30,6 @@ static json_t *since_start(const struct report *report, uint64_t at_ns)
 static json_t *node_name(const struct report *report, size_t node)
 {
     return clean_string(report->experiment->cluster.nodes[node]);
-}
-
-static json_t *encode_violation(const struct report *report, const struct check_violation *found)
-{
-    json_int_t blocking = 0;
-    for (size_t i = 0; i < report->observed.record_count; i++)
-        blocking += report_step_obstructs(report, &report->observed.records[i]);
-    return json_pack("{s:s?, s:i, s:o, s:I, s:b, s:I}", "kind", found->kind, "status",
-                     found->status, "time_ns", since_start(report, found->at_ns), "sample",
-                     (json_int_t)found->sample, "covered", found->is_covered, "blocking_steps",
-                     blocking);
-}
-
-static json_t *encode_expectations(const struct report *report)
-{
-    json_t *list = json_array();
-    for (size_t i = 0; i < report->experiment->expectation_count; i++) {
-        json_t *item = json_object();
-        const struct check_result *result =
-            report->verdicts.results ? &report->verdicts.results[i] : NULL;
-        json_object_set_new(item, "expectation",
-                            clean_string(report->experiment->expectations[i].text));
-        json_object_set_new(item, "verdict",
-                            result ? json_string(check_verdict_name(result->verdict))
-                                   : json_null());
-        json_object_set_new(item, "cause",
-                            json_string(check_cause_name(result ? result->cause : CAUSE_ABORTED)));
-        json_object_set_new(item, "summary", clean_string(result ? result->summary : ""));
-        if (result && result->verdict == CHECK_FAIL)
-            json_object_set_new(item, "violation", encode_violation(report, &result->violation));
-        if (result && result->log.length)
-            json_object_set_new(item, "log", clean_string(text_get(&result->log)));
-        if (result && result->evidence_count) {
-            json_t *evidence = json_array();
-            for (size_t k = 0; k < result->evidence_count; k++)
-                json_array_append_new(evidence, json_integer((json_int_t)result->evidence[k]));
-            json_object_set_new(item, "evidence", evidence);
-            json_object_set_new(item, "explained", json_boolean(result->explained));
-        }
-        json_array_append_new(list, item);
-    }
-    return list;
 }
 
 static json_t *encode_steps(const struct report *report)
@@ -242,94 +200,6 @@ json_t *report_logs_json(const struct report *report)
     return logs;
 }
 
-static json_t *encode_lines(const char *text)
-{
-    json_t *list = json_array();
-    for (const char *end; (end = strchr(text, '\n')); text = end + 1) {
-        char *line = memory_must(strndup(text, (size_t)(end - text)));
-        json_array_append_new(list, clean_string(line));
-        free(line);
-    }
-    return list;
-}
-
-/* Only a simulated run has these. */
-static void set_simulated(const struct report *report, json_t *verdict)
-{
-    struct text real = {0};
-    report_append_real_command(report, &real);
-    json_object_set_new(verdict, "simulated", json_true());
-    json_object_set_new(verdict, "real", clean_string(text_get(&real)));
-    text_free(&real);
-}
-
-static json_t *encode_search(const struct report *report)
-{
-    json_t *search = json_pack("{s:I, s:I}", "first_seed", (json_int_t)report->search.first_seed,
-                               "seeds", (json_int_t)report->search.seeds);
-    json_object_update(search, report->search.details);
-    return search;
-}
-
-static json_t *encode_audit(const struct report *report, const struct check_audit *audit)
-{
-    json_t *read = json_array(), *lacking = json_array();
-    for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
-        if (node_set_has(audit->read, i))
-            json_array_append_new(read, node_name(report, i));
-        if (node_set_has(audit->lacking, i))
-            json_array_append_new(lacking, node_name(report, i));
-    }
-    return json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED, "read",
-                     read, "lacking", lacking);
-}
-
-json_t *report_verdict_json(const struct report *report)
-{
-    struct text again = {0};
-    json_t *verdict = json_object();
-    report_append_command(report, &again);
-    json_object_set_new(verdict, "name", clean_string(report->experiment->name));
-    json_object_set_new(verdict, "seed", json_integer((json_int_t)report->options.seed));
-    json_object_set_new(verdict, "verdict",
-                        json_string(verdict_outcome_name(report_decide(report))));
-    json_object_set_new(verdict, "expectations", encode_expectations(report));
-    json_object_set_new(verdict, "faults_without_effect",
-                        json_integer((json_int_t)report_count_unproved(report)));
-    json_object_set_new(verdict, "obstacle",
-                        report->verdicts.run_error[0] ? clean_string(report->verdicts.run_error)
-                                                      : json_null());
-    if (report->verdicts.lacks_fault_kind)
-        json_object_set_new(verdict, "obstacle_cause",
-                            json_string(check_cause_name(CAUSE_DRAWN_FAULTS)));
-    if (report->verdicts.run_error_summary[0])
-        json_object_set_new(verdict, "obstacle_summary",
-                            clean_string(report->verdicts.run_error_summary));
-    json_object_set_new(
-        verdict, "operations",
-        json_integer(report->observed.history ? (json_int_t)report->observed.history->count : 0));
-    json_object_set_new(verdict, "operations_never_begun",
-                        json_integer(report->observed.history
-                                         ? (json_int_t)report->observed.history->missed_count
-                                         : 0));
-    json_object_set_new(verdict, "directory",
-                        report->directory ? clean_string(report->directory) : json_null());
-    json_object_set_new(verdict, "again", clean_string(text_get(&again)));
-    if (report->observed.audit && report->observed.audit->service != CHECK_SERVICE_NOT_AUDITED)
-        json_object_set_new(verdict, "audit", encode_audit(report, report->observed.audit));
-    if (report->verdicts.warnings.length)
-        json_object_set_new(verdict, "warnings",
-                            encode_lines(text_get(&report->verdicts.warnings)));
-    if (cluster_mode_of(report->options.mode)->is_model)
-        set_simulated(report, verdict);
-    if (report->options.virtual.enabled)
-        json_object_set_new(verdict, "virtual", json_true());
-    if (report->search.seeds || report->search.details)
-        json_object_set_new(verdict, "searched", encode_search(report));
-    text_free(&again);
-    return verdict;
-}
-
 json_t *report_journal_json(const struct report *report)
 {
     json_t *journal = json_object(), *versions = json_object(), *experiment = json_object();
@@ -381,6 +251,5 @@ json_t *report_journal_json(const struct report *report)
         clean_string(report->verdicts.reason_at
                          ? text_get(&report->verdicts.explanation) + report->verdicts.reason_at
                          : ""));
-    json_object_set_new(journal, "verdict", report_verdict_json(report));
     return journal;
 }

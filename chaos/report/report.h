@@ -1,5 +1,5 @@
-/* The report of a run holds its results. This module turns it into a verdict, a journal, JUnit XML
- * and text, and writes those to the run's directory. */
+/* The report of a run holds its observations and findings. This module condenses it into a result
+ * and a journal, and writes the run's files from those two. */
 #ifndef SEVER_CHAOS_REPORT_H
 #define SEVER_CHAOS_REPORT_H
 
@@ -14,7 +14,8 @@
 #include "chaos/experiment/virtual.h"
 #include "chaos/history/history.h"
 #include "chaos/nemesis/observations.h"
-#include "chaos/verdict/outcome.h"
+#include "chaos/verdict/judge.h"
+#include "chaos/verdict/verdict.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
@@ -33,40 +34,16 @@ struct report_options {
     size_t extra_count;
 };
 
-/* The conclusions that were drawn from the observations. */
-struct report_verdicts {
-    struct check_result *results; /* Each expectation has one. This is NULL before the check. */
-    size_t result_count;
-    struct text explanation; /* It explains the first failure that has a counterexample. */
-    size_t reason_at;        /* The explanation's closing reason begins here, unless this is 0. */
-    struct text warnings;    /* Each is one line. They do not change the verdict. */
-    bool test_is_broken;     /* A client, a probe or the command does not work. */
-    bool lacks_fault_kind;   /* The only run error is that a kind of random fault had no effect. */
-    char run_error[1024];    /* It says why the run could not be done, or is empty. */
-    char run_error_summary[1024]; /* If the run error has details, this is the part before them. */
-};
-void report_verdicts_free(struct report_verdicts *verdicts);
-
-/* The search for which this run stands. It is zeroed for a single run. */
-struct report_search {
-    uint64_t first_seed, seeds;
-    const char *result;  /* It ends the line "seeds:". If it is NULL, the outcome decides. */
-    struct text summary; /* These lines follow. */
-    json_t *details;     /* These are further fields of "searched". */
-};
-
 /* A report owns its verdicts, its JSON values, each struct text that it contains, and the observed
  * roles. It borrows everything else. */
 struct report {
     const struct experiment *experiment;
     struct report_options options;
     struct observations observed;
-    struct report_verdicts verdicts;
-    struct report_search search;
+    struct verdict_findings verdicts;
     json_t *severd_status; /* It may be NULL. */
     const char *directory; /* This name is printed. It is NULL if the run writes no files. */
     int directory_fd;      /* The files are created beneath it. */
-    bool has_html;         /* The verdict names report.html only if this is set. */
 };
 void report_free(struct report *report);
 
@@ -74,9 +51,8 @@ void report_free(struct report *report);
 void report_set_run_error(struct report *report, const struct error *error);
 /* Sets a run error that also keeps the failures of the run from counting as findings. */
 void report_set_broken_test(struct report *report, const struct error *error);
-/* A failed expectation decides the outcome, whatever else happened. Otherwise a run error or an
- * obstructing step means that the run has shown nothing. Only then does an unknown verdict
- * count. */
+/* The caller frees the result. */
+struct run_result report_result(const struct report *report);
 enum verdict_outcome report_decide(const struct report *report);
 /* Counts the faults that should have had an effect and show none. A restart is not a fault. */
 size_t report_count_unproved(const struct report *report);
@@ -88,29 +64,22 @@ void report_append_real_command(const struct report *report, struct text *out);
 /* Appends the options --set and --duration that reproduce the experiment, each after a space. */
 void report_append_overrides(const struct experiment *experiment, struct text *out);
 
-/* Returns a new reference to the object that --json prints. */
-json_t *report_verdict_json(const struct report *report);
-/* Returns a new reference to the contents of journal.json. */
+/* Returns a new reference to the contents of journal.json, without its "verdict". */
 json_t *report_journal_json(const struct report *report);
 /* Returns a new reference to the contents of logs.json, which has each log's length over time:
  * {"n1": [[0, 434], [3401000000, 512]]}. */
 json_t *report_logs_json(const struct report *report);
-void report_append_junit(const struct report *report, struct text *out);
-/* Adds lines to the output in the JUnit XML of a run in virtual time. */
-void report_extend_junit(const char *lines, struct text *junit);
-/* Appends a line if the JSON verdict confirms that the history repeats. */
-void report_append_repeatability(const json_t *verdict, const char *indent, struct text *out);
-#define REPORT_VIRTUAL_LINE                                                                        \
-    "time:    virtual, which hides data races, overload and real latencies\n"
-/* Appends the verdict of each expectation, the explanation and the location of the files. */
-void report_append_verdict(const struct report *report, struct text *out);
 
 /* Atomically writes a file beneath the run's directory. */
 int report_write_file(const struct report *report, const char *name, const struct text *content,
                       struct error *error);
-/* Writes junit.xml, journal.json and report.txt, which begins with the event log. It tries each
- * file, and returns the first error. */
-int report_write_files(const struct report *report, const char *event_log, struct error *error);
+/* Puts the result into the journal, and writes journal.json. */
+int report_write_journal(const struct report *report, const struct run_result *result,
+                         json_t *journal, struct error *error);
+/* Writes that file, junit.xml and report.txt, which begins with the event log. It tries each file,
+ * and returns the first error. */
+int report_write_files(const struct report *report, const struct run_result *result,
+                       json_t *journal, const char *event_log, struct error *error);
 /* Writes history.jsonl, probes.jsonl and logs.json, if the run has data for them. */
 int report_write_history(const struct report *report, struct error *error);
 /* Reads the journal of an open run directory, whose name is used in messages. */
@@ -121,8 +90,8 @@ int report_read_history(int directory_fd, const char *directory, struct history 
                         struct error *error);
 /* Removes the files that state a verdict, so that none of them can be left with an outdated one. */
 void report_remove_verdict(const struct report *report);
-/* Writes report.html. */
-int report_write_html(const struct report *report, struct error *error);
+/* Writes report.html and probes.html. If the report has no histories, they are read from files. */
+int report_write_html(const struct report *report, const json_t *journal, struct error *error);
 /* Writes report.html from the files of an open run directory, whose name is used in messages. */
 int report_rebuild_html(int directory_fd, const char *directory, struct error *error);
 

@@ -8,80 +8,45 @@
 #include <string.h>
 
 #include "chaos/report/html/html.h"
-#include "chaos/report/json_fields.h"
+#include "chaos/report/render.h"
+#include "chaos/report/warnings.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/plain.h"
 
 static const struct {
     const char *name;
-    enum verdict_outcome outcome;
     const char *junit_element;
 } results[SUITE_RESULTS] = {
-    [SUITE_IGNORED] = {"ignored", VERDICT_PASS, NULL},
-    [SUITE_SKIPPED] = {"skipped", VERDICT_PASS, "skipped"},
-    [SUITE_PASS] = {"pass", VERDICT_PASS, NULL},
-    [SUITE_EXPECTED_FAIL] = {"expected fail", VERDICT_PASS, NULL},
-    [SUITE_UNKNOWN] = {"unknown", VERDICT_UNKNOWN, "error"},
-    [SUITE_CANNOT_RUN] = {"cannot run", VERDICT_CANNOT_RUN, "error"},
-    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", VERDICT_FAIL, "failure"},
-    [SUITE_FAIL] = {"fail", VERDICT_FAIL, "failure"},
+    [SUITE_IGNORED] = {"ignored", NULL},
+    [SUITE_SKIPPED] = {"skipped", "skipped"},
+    [SUITE_PASS] = {"pass", NULL},
+    [SUITE_EXPECTED_FAIL] = {"expected fail", NULL},
+    [SUITE_UNKNOWN] = {"unknown", "error"},
+    [SUITE_CANNOT_RUN] = {"cannot run", "error"},
+    [SUITE_UNEXPECTED_PASS] = {"unexpected pass", "failure"},
+    [SUITE_FAIL] = {"fail", "failure"},
 };
 
 /* ---- verdicts -------------------------------------------------------------------------------- */
 
-static bool is_complete(const struct suite_run *run)
+static struct verdict_summary summarize(const struct suite_test *test)
 {
-    return run->result.verdict && !run->result.cancelled;
-}
-
-enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run)
-{
-    const struct run_result *result = &run->result;
-    if (!is_complete(run) || result->outcome == VERDICT_CANNOT_RUN)
-        return SUITE_CANNOT_RUN;
-    if (result->outcome != VERDICT_FAIL)
-        return result->outcome == VERDICT_PASS ? SUITE_PASS : SUITE_UNKNOWN;
-    bool is_expected =
-        test->expected_to_fail && run_result_find_failure(result->verdict, test->expected_failure);
-    return is_expected ? SUITE_EXPECTED_FAIL : SUITE_FAIL;
-}
-
-static bool is_excusable(const struct suite_test *test, const struct suite_run *run)
-{
-    return test->random_faults && is_complete(run) && run_result_is_excusable(run->result.verdict);
-}
-
-/* Counts the seeds that are ignored because their random faults left expectations untested. They
- * are ignored only if the test has other seeds. */
-static size_t count_excused(const struct suite_test *test)
-{
-    size_t count = 0;
+    struct verdict_seeds seeds = {.expected = &test->expected};
     for (size_t i = 0; i < test->run_count; i++)
-        count += is_excusable(test, &test->runs[i]);
-    return count < test->run_count ? count : 0;
+        verdict_add_seed(&seeds, test->runs[i].is_complete ? &test->runs[i].result : NULL);
+    return test->run_count ? verdict_of_seeds(&seeds)
+                           : (struct verdict_summary){.result = test->result};
 }
 
-/* As in a search, the seeds that tested too little count only if there are no others, and an
- * undecided seed does not put a failure in doubt. */
 static enum suite_result test_result(const struct suite_test *test)
 {
-    enum suite_result worst = test->run_count ? SUITE_PASS : test->result;
-    bool excuses = count_excused(test) > 0, shows_defect = false;
-    for (size_t i = 0; i < test->run_count; i++) {
-        enum suite_result result = suite_run_result(test, &test->runs[i]);
-        shows_defect |= result == SUITE_EXPECTED_FAIL;
-        if (result > worst && !(excuses && is_excusable(test, &test->runs[i])))
-            worst = result;
-    }
-    if (worst == SUITE_UNKNOWN && shows_defect)
-        return SUITE_EXPECTED_FAIL;
-    return worst == SUITE_PASS && test->expected_to_fail ? SUITE_UNEXPECTED_PASS : worst;
+    return summarize(test).result;
 }
 
 bool suite_test_needs_another_seed(const struct suite_test *test)
 {
     enum suite_result result = test_result(test);
-    return test->expected_to_fail && test->random_faults &&
+    return test->expected.fails && test->draws_faults &&
            (result == SUITE_UNEXPECTED_PASS || result == SUITE_UNKNOWN);
 }
 
@@ -93,84 +58,82 @@ static size_t count_result(const struct suite *suite, enum suite_result result)
     return count;
 }
 
+static enum verdict_outcome decide(const struct suite *suite, const char **error)
+{
+    size_t counts[SUITE_RESULTS] = {0};
+    for (size_t i = 0; i < suite->count; i++)
+        counts[test_result(&suite->tests[i])]++;
+    *error = suite->error[0] ? suite->error : NULL;
+    return verdict_of_suite(counts, suite->forbids_skips, error);
+}
+
 /* Returns what keeps the suite from passing even if no test went wrong, or NULL. */
 static const char *find_run_error(const struct suite *suite)
 {
-    size_t skipped = count_result(suite, SUITE_SKIPPED);
-    if (suite->error[0])
-        return suite->error;
-    if (skipped + count_result(suite, SUITE_IGNORED) == suite->count)
-        return "no experiment was run";
-    return skipped && suite->forbids_skips ? "--no-skips forbids skipped experiments" : NULL;
+    const char *error;
+    decide(suite, &error);
+    return error;
 }
 
 enum verdict_outcome suite_decide(const struct suite *suite)
 {
-    enum suite_result worst = find_run_error(suite) ? SUITE_CANNOT_RUN : SUITE_PASS;
-    for (size_t i = 0; i < suite->count; i++)
-        if (test_result(&suite->tests[i]) > worst)
-            worst = test_result(&suite->tests[i]);
-    return results[worst].outcome;
+    const char *error;
+    return decide(suite, &error);
 }
 
 /* ---- text ------------------------------------------------------------------------------------ */
 
 static void append_run(const struct run_result *run, const char *indent, struct text *out)
 {
-    const json_t *expectation;
-    size_t i;
-    json_array_foreach(json_object_get(run->verdict, "expectations"), i, expectation)
-    {
-        if (has_verdict(expectation, run->outcome))
-            plain_append_line(out, "%s%s: %s", indent, string_of(expectation, "expectation"),
-                              string_of(expectation, "summary"));
+    enum verdict_outcome outcome = verdict_of_run(run);
+    for (size_t i = 0; i < run->expectation_count; i++) {
+        const struct result_expectation *item = &run->expectations[i];
+        if (verdict_of_check(item->verdict) == outcome)
+            plain_append_line(out, "%s%s: %s", indent, text_get(&item->text),
+                              text_get(&item->summary));
     }
-    if (*string_of(run->verdict, "obstacle") || run->outcome == VERDICT_CANNOT_RUN)
-        plain_append_line(out, "%s%s", indent, run_result_obstacle(run->verdict));
-    report_append_repeatability(run->verdict, indent, out);
-    if (*string_of(run->verdict, "again"))
-        plain_append_line(out, "%sagain: %s", indent, string_of(run->verdict, "again"));
+    if (run->run_error.length || outcome == VERDICT_CANNOT_RUN)
+        plain_append_line(out, "%s%s", indent, run_result_describe_error(run));
+    render_lines(&run->notes, indent, out);
+    if (run->again.length)
+        plain_append_line(out, "%sagain: %s", indent, text_get(&run->again));
 }
 
 static void append_warnings(const struct suite_test *test, const char *indent, struct text *out)
 {
     json_t *warnings = json_array();
     for (size_t i = 0; i < test->run_count; i++)
-        run_result_collect_warnings(test->runs[i].result.verdict, warnings);
-    run_result_append_warnings(warnings, indent, out);
+        warnings_collect(&test->runs[i].result, warnings);
+    warnings_append(warnings, indent, out);
     json_decref(warnings);
 }
 
 /* Explains a test that did not pass, with the first of the runs that decided its result. */
 static void append_details(const struct suite_test *test, const char *indent, struct text *out)
 {
-    enum suite_result result = test_result(test);
-    const struct suite_run *first = NULL;
-    size_t count = 0, excused = count_excused(test);
-    for (size_t i = 0; i < test->run_count; i++)
-        if (suite_run_result(test, &test->runs[i]) == result &&
-            !(excused && is_excusable(test, &test->runs[i])) && count++ == 0)
-            first = &test->runs[i];
+    struct verdict_summary summary = summarize(test);
+    enum suite_result result = summary.result;
+    size_t count = summary.deciding.count, excused = summary.excused;
+    const struct suite_run *first = count ? &test->runs[summary.deciding.first] : NULL;
     if (test->reason)
         plain_append_line(out, "%s%s", indent, test->reason);
     if (result == SUITE_UNEXPECTED_PASS)
         plain_append_line(out, "%sthe file says 'expected: fail', but every run passed%s", indent,
-                          test->random_faults ? ": its faults are random, so try more --seeds"
-                                              : "");
-    if (result == SUITE_FAIL && test->expected_failure)
+                          test->draws_faults ? ": its faults are random, so try more --seeds" : "");
+    if (result == SUITE_FAIL && test->expected.failures.count)
         plain_append_line(out,
                           "%sthe file expects '%s' to fail, but another expectation failed instead",
-                          indent, test->expected_failure);
+                          indent, test->expected.failures.items[0]);
     if (excused)
         plain_append_line(out,
                           "%s%zu of %zu seeds did not exercise every expectation, and were excused",
                           indent, excused, test->run_count);
-    if (!first || result == SUITE_PASS)
+    if (!first || result == SUITE_PASS || result == SUITE_UNEXPECTED_PASS)
         return;
     if (test->run_count > 1)
         plain_append_line(out, "%s%zu of %zu seeds had this result", indent, count,
                           test->run_count);
-    if (is_complete(first))
+    if (first->is_complete)
         append_run(&first->result, indent, out);
     else
         plain_append_line(out, "%sthe suite was interrupted", indent);
@@ -179,7 +142,7 @@ static void append_details(const struct suite_test *test, const char *indent, st
 static bool used_virtual_time(const struct suite_test *test)
 {
     for (size_t i = 0; i < test->run_count; i++)
-        if (json_object_get(test->runs[i].result.verdict, "virtual"))
+        if (test->runs[i].result.is_virtual)
             return true;
     return false;
 }
@@ -188,7 +151,7 @@ static double seconds_of(const struct suite_test *test)
 {
     uint64_t sum_ns = 0;
     for (size_t i = 0; i < test->run_count; i++)
-        sum_ns += test->runs[i].result.took_ns;
+        sum_ns += test->runs[i].took_ns;
     return (double)sum_ns / (double)NS_PER_S;
 }
 
@@ -246,14 +209,14 @@ void suite_append_json(const struct suite *suite, struct text *out)
         const struct suite_test *test = &suite->tests[i];
         json_t *runs = json_array();
         for (size_t k = 0; k < test->run_count; k++)
-            if (is_complete(&test->runs[k]))
-                json_array_append(runs, test->runs[k].result.verdict);
+            if (test->runs[k].is_complete)
+                json_array_append_new(runs, run_result_encode(&test->runs[k].result));
         json_array_append_new(tests, json_pack("{s:o, s:o, s:s, s:o, s:I, s:o}", "test",
                                                suite_encode_text(test->label), "file",
                                                suite_encode_text(test->file), "result",
                                                results[test_result(test)].name, "reason",
                                                suite_encode_text(test->reason), "excused",
-                                               (json_int_t)count_excused(test), "runs", runs));
+                                               (json_int_t)summarize(test).excused, "runs", runs));
     }
     json_t *all =
         json_pack("{s:s, s:o, s:o, s:o}", "verdict", verdict_outcome_name(suite_decide(suite)),
@@ -313,7 +276,7 @@ static void append_row(const struct suite_test *test, struct text *out)
     append_details(test, "", &details);
     append_warnings(test, "", &details);
     text_append(out, "<tr><td class=\"%s\"><%s>%s</%s></td><td>",
-                results[result].outcome == VERDICT_PASS ? "good" : "bad", mark,
+                verdict_of_suite_result(result) == VERDICT_PASS ? "good" : "bad", mark,
                 results[result].name, mark);
     html_append_text(out, test->label);
     text_append(out, "<pre>");
@@ -322,7 +285,8 @@ static void append_row(const struct suite_test *test, struct text *out)
     for (size_t i = 0; i < test->run_count; i++)
         if (test->runs[i].report) /* The name has only characters that need no escaping. */
             text_append(out, "<a href=\"%s\">seed %" PRIu64 ": %s</a><br>\n", test->runs[i].report,
-                        test->first_seed + i, verdict_outcome_name(test->runs[i].result.outcome));
+                        test->first_seed + i,
+                        verdict_outcome_name(verdict_of_run(&test->runs[i].result)));
     text_append(out, "</td></tr>\n");
     text_free(&details);
 }
@@ -366,7 +330,7 @@ void suite_free(struct suite *suite)
         free(test->file);
         free(test->label);
         free(test->reason);
-        free(test->expected_failure);
+        experiment_free_words(&test->expected.failures);
     }
     free(suite->tests);
 }

@@ -1,26 +1,16 @@
-/* Holds the results of `sever test`, decides their verdict, and writes them as a table, as JSON, as
- * JUnit XML and as an HTML index. */
+/* Holds the results of `sever test`, and writes them as a table, as JSON, as JUnit XML and as an
+ * HTML index. */
 #ifndef SEVER_CHAOS_REPORT_SUITE_H
 #define SEVER_CHAOS_REPORT_SUITE_H
 
 #include "chaos/experiment/overrides.h"
-#include "chaos/report/run_result.h"
-
-/* Of two results, the later one in this list is the worse one. */
-enum suite_result {
-    SUITE_IGNORED, /* The file is not an experiment. */
-    SUITE_SKIPPED,
-    SUITE_PASS,
-    SUITE_EXPECTED_FAIL,
-    SUITE_UNKNOWN,
-    SUITE_CANNOT_RUN,
-    SUITE_UNEXPECTED_PASS,
-    SUITE_FAIL,
-    SUITE_RESULTS,
-};
+#include "chaos/verdict/verdict.h"
+#include "proxy/base/error.h"
 
 struct suite_run {
-    struct run_result result; /* Its verdict is NULL if the run has not been started. */
+    struct run_result result;
+    bool is_complete; /* The run was started, and was not cancelled. */
+    uint64_t took_ns;
     char *report; /* the path of report.html below the suite's directory; NULL if there is none */
 };
 
@@ -30,8 +20,8 @@ struct suite_test {
     char *label; /* the file, followed by the values of its variables */
     struct experiment_overrides overrides;
     uint64_t first_seed, timeout_ns;
-    bool expected_to_fail, random_faults;
-    char *expected_failure; /* the expectation that must fail; NULL accepts any */
+    bool draws_faults; /* Another seed has other faults. */
+    struct experiment_expected expected;
     bool exclusive;         /* It adopts a running cluster, which other tests might use too. */
     struct suite_run *runs; /* one for each seed */
     size_t run_count;       /* If this is 0, the next two members say why. */
@@ -49,7 +39,6 @@ struct suite {
 };
 void suite_free(struct suite *suite);
 
-enum suite_result suite_run_result(const struct suite_test *test, const struct suite_run *run);
 /* Returns whether an expected failure has not occurred, but might with other random faults. */
 bool suite_test_needs_another_seed(const struct suite_test *test);
 enum verdict_outcome suite_decide(const struct suite *suite);

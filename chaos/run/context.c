@@ -1,7 +1,7 @@
 #include "chaos/run/context.h"
 
+#include <assert.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,21 +11,18 @@
 #include "chaos/cluster/cluster.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
-#include "chaos/run/details.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/experiment_file.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/project.h"
+#include "chaos/run/publish.h"
 #include "chaos/run/replay_file.h"
 #include "chaos/run/verdicts.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
 #include "proxy/base/monotonic.h"
-#include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
-
-enum { RESERVED_BYTES = 128 * 1024 };
 
 /* ---- before the run -------------------------------------------------------------------------- */
 
@@ -33,10 +30,10 @@ void run_context_open(struct run_context *context, const struct run_options *opt
 {
     context->options = *options;
     event_log_init(&context->event_log, options->json || options->quiet ? NULL : stdout);
-    if (options->origin)
-        context->event_log.colour = options->origin->colour;
-    if (options->origin && options->origin->events)
+    if (options->origin) {
+        context->event_log.colour = true;
         context->event_log.out = options->origin->events;
+    }
 }
 
 static int check_options(const struct run_context *context, struct error *error)
@@ -229,7 +226,7 @@ int run_context_check(struct run_context *context, const struct real_cluster *cl
                : experiment_nemesis_check_kinds(&context->experiment, check_kind, &check, error);
 }
 
-int run_context_check_search(const struct run_context *context, struct error *error)
+static int check_search(const struct run_context *context, struct error *error)
 {
     const struct run_options *options = &context->options;
     uint64_t first = context->experiment.seed;
@@ -257,10 +254,10 @@ uint64_t run_timeout_ns(const struct experiment *experiment, const struct run_op
             waits_ns += step->retry_ns + step->within_ns;
     }
     /* A busy guest is several times slower than real time, and a failure is run twice. */
-    uint64_t factor = options->virtual.enabled ? 5 : 1;
+    uint64_t factor = cluster_mode_of(options->mode)->runs_in_guest ? 5 : 1;
     return factor * (60 * NS_PER_S + waits_ns +
                      10 * (experiment->duration_ns + experiment_longest_halt_ns(experiment)) +
-                     (cluster_mode_of(options->mode)->has_virtual_time
+                     (cluster_mode_of(options->mode)->has_simulated_time
                           ? 0
                           : 4 * experiment->cluster.ready_within_ns + experiment->audit.within_ns +
                                 experiment->audit.catch_up_ns));
@@ -280,22 +277,6 @@ int run_context_make_directory(struct run_context *context, struct error *error)
         context->directory = memory_copy_text(context->options.origin->directory);
     }
     return context->directory_fd < 0 ? context->directory_fd : 0;
-}
-
-/* Holds some disk space in a file without a name, so that the verdict fits even if the nodes fill
- * the disk. A file system that cannot do this gets no reserve. */
-static void reserve_space(struct run_context *context)
-{
-    context->reserve = openat(context->directory_fd, ".", O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
-    if (context->reserve > 0)
-        fallocate(context->reserve, 0, 0, RESERVED_BYTES);
-}
-
-static void release_space(struct run_context *context)
-{
-    if (context->reserve > 0)
-        close(context->reserve);
-    context->reserve = 0;
 }
 
 /* The history of a set grows linearly, but the servers still send the whole set for each read. */
@@ -334,7 +315,33 @@ void run_context_begin(struct run_context *context)
     report->options.seed = context->experiment.seed;
     report->observed.started_wall_ns = wall_now_ns();
     if (context->directory)
-        reserve_space(context);
+        run_reserve_space(context);
+}
+
+bool run_context_start(struct run_context *context, const struct run_options *options)
+{
+    struct error error = {0};
+    bool runs_in_process = cluster_mode_of(options->mode)->runs_in_process;
+    run_context_open(context, options);
+    context->abort_fd = signals_open(&error);
+    int code = context->abort_fd < 0 ? context->abort_fd : run_context_read(context, &error);
+    if (code == 0 && runs_in_process)
+        code = run_prepare_simulation(context, &error);
+    else if (code == 0)
+        code = run_context_check(context, NULL, &error);
+    code = code ?: run_virtual_check(&context->experiment, &context->options, &error);
+    code = code ?: check_search(context, &error);
+    if (code == 0 && (options->out || !runs_in_process))
+        code = run_context_make_directory(context, &error);
+    if (code < 0) {
+        run_publish_refusal(options, &error);
+        return false;
+    }
+    signals_catch(true);
+    run_context_begin(context);
+    if (runs_in_process)
+        out_of_memory_catch(run_publish_without_memory, context);
+    return true;
 }
 
 /* ---- after the run --------------------------------------------------------------------------- */
@@ -342,85 +349,11 @@ void run_context_begin(struct run_context *context)
 static void print_checking(void *argument, double seconds)
 {
     struct run_context *context = argument;
-    uint64_t now_ns = cluster_mode_of(context->options.mode)->has_virtual_time
+    uint64_t now_ns = cluster_mode_of(context->options.mode)->has_simulated_time
                           ? context->report.observed.end_ns + (uint64_t)(seconds * (double)NS_PER_S)
                           : monotonic_now_ns();
     event_log_print(&context->event_log, now_ns, EVENT_LOG_PLAIN,
                     "still checking the history after %.0f s", seconds);
-}
-
-/* A check can take long and a signal may end it, so the history and a preliminary report are
- * written first. */
-static void write_before_checking(struct run_context *context)
-{
-    static const char unfinished[] = "interrupted while checking";
-    struct report *report = &context->report;
-    struct error error = {0};
-    bool is_complete = !report->verdicts.run_error[0];
-    if (is_complete)
-        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s", unfinished);
-    int preliminary = report_write_files(report, text_get(&context->event_log.lines), NULL);
-    int history = report_write_history(report, &error);
-    history = history < 0 ? history : replay_file_write(context, &error);
-    if (is_complete)
-        report->verdicts.run_error[0] = '\0';
-    if (history < 0) {
-        terminal_print_error(&error);
-        report_set_run_error(&context->report, &error);
-    }
-    (void)preliminary; /* write_verdict tries again, and reports a failure. */
-}
-
-static int write_files(struct run_context *context, struct error *error)
-{
-    report_remove_verdict(&context->report);
-    int code = report_write_files(&context->report, text_get(&context->event_log.lines), error);
-    code = code < 0 ? code : report_write_html(&context->report, error);
-    context->report.has_html = code == 0;
-    return code;
-}
-
-/* A file that cannot be written can change the verdict, so all files are then written once more.
- * Afterwards each of them either states the final verdict or does not exist. */
-static void write_verdict(struct run_context *context)
-{
-    struct error error = {0};
-    release_space(context);
-    /* report.txt mentions the HTML report, which is written later. */
-    context->report.has_html = true;
-    if (write_files(context, &error) == 0)
-        return;
-    terminal_print_error(&error);
-    report_set_run_error(&context->report, &error);
-    write_files(context, &error);
-}
-
-static void print_json(json_t *verdict)
-{
-    json_dumpf(verdict, stdout, JSON_INDENT(2));
-    printf("\n");
-    json_decref(verdict);
-}
-
-static void shrink(const struct run_context *context, json_t *verdict)
-{
-    if (context->shrink && !signals_count())
-        context->shrink(context, verdict);
-}
-
-void run_context_print_verdict(const struct run_context *context, json_t *verdict)
-{
-    struct text text = {0};
-    if (context->options.json) {
-        shrink(context, verdict);
-        print_json(verdict);
-        return;
-    }
-    report_append_verdict(&context->report, &text);
-    printf("%s%s", context->options.quiet ? "" : "\n", text_get(&text));
-    text_free(&text);
-    json_decref(verdict);
-    shrink(context, NULL);
 }
 
 uint64_t run_context_show_progress(const struct run_context *context, const char *line,
@@ -437,95 +370,57 @@ uint64_t run_context_show_progress(const struct run_context *context, const char
     return replaces ? NS_PER_S : RUN_PROGRESS_NS + elapsed_ns / 5;
 }
 
-/* Warnings are part of the event log. With --quiet they go to standard error instead. */
-static void print_warnings(struct run_context *context)
-{
-    const char *line = text_get(&context->report.verdicts.warnings);
-    for (const char *end; (end = strchr(line, '\n')); line = end + 1) {
-        int length = (int)(end - line);
-        event_log_print(&context->event_log, monotonic_now_ns(), EVENT_LOG_BAD, "warning: %.*s",
-                        length, line);
-        if (context->options.quiet && !context->options.json)
-            terminal_print_line(stderr, "sever: warning: %.*s", length, line);
-    }
-}
-
-enum verdict_outcome run_context_close(struct run_context *context)
+/* A check can take long and a signal may end it, so the history is written first. */
+void run_context_conclude(struct run_context *context)
 {
     struct report *report = &context->report;
-    bool written = context->directory != NULL;
+    struct error error = {0};
+    assert(!context->journal);
     if (report->observed.history)
         verdicts_check_clients(report);
-    if (report->observed.history && written)
-        write_before_checking(context);
-    signals_catch(context->defers_signals);
+    if (report->observed.history && context->directory) {
+        run_publish_unfinished(context);
+        if (report_write_history(report, &error) < 0 || replay_file_write(context, &error) < 0) {
+            terminal_print_error(&error);
+            report_set_run_error(report, &error);
+        }
+    }
+    signals_catch(context->holds);
     if (report->observed.history)
         verdicts_check_report(report, print_checking, context);
-    context->is_checked = true;
-    print_warnings(context);
-    if (written)
-        write_verdict(context);
-    context->has_verdict_files = written;
-    run_context_print_verdict(context, context->options.is_seed_of_search
-                                           ? details_describe_run(report)
-                                           : report_verdict_json(report));
-    if (terminal_end_output(VERDICT_PASS) != VERDICT_PASS) {
-        struct error error = {0};
-        error_set(&error, -EIO, "the verdict could not be written to standard output");
-        report_set_run_error(report, &error);
-        if (written)
-            write_verdict(context);
-        clearerr(stdout); /* The error has been reported. */
-    }
-    return report_decide(report);
+    context->result = report_result(report);
+    context->journal = context->directory ? report_journal_json(report) : json_object();
 }
 
-/* The verdict omits everything that grows with the run. A violation that was found still stands. */
-int run_context_close_without_memory(void *argument)
+int run_context_receive(struct run_context *context, struct error *error)
 {
-    struct run_context *context = argument;
-    struct report report = context->report;
-    report.observed.history = report.observed.probes = NULL;
-    report.observed.periods = NULL;
-    report.observed.logs = NULL;
-    report.observed.record_count = report.observed.role_count = report.observed.exit_count = 0;
-    report.observed.role_span_count = 0;
-    report.has_html = false;
-    if (!context->is_checked) {
-        report.verdicts.results = NULL;
-        report.verdicts.result_count = 0;
-        report.verdicts.explanation = (struct text){0};
-    }
-    snprintf(report.verdicts.run_error, sizeof(report.verdicts.run_error), "%s",
-             OUT_OF_MEMORY_MESSAGE);
-    run_context_show_progress(context, NULL, 0);
-    if (context->directory &&
-        !(context->has_verdict_files && report_decide(&report) == VERDICT_FAIL)) {
-        release_space(context);
-        report_remove_verdict(&report);
-        report_write_files(&report, "", NULL);
-    }
-    run_context_print_verdict(&(struct run_context){.options = context->options, .report = report},
-                              report_verdict_json(&report));
-    return (int)terminal_end_output(report_decide(&report));
+    assert(!context->journal);
+    int code =
+        report_read_journal(context->directory_fd, context->directory, &context->journal, error);
+    if (code == 0)
+        context->result = run_result_decode(json_object_get(context->journal, "verdict"));
+    return code;
 }
 
-void run_context_refuse(const struct run_context *context, const struct error *error)
+enum verdict_outcome run_context_end(struct run_context *context, enum verdict_outcome outcome)
 {
-    terminal_print_error(error);
-    if (!context->options.json)
-        return;
-    char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
-    char *run_error = plain_copy(error_text(error, message, sizeof(message)), PLAIN_LINE);
-    print_json(json_pack("{s:s, s:[], s:s}", "verdict", verdict_outcome_name(VERDICT_CANNOT_RUN),
-                         "expectations", "obstacle", run_error));
-    free(run_error);
+    if (cluster_mode_of(context->options.mode)->runs_in_process)
+        out_of_memory_release();
+    if (context->release)
+        context->release(context->state);
+    signals_catch(false);
+    outcome = terminal_end_output(outcome);
+    run_context_free(context);
+    signals_close();
+    signals_die();
+    return outcome;
 }
 
 void run_context_free(struct run_context *context)
 {
-    release_space(context);
-    text_free(&context->report.verdicts.warnings);
+    run_release_space(context);
+    run_result_free(&context->result);
+    json_decref(context->journal);
     report_free(&context->report);
     event_log_free(&context->event_log);
     experiment_free(&context->experiment);

@@ -1,4 +1,9 @@
-/* Holds the request and the results of one real or simulated run, and writes its output. */
+/* Holds the request and the results of one run. Results flow in one direction:
+ *
+ *     run_context_start -> run_perform -> further runs -> run_publish -> run_context_end
+ *
+ * run_perform turns the report into a result and a journal. Further runs, such as a control run,
+ * may amend the result. Only then is any report rendered (publish.h). */
 #ifndef SEVER_CHAOS_RUN_CONTEXT_H
 #define SEVER_CHAOS_RUN_CONTEXT_H
 
@@ -18,16 +23,23 @@ struct run_context {
     struct report report;
     char *directory; /* the run's directory as it is printed, or NULL if no files are written */
     char *absolute;
-    bool is_checked;        /* The results in the report are complete. */
-    bool has_verdict_files; /* The files in the directory are complete too. */
-    /* If set, this shrinks the run when its verdict is printed. It adds its result to the JSON
- * verdict, or prints it if `verdict` is NULL. */
-    void (*shrink)(const struct run_context *context, json_t *verdict);
-    bool
-        defers_signals; /* run_context_close keeps catching signals, because a cluster is still up. */
-    int directory_fd;   /* a descriptor of the run's directory, or 0 before it exists */
-    int reserve;        /* a file that reserves disk space for the verdict, if positive */
+    struct run_result result;
+    json_t *journal;        /* This is NULL until the result is set. */
+    bool has_verdict_files; /* The files in the directory state that result. */
+    /* The report borrows from the state of the run, which this function releases at the end. */
+    void (*release)(void *state);
+    void *state;
+    bool holds;       /* The cluster stays up until then, so signals remain caught. */
+    int abort_fd;     /* A signal makes it readable. */
+    int directory_fd; /* a descriptor of the run's directory, or 0 before it exists */
+    int reserve;      /* a file that reserves disk space for the verdict, if positive */
 };
+
+/* Reads and checks the experiment, creates its directory, and catches signals. The context must be
+ * zeroed. If the experiment cannot run, this prints why and returns false. */
+bool run_context_start(struct run_context *context, const struct run_options *options);
+/* Frees the context, and returns the exit status. After a signal, it ends the process instead. */
+enum verdict_outcome run_context_end(struct run_context *context, enum verdict_outcome outcome);
 
 /* Initializes a zeroed context. */
 void run_context_open(struct run_context *context, const struct run_options *options);
@@ -40,26 +52,19 @@ int run_context_adopt(struct run_context *context, const struct experiment_adopt
  * of cluster. Otherwise it checks those of this machine and these nodes. */
 int run_context_check(struct run_context *context, const struct real_cluster *lab,
                       struct error *error);
-/* Refuses options that the experiment can't be searched with. */
-int run_context_check_search(const struct run_context *context, struct error *error);
 int run_context_make_directory(struct run_context *context, struct error *error);
 /* Fills in the parts of the report that are known before the run. */
 void run_context_begin(struct run_context *context);
-/* Writes the history, checks it, and writes and prints the verdict. A signal during the check ends
- * the program, unless `defers_signals` is set. */
-enum verdict_outcome run_context_close(struct run_context *context);
-/* Writes and prints a short verdict for a struct run_context, and returns the exit status. It is
- * meant for out_of_memory_catch. */
-int run_context_close_without_memory(void *argument);
-/* Prints the verdict of the report. With --json it prints `verdict`, whose reference it takes. */
-void run_context_print_verdict(const struct run_context *context, json_t *verdict);
+/* Writes the history, checks it, and sets the result and the journal. A signal during the check
+ * ends the program, unless the cluster is held. */
+void run_context_conclude(struct run_context *context);
+/* Takes those two from the files that a guest or pod has left in the directory. */
+int run_context_receive(struct run_context *context, struct error *error);
 /* Shows a line of progress, unless the event log is off, and returns how long to wait before the
  * next one. On a terminal each line replaces the last, and NULL removes it. */
 #define RUN_PROGRESS_NS UINT64_C(2000000000) /* the time before the first line */
 uint64_t run_context_show_progress(const struct run_context *context, const char *line,
                                    uint64_t elapsed_ns);
-/* Prints an error that has prevented the run, before there is a report. */
-void run_context_refuse(const struct run_context *context, const struct error *error);
 void run_context_free(struct run_context *context);
 
 #endif

@@ -6,8 +6,8 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/experiment/type.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/report/report.h"
+#include "chaos/verdict/input.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 

@@ -17,7 +17,7 @@ bool hold_has_failed(const struct report *report)
     verdicts_check_clients(&trial);
     verdicts_check_report(&trial, NULL, NULL);
     bool failed = report_decide(&trial) == VERDICT_FAIL;
-    report_verdicts_free(&trial.verdicts);
+    verdict_findings_free(&trial.verdicts);
     return failed;
 }
 

@@ -81,7 +81,7 @@ void node_logs_append_tail(const struct report *report, size_t node, uint64_t at
     size_t end = log.content.length;
     /* The length of a real log is noted only once in each tick. */
     uint64_t until_ns =
-        at_ns + (cluster_mode_of(report->options.mode)->has_virtual_time ? 0 : NEMESIS_TICK_NS);
+        at_ns + (cluster_mode_of(report->options.mode)->has_simulated_time ? 0 : NEMESIS_TICK_NS);
     const struct nemesis_log *marks =
         report->observed.logs && !log.gap.length ? &report->observed.logs[node] : NULL;
     for (size_t i = marks ? marks->count : 0; i > 1 && marks->marks[i - 1].at_ns > until_ns; i--)

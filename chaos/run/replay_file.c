@@ -25,7 +25,7 @@ int replay_file_write(const struct run_context *context, struct error *error)
     }
     replay_timeline(report->observed.records, report->observed.record_count,
                     report->observed.start_ns,
-                    cluster_mode_of(report->options.mode)->has_virtual_time, &replay);
+                    cluster_mode_of(report->options.mode)->has_simulated_time, &replay);
     text_append(&text, FORMAT_REPLAY_HEADER "\n");
     bool edits =
         report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;

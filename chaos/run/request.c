@@ -76,15 +76,13 @@ void request_decode_run(const json_t *run, struct run_options *options)
 
 static json_t *encode_virtual(const struct virtual_options *options)
 {
-    return json_pack("{s:i, s:I, s:I, s:o}", "enabled", options->enabled, "date_s",
-                     (json_int_t)options->date_s, "memory_bytes", (json_int_t)options->memory_bytes,
-                     "variables",
+    return json_pack("{s:I, s:I, s:o}", "date_s", (json_int_t)options->date_s, "memory_bytes",
+                     (json_int_t)options->memory_bytes, "variables",
                      request_encode_words(options->variables, options->variable_count));
 }
 
 static void decode_virtual(const json_t *object, struct virtual_options *options)
 {
-    options->enabled = number_at(object, "enabled");
     options->date_s = number_at(object, "date_s");
     options->memory_bytes = number_at(object, "memory_bytes");
     options->variable_count =
@@ -98,10 +96,9 @@ json_t *request_encode_output(const struct run_context *context)
     char *directory = plain_copy(context->directory, PLAIN_LINE);
     project_describe(context, paths);
     json_t *output =
-        json_pack("{s:s, s:s, s:o, s:o, s:i, s:i, s:i, s:i}", "file", file, "directory", directory,
-                  "paths", request_encode_words((const char *const *)paths, PATHS_COUNT), "virtual",
-                  encode_virtual(&options->virtual), "json", options->json, "quiet", options->quiet,
-                  "search", options->is_seed_of_search, "colour", context->event_log.colour);
+        json_pack("{s:s, s:s, s:o, s:o}", "file", file, "directory", directory, "paths",
+                  request_encode_words((const char *const *)paths, PATHS_COUNT), "virtual",
+                  encode_virtual(&options->virtual));
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(paths[i]);
     free(file);
@@ -113,11 +110,7 @@ void request_decode_output(const json_t *output, struct run_options *options,
                            struct run_origin *origin)
 {
     options->file = json_text_at(output, "file");
-    options->json = number_at(output, "json");
-    options->quiet = number_at(output, "quiet");
-    options->is_seed_of_search = number_at(output, "search");
     decode_virtual(json_object_get(output, "virtual"), &options->virtual);
     origin->directory = json_text_at(output, "directory");
-    origin->colour = number_at(output, "colour");
     decode_words(output, "paths", origin->paths, PATHS_COUNT);
 }

@@ -31,6 +31,7 @@
 #include "chaos/run/hold.h"
 #include "chaos/run/load.h"
 #include "chaos/run/pod/kubernetes.h"
+#include "chaos/run/publish.h"
 #include "chaos/run/rehearsal.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -42,11 +43,10 @@
 #define REMINDER_INTERVAL_NS (30 * NS_PER_S)
 
 struct run {
-    struct run_context context;
+    struct run_context *context;
     struct event_printer printer;
     struct load load;
     char *file_directory; /* the absolute path of the experiment's directory */
-    int abort_fd;
     struct real_cluster *cluster;
     struct cluster_control control;
     struct observer *observer;
@@ -56,7 +56,6 @@ struct run {
     char waiting[ERROR_MESSAGE_MAX]; /* the reason that was printed last */
     uint64_t waiting_ns;             /* when it was printed */
     pthread_mutex_t roles_lock;
-    bool holds; /* The run has failed, and its cluster stays up after the verdict. */
 };
 
 /* ---- the event log --------------------------------------------------------------------------- */
@@ -65,7 +64,7 @@ struct run {
 static void on_role(void *argument, const struct observer_change *change)
 {
     struct run *run = argument;
-    struct report *report = &run->context.report;
+    struct report *report = &run->context->report;
     struct report_role_change entry = {.at_ns = change->at_ns, .node = change->node};
     snprintf(entry.role, sizeof(entry.role), "%s", change->now.role);
     snprintf(entry.term, sizeof(entry.term), "%s", change->now.term);
@@ -110,7 +109,7 @@ static void on_exit_by_itself(void *argument, const struct nemesis_exit *exit)
 static void on_stall(void *argument, uint64_t now_ns, uint64_t stalled_ns)
 {
     struct run *run = argument;
-    event_log_print(&run->context.event_log, now_ns, EVENT_LOG_BAD,
+    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_BAD,
                     "the machine is overloaded: it did not let Sever or a node run for %.2f s",
                     (double)stalled_ns / (double)NS_PER_S);
 }
@@ -137,7 +136,7 @@ static void print_waiting(void *argument, const struct error *error)
     bool same = strcmp(reason, run->waiting) == 0;
     if (!*reason || (same && now_ns - run->waiting_ns < REMINDER_INTERVAL_NS))
         return;
-    event_log_print(&run->context.event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
+    event_log_print(&run->context->event_log, now_ns, EVENT_LOG_PLAIN, "%swaiting: %s",
                     same ? "still " : "", reason);
     memcpy(run->waiting, reason, strlen(reason) + 1);
     run->waiting_ns = now_ns;
@@ -161,7 +160,7 @@ static int wait_until_ready(struct run *run, bool needs_leader, uint64_t deadlin
 static void print_progress(void *argument, const char *what, double seconds)
 {
     struct run *run = argument;
-    event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
+    event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN, "%s for %.0f s",
                     what, seconds);
 }
 
@@ -184,12 +183,12 @@ static int on_adoption(void *argument, const struct experiment_adoption *adoptio
                        struct error *error)
 {
     struct run *run = argument;
-    return run_context_adopt(&run->context, adoption, error);
+    return run_context_adopt(run->context, adoption, error);
 }
 
 static void fill_workload_setup(struct run *run)
 {
-    const struct experiment *experiment = &run->context.experiment;
+    const struct experiment *experiment = &run->context->experiment;
     run->driver_setup = (struct driver_setup){
         .system = experiment->cluster.system,
         .workload = &experiment->workload,
@@ -211,7 +210,7 @@ static void fill_workload_setup(struct run *run)
         .programs = cluster_programs(run->cluster),
         .on_waiting = print_waiting,
         .waiting_context = run,
-        .abort_fd = run->abort_fd,
+        .abort_fd = run->context->abort_fd,
         .start_within_ns = experiment->cluster.ready_within_ns,
     };
     for (size_t i = 0; i < experiment->cluster.node_count; i++)
@@ -222,17 +221,17 @@ static void fill_workload_setup(struct run *run)
  * a leader must follow it. */
 static int prepare_load(struct run *run, uint64_t deadline_ns, struct error *error)
 {
-    const struct experiment_cluster *cluster = &run->context.experiment.cluster;
+    const struct experiment_cluster *cluster = &run->context->experiment.cluster;
     bool has_setup = cluster->client.answers[EXPERIMENT_REQUEST_SETUP];
     int code = wait_until_ready(run, !has_setup, deadline_ns, error);
     if (code == -ETIMEDOUT && has_setup)
         event_log_print(
-            &run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+            &run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
             "'setup' never ran: it runs only when every node is ready, so 'ready' must not "
             "depend on it");
     if (code == 0 && (has_setup || experiment_workload_has_clients(run->driver_setup.workload)))
         code = direct_prepare(&run->driver_setup, monotonic_now_ns() + cluster->ready_within_ns,
-                              run->abort_fd, error);
+                              run->context->abort_fd, error);
     return code == 0 && has_setup ? wait_until_ready(run, true, deadline_ns, error) : code;
 }
 
@@ -249,7 +248,7 @@ static int check_clocks(const void *argument, const struct experiment_step *step
         const char *name = step->groups->members[i].name;
         text_clear(&evidence);
         if (!cluster_reads_clock(run->cluster,
-                                 nemesis_find_node(&run->context.experiment.cluster, name),
+                                 nemesis_find_node(&run->context->experiment.cluster, name),
                                  &step->except, &evidence))
             code = error_set_at(error, -EOPNOTSUPP, "nemesis.faults",
                                 "'clock' can't be injected into %s: %s", name, text_get(&evidence));
@@ -261,7 +260,7 @@ static int check_clocks(const void *argument, const struct experiment_step *step
 /* Chooses the kinds of fault for the random nemesis, and prints them. */
 static int choose_kinds(struct run *run, struct error *error)
 {
-    struct experiment *experiment = &run->context.experiment;
+    struct experiment *experiment = &run->context->experiment;
     struct text kinds = {0};
     int code = experiment_nemesis_check_kinds(experiment, check_clocks, run, error);
     for (enum nemesis_kind kind = 0; code == 0 && kind < NEMESIS_KINDS; kind++)
@@ -269,7 +268,7 @@ static int choose_kinds(struct run *run, struct error *error)
             text_append(&kinds, "%s%s", kinds.length ? ", " : "",
                         experiment_nemesis_kind_name(kind));
     if (kinds.length)
-        event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "the random nemesis draws from these faults: %s", text_get(&kinds));
     text_free(&kinds);
     return code;
@@ -277,9 +276,9 @@ static int choose_kinds(struct run *run, struct error *error)
 
 static void begin_timeline(struct run *run, uint64_t start_ns)
 {
-    const struct experiment *experiment = &run->context.experiment;
-    run->context.report.observed.start_ns = start_ns;
-    event_log_set_origin(&run->context.event_log, start_ns);
+    const struct experiment *experiment = &run->context->experiment;
+    run->context->report.observed.start_ns = start_ns;
+    event_log_set_origin(&run->context->event_log, start_ns);
     struct nemesis_setup setup = {
         .experiment = experiment,
         .cluster = cluster_control_open(&run->control, run->cluster),
@@ -299,7 +298,7 @@ static void begin_timeline(struct run *run, uint64_t start_ns)
 
 static int start_observing(struct run *run, struct error *error)
 {
-    return observer_start(run->cluster, run->context.experiment.cluster.system, on_role, run,
+    return observer_start(run->cluster, run->context->experiment.cluster.system, on_role, run,
                           &run->observer, error);
 }
 
@@ -323,7 +322,7 @@ static int play_startup(void *argument, uint64_t for_ns, struct error *error)
 /* The faults decide how long the start may take, so startup_play enforces the deadline. */
 static int start_under_faults(struct run *run, struct error *error)
 {
-    struct observations *observed = &run->context.report.observed;
+    struct observations *observed = &run->context->report.observed;
     int code = start_observing(run, error);
     if (code == 0)
         code = cluster_start_nodes(run->cluster, UINT64_MAX, error);
@@ -341,7 +340,7 @@ static int start_under_faults(struct run *run, struct error *error)
         error_append_details(error, ": %s", run->waiting);
     observed->end_ns = monotonic_now_ns();
     observed->history = &run->load.history;
-    observed->probes = run->context.experiment.probe_count ? &run->load.probe_history : NULL;
+    observed->probes = run->context->experiment.probe_count ? &run->load.probe_history : NULL;
     observed->logs = run->control.logs;
     observed->records = nemesis_records(run->nemesis, &observed->record_count);
     observed->exits = nemesis_exits(run->nemesis, &observed->exit_count);
@@ -353,18 +352,18 @@ static int start_under_faults(struct run *run, struct error *error)
 
 static int bring_up(struct run *run, struct error *error)
 {
-    const struct experiment *experiment = &run->context.experiment;
-    const struct run_origin *origin = run->context.options.origin;
+    const struct experiment *experiment = &run->context->experiment;
+    const struct run_origin *origin = run->context->options.origin;
     uint64_t began_ns = monotonic_now_ns();
     struct cluster_setup setup = {
         .experiment = experiment,
-        .directory = run->context.absolute,
-        .directory_fd = run->context.directory_fd,
+        .directory = run->context->absolute,
+        .directory_fd = run->context->directory_fd,
         .file_directory = run->file_directory,
         .seed = experiment->seed,
-        .extra_arguments = run->context.options.extra,
-        .extra_count = run->context.options.extra_count,
-        .abort_fd = run->abort_fd,
+        .extra_arguments = run->context->options.extra,
+        .extra_count = run->context->options.extra_count,
+        .abort_fd = run->context->abort_fd,
         .progress = print_progress,
         .on_adoption = on_adoption,
         .play_startup = experiment->startup_ns ? play_startup : NULL,
@@ -373,7 +372,7 @@ static int bring_up(struct run *run, struct error *error)
         .context = run,
     };
     if (cluster_type_of(experiment->cluster.network)->creates_namespaces)
-        event_log_print(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, began_ns, EVENT_LOG_PLAIN,
                         "creating a lab for %zu nodes and %u clients",
                         experiment->cluster.node_count, experiment->workload.clients);
     int code = cluster_create(&setup, &run->cluster, error);
@@ -382,24 +381,24 @@ static int bring_up(struct run *run, struct error *error)
     uint64_t deadline_ns = monotonic_now_ns() + experiment->cluster.ready_within_ns;
     struct text network = {0};
     cluster_describe_network(run->cluster, &network);
-    run->context.report.severd_status = json_incref(cluster_severd_status(run->cluster));
-    event_log_print(&run->context.event_log, began_ns, EVENT_LOG_PLAIN,
+    run->context->report.severd_status = json_incref(cluster_severd_status(run->cluster));
+    event_log_print(&run->context->event_log, began_ns, EVENT_LOG_PLAIN,
                     "%s: seed %llu, %zu node%s on %s, files in %s", experiment->name,
                     (unsigned long long)experiment->seed, experiment->cluster.node_count,
                     experiment->cluster.node_count == 1 ? "" : "s", text_get(&network),
-                    run->context.directory);
+                    run->context->directory);
     text_free(&network);
 
-    code = run_context_check(&run->context, run->cluster, error);
+    code = run_context_check(run->context, run->cluster, error);
     if (code == 0)
         code = experiment->startup_ns ? start_under_faults(run, error)
                                       : start_cluster(run, deadline_ns, error);
     if (code == 0)
         code = choose_kinds(run, error);
-    cluster_warn_of_shared_files(run->cluster, &run->context.report.verdicts.warnings);
-    cluster_warn_of_early_restarts(run->cluster, &run->context.report.verdicts.warnings);
+    cluster_warn_of_shared_files(run->cluster, &run->context->report.verdicts.warnings);
+    cluster_warn_of_early_restarts(run->cluster, &run->context->report.verdicts.warnings);
     if (code == 0)
-        event_log_print(&run->context.event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
+        event_log_print(&run->context->event_log, monotonic_now_ns(), EVENT_LOG_PLAIN,
                         "ready after %.2f s: every node responds%s%s",
                         (double)(monotonic_now_ns() - began_ns) / (double)NS_PER_S,
                         experiment->cluster.prefix[0] ? ", and this run's keys begin with "
@@ -408,13 +407,13 @@ static int bring_up(struct run *run, struct error *error)
                             : "",
                         experiment->cluster.prefix);
     else if (code != -ECANCELED)
-        directory_print_if_closed(run->context.absolute, experiment->cluster.user);
+        directory_print_if_closed(run->context->absolute, experiment->cluster.user);
     return code;
 }
 
 static void stop_observing(struct run *run)
 {
-    struct observations *observed = &run->context.report.observed;
+    struct observations *observed = &run->context->report.observed;
     if (!run->observer)
         return;
     observed->role_spans = observer_copy_spans(run->observer, &observed->role_span_count);
@@ -435,7 +434,7 @@ static int end_nodes(struct run *run, struct error *error)
 
 static void doubt_power_losses(struct run *run)
 {
-    struct report *report = &run->context.report;
+    struct report *report = &run->context->report;
     uint64_t written_ns = UINT64_MAX;
     for (size_t i = 0; i < run->load.history.count; i++) {
         const struct history_operation *operation = &run->load.history.operations[i];
@@ -450,17 +449,17 @@ static void doubt_power_losses(struct run *run)
 /* The checks at the end may read the history, so it is written before them. */
 static int play_final_checks(struct run *run, struct error *error)
 {
-    const struct experiment *experiment = &run->context.experiment;
+    const struct experiment *experiment = &run->context->experiment;
     if (!experiment->step_count || !experiment->steps[experiment->step_count - 1].is_final)
         return 0;
-    int code = report_write_history(&run->context.report, error);
+    int code = report_write_history(&run->context->report, error);
     return code < 0 ? code : nemesis_play_final_checks(run->nemesis, error);
 }
 
 static int play(struct run *run, struct error *error)
 {
-    const struct experiment *experiment = &run->context.experiment;
-    struct report *report = &run->context.report;
+    const struct experiment *experiment = &run->context->experiment;
+    struct report *report = &run->context->report;
     run->load = (struct load){.experiment = experiment, .cluster = run->cluster};
     uint64_t start_ns = 0;
     int code = load_start(&run->load, &run->driver_setup, &start_ns, error);
@@ -481,7 +480,7 @@ static int play(struct run *run, struct error *error)
     if (code == 0)
         code = nemesis_finish(run->nemesis, error);
     if (code == 0) {
-        load_print_table(&run->load, &run->context.event_log);
+        load_print_table(&run->load, &run->context->event_log);
         code = load_audit(&run->load, &run->driver_setup, run->nemesis, error);
     }
     if (code == 0) {
@@ -499,21 +498,22 @@ static int play(struct run *run, struct error *error)
     report->observed.records = nemesis_records(run->nemesis, &report->observed.record_count);
     report->observed.logs = run->control.logs;
     stop_observing(run); /* The observer would record role changes caused by the shutdown. */
-    if (run->context.options.hold && !signals_count()) {
+    if (run->context->options.hold && !signals_count()) {
         if (code == 0)
             nemesis_check_exits(run->nemesis, NULL);
         report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
-        run->holds = hold_has_failed(report);
+        run->context->holds = hold_has_failed(report);
     }
     if (code == 0)
-        code = run->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
+        code =
+            run->context->holds ? nemesis_check_exits(run->nemesis, error) : end_nodes(run, error);
     report->observed.exits = nemesis_exits(run->nemesis, &report->observed.exit_count);
     return code;
 }
 
 static void collect_log_tails(struct run *run)
 {
-    struct report *report = &run->context.report;
+    struct report *report = &run->context->report;
     cluster_warn_of_long_logs(run->cluster, &report->verdicts.warnings,
                               report->observed.intact_log_bytes);
     cluster_append_client_log_tails(run->cluster, &report->observed.clients);
@@ -527,23 +527,12 @@ static void bring_down(struct run *run)
         return;
     if (cluster_leave(run->cluster, &error) < 0) {
         terminal_print_error(&error);
-        report_set_run_error(&run->context.report, &error);
+        report_set_run_error(&run->context->report, &error);
     }
-    if (!run->holds)
+    if (!run->context->holds)
         collect_log_tails(run);
     cluster_destroy(run->cluster);
     run->cluster = NULL;
-}
-
-static enum verdict_outcome close_and_hold(struct run *run)
-{
-    collect_log_tails(run);
-    run->context.defers_signals = true;
-    enum verdict_outcome outcome = run_context_close(&run->context);
-    if (!signals_count())
-        hold_cluster(&run->context, run->cluster, run->nemesis, run->abort_fd);
-    bring_down(run);
-    return outcome;
 }
 
 static int rehearse(void *argument, struct error *error)
@@ -553,40 +542,40 @@ static int rehearse(void *argument, struct error *error)
     return code;
 }
 
-static enum verdict_outcome perform(struct run *run)
+static void perform(struct run *run)
 {
     struct error error = {0};
-    const struct run_origin *origin = run->context.options.origin;
-    if (run->context.options.virtual.enabled && !origin)
-        return run_in_guest(&run->context, run->file_directory);
-    if (cluster_type_of(run->context.experiment.cluster.network)->runs_in_pod && !origin)
-        return run_on_kubernetes(&run->context, run->file_directory);
-    int code = run->context.experiment.startup_ns
-                   ? rehearsal_run(&run->context, rehearse, run, &error)
+    const struct run_origin *origin = run->context->options.origin;
+    int code = run->context->experiment.startup_ns
+                   ? rehearsal_run(run->context, rehearse, run, &error)
                    : 0;
     if (code == 0)
         code = bring_up(run, &error);
     if (code == 0)
         code = play(run, &error);
     if (code < 0)
-        report_set_run_error(&run->context.report, &error);
-    if (run->holds)
-        return close_and_hold(run);
-    bring_down(run);
+        report_set_run_error(&run->context->report, &error);
+    if (run->context->holds)
+        collect_log_tails(run);
+    else
+        bring_down(run);
     if (origin && origin->prepare_report)
-        origin->prepare_report(&run->context);
-    return run_context_close(&run->context);
+        origin->prepare_report(run->context);
+    run_context_conclude(run->context);
 }
 
-static void release(struct run *run)
+static void release(void *state)
 {
+    struct run *run = state;
+    if (run->context->holds && !signals_count())
+        hold_cluster(run->context, run->cluster, run->nemesis, run->context->abort_fd);
+    bring_down(run);
     nemesis_destroy(run->nemesis);
     cluster_control_free(&run->control);
-    run_context_free(&run->context);
     load_free(&run->load);
     pthread_mutex_destroy(&run->roles_lock);
     free(run->file_directory);
-    signals_close();
+    free(run);
 }
 
 static int find_file_directory(const struct run_context *context, char **directory,
@@ -599,41 +588,40 @@ static int find_file_directory(const struct run_context *context, char **directo
     return *directory ? 0 : directory_of_file(context->options.file, directory, error);
 }
 
-enum verdict_outcome run_experiment(const struct run_options *options)
+void run_perform(struct run_context *context)
 {
-    struct run run = {0};
-    struct run_context *context = &run.context;
+    const struct cluster_mode_type *mode = cluster_mode_of(context->options.mode);
     struct error error = {0};
-    run_context_open(context, options);
-    run.printer = (struct event_printer){.event_log = &context->event_log,
-                                         .experiment = &context->experiment};
-    pthread_mutex_init(&run.roles_lock, NULL);
-    int code = run.abort_fd = signals_open(&error);
-    if (code >= 0)
-        code = run_context_read(context, &error);
-    if (code == 0)
-        code = run_context_check(context, NULL, &error);
-    if (code == 0)
-        code = run_virtual_check(&context->experiment, &context->options, &error);
-    if (code == 0)
-        code = run_context_check_search(context, &error);
-    if (code == 0)
-        code = run_context_make_directory(context, &error);
-    if (code == 0)
-        code = find_file_directory(context, &run.file_directory, &error);
-    enum verdict_outcome outcome = VERDICT_CANNOT_RUN;
-    if (code < 0) {
-        run_context_refuse(context, &error);
-    } else {
-        signals_catch(true);
-        run_context_begin(context);
-        outcome = run_is_search(options)
-                      ? (enum verdict_outcome)options->search_with(context, NULL, NULL)
-                      : perform(&run);
-        signals_catch(false);
+    if (mode->runs_in_process) {
+        run_simulate(context);
+        return;
     }
-    outcome = terminal_end_output(outcome);
-    release(&run);
-    signals_die();
-    return outcome;
+    struct run *run = context->state = memory_allocate_zeroed(1, sizeof(*run));
+    context->release = release;
+    run->context = context;
+    run->printer = (struct event_printer){.event_log = &context->event_log,
+                                          .experiment = &context->experiment};
+    pthread_mutex_init(&run->roles_lock, NULL);
+    int code = find_file_directory(context, &run->file_directory, &error);
+    bool delegates = code == 0 && !context->options.origin;
+    if (delegates && mode->runs_in_guest)
+        code = run_in_guest(context, run->file_directory, &error);
+    else if (delegates && cluster_type_of(context->experiment.cluster.network)->runs_in_pod)
+        code = run_on_kubernetes(context, run->file_directory, &error);
+    else if (code == 0)
+        perform(run);
+    if (code < 0) {
+        report_set_run_error(&context->report, &error);
+        run_context_conclude(context);
+    }
+}
+
+enum verdict_outcome run_for_origin(const struct run_options *options)
+{
+    struct run_context context = {0};
+    if (!run_context_start(&context, options))
+        return run_context_end(&context, VERDICT_CANNOT_RUN);
+    run_perform(&context);
+    run_publish_files(&context);
+    return run_context_end(&context, verdict_of_run(&context.result));
 }

@@ -4,6 +4,7 @@
  * SIGTERM, and SIGKILL if it has not cleaned up within the grace period. */
 #include "chaos/search/children.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -16,9 +17,9 @@
 #include <unistd.h>
 
 #include "chaos/experiment/experiment.h"
-#include "chaos/report/json_fields.h"
 #include "chaos/run/out_of_memory.h"
 #include "chaos/run/workers.h"
+#include "chaos/search/single.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
@@ -39,7 +40,7 @@ struct child {
 struct pool {
     const struct planner *planner;
     struct child children[CHILDREN_MAX];
-    struct run_result *waiting; /* These results wait for those of earlier runs. */
+    struct child_result *waiting; /* These results wait for those of earlier runs. */
     size_t running, waiting_count;
     uint64_t started, taken;
     bool cancelled;
@@ -61,16 +62,16 @@ unsigned children_choose_jobs(const struct experiment *experiment,
         return 1;
     if (options->jobs)
         return options->jobs;
-    if (options->virtual.enabled)
+    if (cluster_mode_of(options->mode)->runs_in_guest)
         return count_guests(&options->virtual);
-    return cluster_mode_of(options->mode)->has_virtual_time ? workers_count()
+    return cluster_mode_of(options->mode)->is_deterministic ? workers_count()
                                                             : (workers_count() + 1) / 2;
 }
 
 _Noreturn void children_become_run(struct run_options *options)
 {
     options->json = true;
-    exit((int)run_in_mode(options));
+    exit((int)single_run(options));
 }
 
 static _Noreturn void run_child(const struct pool *pool, pid_t parent, int output, int errors,
@@ -87,7 +88,8 @@ static _Noreturn void run_child(const struct pool *pool, pid_t parent, int outpu
     dup2(output, STDOUT_FILENO);
     dup2(errors, STDERR_FILENO);
     const struct planner *planner = pool->planner;
-    json_dumpf(planner->work(planner->context, pool->started), stdout, JSON_COMPACT);
+    struct run_result result = planner->work(planner->context, pool->started);
+    json_dumpf(run_result_encode(&result), stdout, JSON_COMPACT);
     _exit(fflush(stdout) == 0 ? 0 : VERDICT_CANNOT_RUN);
 }
 
@@ -126,50 +128,45 @@ static bool read_more(int fd, struct text *out)
     return length > 0 || (length < 0 && errno == EINTR);
 }
 
-/* Makes the verdict of a child that has not given one. */
-static json_t *describe_loss(const struct child *child, int status)
+/* Says why a child has not given a result. */
+static void describe_loss(const struct child *child, int status, struct text *why)
 {
     char limit[UNITS_TEXT_MAX];
-    json_t *why = NULL;
     if (child->pid < 0)
-        why = json_sprintf("can't start a process for the run: %s", strerror(-child->pid));
+        text_append(why, "can't start a process for the run: %s", strerror(-child->pid));
     else if (child->cancelled)
-        why = json_string("interrupted");
+        text_append(why, "interrupted");
     else if (child->stopped_ns)
-        why = json_sprintf("the run did not end within %s, and was stopped",
-                           units_format_duration(child->timeout_ns, limit));
+        text_append(why, "the run did not end within %s, and was stopped",
+                    units_format_duration(child->timeout_ns, limit));
     else if (WIFEXITED(status) && WEXITSTATUS(status) == OUT_OF_MEMORY_STATUS)
-        why = json_string(OUT_OF_MEMORY_MESSAGE);
+        text_append(why, OUT_OF_MEMORY_MESSAGE);
     else if (WIFSIGNALED(status))
-        why = json_sprintf(
-            "the run crashed (%s)%s", strsignal(WTERMSIG(status)),
-            WTERMSIG(status) == SIGKILL ? ", probably because the system ran out of memory" : "");
+        text_append(why, "the run crashed (%s)%s", strsignal(WTERMSIG(status)),
+                    WTERMSIG(status) == SIGKILL ? ", probably because the system ran out of memory"
+                                                : "");
     else
-        why = json_sprintf("the run exited with status %d and no verdict", WEXITSTATUS(status));
-    return json_pack("{s:s, s:[], s:o}", "verdict", verdict_outcome_name(VERDICT_CANNOT_RUN),
-                     "expectations", "obstacle", why);
+        text_append(why, "the run exited with status %d and no verdict", WEXITSTATUS(status));
 }
 
-static struct run_result collect(struct child *child)
+static struct child_result collect(struct child *child)
 {
     int status = 0;
     while (child->pid > 0 && waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
         continue;
-    struct run_result result = {.number = child->number,
-                                .outcome = VERDICT_CANNOT_RUN,
-                                .cancelled = child->cancelled,
-                                .took_ns = monotonic_now_ns() - child->began_ns};
-    result.verdict = json_loads(text_get(&child->output), 0, NULL);
+    struct child_result result = {.number = child->number,
+
+                                  .cancelled = child->cancelled,
+                                  .took_ns = monotonic_now_ns() - child->began_ns};
+    json_t *object = json_loads(text_get(&child->output), 0, NULL);
+    result.run = run_result_decode(object);
     /* A violation stands even if the run then took too long. */
-    if (child->stopped_ns && !child->cancelled && !has_verdict(result.verdict, VERDICT_FAIL)) {
-        json_decref(result.verdict);
-        result.verdict = NULL;
+    if (!object ||
+        (child->stopped_ns && !child->cancelled && verdict_of_run(&result.run) != VERDICT_FAIL)) {
+        run_result_free(&result.run);
+        describe_loss(child, status, &result.run.run_error);
     }
-    if (!result.verdict)
-        result.verdict = describe_loss(child, status);
-    for (enum verdict_outcome outcome = VERDICT_PASS; outcome <= VERDICT_UNKNOWN; outcome++)
-        if (has_verdict(result.verdict, outcome))
-            result.outcome = outcome;
+    json_decref(object);
     if (child->errors_fd >= 0 && lseek(child->errors_fd, 0, SEEK_SET) == 0)
         while (read_more(child->errors_fd, &result.errors))
             continue;
@@ -210,7 +207,7 @@ static void deliver(struct pool *pool)
 {
     const struct planner *planner = pool->planner;
     for (size_t i = 0; i < pool->waiting_count;) {
-        struct run_result result = pool->waiting[i];
+        struct child_result result = pool->waiting[i];
         if (!planner->takes_any_order && result.number != pool->taken) {
             i++;
             continue;
@@ -218,7 +215,8 @@ static void deliver(struct pool *pool)
         pool->waiting[i] = pool->waiting[--pool->waiting_count];
         pool->taken++;
         pool->cancelled |= !planner->take(planner->context, &result);
-        run_result_free(&result);
+        run_result_free(&result.run);
+        text_free(&result.errors);
         i = 0;
     }
 }
@@ -238,7 +236,7 @@ static void watch(struct pool *pool)
         struct child *child = &pool->children[i];
         if (!has_ended(pool, child, fds[i].revents != 0))
             continue;
-        struct run_result result = collect(child);
+        struct child_result result = collect(child);
         ARRAY_APPEND(pool->waiting, pool->waiting_count, result);
         *child = pool->children[--pool->running];
     }
@@ -247,6 +245,7 @@ static void watch(struct pool *pool)
 void children_run(const struct planner *planner)
 {
     struct pool pool = {.planner = planner};
+    assert(planner->jobs <= CHILDREN_MAX);
     for (;;) {
         uint64_t timeout_ns = 0;
         pool.cancelled |= signals_count() || has_passed(planner->cancel_ns);
@@ -263,5 +262,6 @@ void children_run(const struct planner *planner)
         watch(&pool);
         deliver(&pool);
     }
+    assert(pool.taken == pool.started);
     free(pool.waiting);
 }

@@ -9,24 +9,32 @@
 #define SEVER_CHAOS_SEARCH_CHILDREN_H
 
 #include "chaos/experiment/cluster_mode.h"
-#include "chaos/report/run_result.h"
 #include "chaos/run/run.h"
+#include "chaos/verdict/result.h"
 
 struct experiment;
 
 enum { CHILDREN_MAX = 64 };
+
+struct child_result {
+    uint64_t number; /* Runs are numbered from 0, in the order in which they were started. */
+    /* If the run crashed, hung or could not be started, this has only a run error. */
+    struct run_result run;
+    bool cancelled;     /* The run was cut short on purpose. */
+    struct text errors; /* what the run wrote to standard error */
+    uint64_t took_ns;
+};
 
 struct planner {
     void *context; /* It is passed to each of the functions. */
     /* Returns the time limit for the run with this number, or 0 if it is not to be started now.
      * `running` is the number of runs in progress. If there are none, 0 ends the work. */
     uint64_t (*next)(void *context, uint64_t number, size_t running);
-    /* Does the run in the child, which need not free anything. It returns an object like that of
-     * report_verdict_json, or calls children_become_run. */
-    json_t *(*work)(void *context, uint64_t number);
-    /* Receives the result of every run that was started. It may move the result elsewhere and zero
+    /* Does the run in the child, which need not free anything. It may call children_become_run. */
+    struct run_result (*work)(void *context, uint64_t number);
+    /* Receives the result of every run that was started. It may move `run` elsewhere and zero
      * it. If it returns false, the remaining runs are cancelled. */
-    bool (*take)(void *context, struct run_result *result);
+    bool (*take)(void *context, struct child_result *result);
     void (*show_progress)(void *context); /* It is called often, unless it is NULL. */
 
     unsigned jobs; /* the number of runs at a time, at most CHILDREN_MAX */

@@ -6,12 +6,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/nemesis/verdict.h"
 #include "chaos/report/json_fields.h"
-#include "chaos/report/run_result.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/project.h"
+#include "chaos/verdict/input.h"
+#include "chaos/verdict/result.h"
 #include "proxy/base/array.h"
 #include "proxy/base/safe_path.h"
 #include "proxy/base/text_file.h"
@@ -42,7 +42,8 @@ static int read_replay(const char *path, const char *failed, struct failed_run *
 {
     const char *file = run->options.file = run->file;
     struct experiment *experiment = &run->experiment;
-    const char *name = run->options.virtual.enabled ? VIRTUAL_TIMELINE_FILE : "replay.yaml";
+    const char *name =
+        cluster_mode_of(run->options.mode)->runs_in_guest ? VIRTUAL_TIMELINE_FILE : "replay.yaml";
     snprintf(run->file, sizeof(run->file), "%s/%s", path, name);
     int code = text_file_read_beneath(run->directory_fd, path, name, EXPERIMENT_TEXT_MAX,
                                       &run->replay, error);
@@ -118,30 +119,33 @@ static void read_facts(const json_t *timeline, struct suspect_clues *clues)
     }
 }
 
-void failed_run_set_violation(struct failed_run *run, const json_t *entry)
+void failed_run_set_violation(struct failed_run *run, const struct result_expectation *entry)
 {
-    run->violation = json_incref(json_object_get(entry, "violation"));
-    uint64_t at_ns = number_of(run->violation, "time_ns");
-    run->clues.failure_ns = (int64_t)at_ns < 0 ? 0 : at_ns;
+    if (!entry || !entry->has_violation)
+        return;
+    run->has_violation = true;
+    run->violation = entry->violation;
+    run->violation.kind = (struct text){0};
+    text_append(&run->violation.kind, "%s", text_get(&entry->violation.kind));
+    run->clues.failure_ns = entry->violation.time_ns < 0 ? 0 : (uint64_t)entry->violation.time_ns;
 }
 
-bool failed_run_has_same_cause(const struct failed_run *run, const json_t *entry)
+bool failed_run_has_same_cause(const struct failed_run *run, const struct result_expectation *entry)
 {
-    const json_t *other = json_object_get(entry, "violation");
-    return other && (!run->violation ||
-                     (strcmp(string_of(other, "kind"), string_of(run->violation, "kind")) == 0 &&
-                      number_of(other, "status") == number_of(run->violation, "status")));
+    return entry && entry->has_violation &&
+           (!run->has_violation ||
+            (strcmp(text_get(&entry->violation.kind), text_get(&run->violation.kind)) == 0 &&
+             entry->violation.status == run->violation.status));
 }
 
 /* In a smaller sample, the operations that any system loses to a fault would be a larger share. The
  * sample may fall by a tenth, because it varies between real runs. */
-bool failed_run_is_as_thorough(const struct failed_run *run, const json_t *entry)
+bool failed_run_is_as_thorough(const struct failed_run *run, const struct result_expectation *entry)
 {
-    const json_t *other = json_object_get(entry, "violation");
-    return number_of(other, "sample") >= number_of(run->violation, "sample") * 9 / 10 &&
-           number_of(other, "blocking_steps") <= number_of(run->violation, "blocking_steps") &&
-           (json_is_true(json_object_get(other, "covered")) ||
-            !json_is_true(json_object_get(run->violation, "covered")));
+    const struct result_violation *other = &entry->violation;
+    return other->sample >= run->violation.sample * 9 / 10 &&
+           other->blocking_steps <= run->violation.blocking_steps &&
+           (other->is_covered || !run->violation.is_covered);
 }
 
 int failed_run_read(const char *directory, const char *expectation, struct failed_run *run,
@@ -154,12 +158,13 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
         return code;
     const json_t *verdict = json_object_get(journal, "verdict");
     const json_t *words = json_object_get(json_object_get(journal, "experiment"), "arguments");
-    const char *failed = run_result_find_failure(verdict, expectation);
-    run->options.mode = json_is_true(json_object_get(verdict, "simulated")) ? CLUSTER_MODE_SIMULATED
-                                                                            : CLUSTER_MODE_REAL;
-    run->options.virtual.enabled = json_is_true(json_object_get(verdict, "virtual"));
+    struct run_result result = run_result_decode(verdict);
+    const struct result_expectation *failed = run_result_find_failure(&result, expectation);
+    run->options.mode = result.is_model     ? CLUSTER_MODE_SIMULATED
+                        : result.is_virtual ? CLUSTER_MODE_VIRTUAL
+                                            : CLUSTER_MODE_REAL;
     if (failed)
-        code = read_replay(directory, failed, run, error);
+        code = read_replay(directory, text_get(&failed->text), run, error);
     else if (expectation)
         code = error_set_at(error, -EINVAL, "--expect",
                             "'%s' did not fail in this run: report.txt lists those that did",
@@ -171,8 +176,8 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     keep_failed_check(json_object_get(journal, "timeline"), &run->experiment);
     read_roles(json_object_get(journal, "roles"), run);
     read_facts(json_object_get(journal, "timeline"), &run->clues);
-    if (failed)
-        failed_run_set_violation(run, run_result_find_expectation(verdict, failed));
+    failed_run_set_violation(run, failed);
+    run_result_free(&result);
     /* An older replay.yaml does not have the arguments. */
     struct experiment_words *arguments = &run->experiment.arguments;
     bool has_arguments = arguments->count > 0;
@@ -189,7 +194,7 @@ void failed_run_free(struct failed_run *run)
         close(run->directory_fd);
     free(run->roles);
     free(run->clues.facts);
-    json_decref(run->violation);
+    text_free(&run->violation.kind);
     experiment_free(&run->experiment);
     text_free(&run->replay);
 }

@@ -16,7 +16,8 @@ struct failed_run {
     struct run_options options;   /* Only `file`, `mode` and `virtual` are set. */
     struct check_role *roles;     /* Their times count from the start of the workload. */
     size_t role_count;
-    json_t *violation; /* It is NULL if an older release made the run. */
+    bool has_violation; /* This is false if an older release made the run. */
+    struct result_violation violation;
     struct suspect_clues clues;
 };
 
@@ -26,11 +27,13 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
                     struct error *error);
 void failed_run_free(struct failed_run *run);
 
-/* Takes the violation and its time from an entry of a verdict's "expectations". */
-void failed_run_set_violation(struct failed_run *run, const json_t *entry);
+/* Takes the violation and its time from an expectation of a result, which may be NULL. */
+void failed_run_set_violation(struct failed_run *run, const struct result_expectation *entry);
 /* Returns whether such an entry shows a violation of the same kind as the run's. */
-bool failed_run_has_same_cause(const struct failed_run *run, const json_t *entry);
+bool failed_run_has_same_cause(const struct failed_run *run,
+                               const struct result_expectation *entry);
 /* Returns whether the entry's run is as good a test, so that a correct system could pass it. */
-bool failed_run_is_as_thorough(const struct failed_run *run, const json_t *entry);
+bool failed_run_is_as_thorough(const struct failed_run *run,
+                               const struct result_expectation *entry);
 
 #endif

@@ -10,7 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/report/json_fields.h"
+#include "chaos/report/render.h"
+#include "chaos/run/publish.h"
 #include "chaos/search/children.h"
 #include "chaos/search/shrink.h"
 #include "chaos/search/totals.h"
@@ -27,8 +28,7 @@ struct search {
     struct run_context *context;
     const struct run_options *options;
     const struct cluster_mode_type *mode;
-    run_simulate_fn *simulate; /* It is NULL for real runs. */
-    void *argument;
+    search_seed_fn *run_seed;
     uint64_t first_seed, limit; /* At most `limit` seeds are tried. */
     uint64_t awaited_seed;      /* the lowest seed whose result has not been taken */
     uint64_t unstarted;         /* This many seeds in a row could not run their first operation. */
@@ -51,21 +51,23 @@ static uint64_t next_seed(void *argument, uint64_t number, size_t running)
     return run_timeout_ns(&search->context->experiment, search->options);
 }
 
-static json_t *run_seed(void *argument, uint64_t number)
+static struct run_result run_real_seed(struct run_context *context, uint64_t seed)
 {
-    const struct search *search = argument;
-    struct run_options options = *search->options;
+    struct run_options options = context->options;
     struct text out = {0};
-    options.seed = search->first_seed + number;
-    if (search->simulate)
-        return search->simulate(search->argument, options.seed);
-    text_append(&out, "%s/seed-%" PRIu64, search->context->directory, options.seed);
+    text_append(&out, "%s/seed-%" PRIu64, context->directory, seed);
     options.out = text_get(&out);
-    /* The file may be edited during a long search. */
-    options.text = text_get(&search->context->text);
-    options.has_seed = options.is_seed_of_search = true;
+    options.text = text_get(&context->text); /* The file may be edited during a long search. */
+    options.seed = seed;
+    options.has_seed = true;
     options.search = options.time_ns = 0;
     children_become_run(&options);
+}
+
+static struct run_result work(void *argument, uint64_t number)
+{
+    const struct search *search = argument;
+    return search->run_seed(search->context, search->first_seed + number);
 }
 
 static void discard_files(const struct run_context *context, uint64_t seed)
@@ -83,31 +85,29 @@ static void discard_files(const struct run_context *context, uint64_t seed)
  * that search continues. */
 static bool is_hopeless(const struct search *search)
 {
-    uint64_t seeds = search->totals.seeds;
-    return (!search->mode->has_virtual_time || search->options->time_ns) && search->limit > seeds &&
+    uint64_t seeds = search->totals.seeds.count;
+    return (!search->mode->has_simulated_time || search->options->time_ns) &&
+           search->limit > seeds &&
            search->unstarted ==
                (search->unstarted == seeds ? HOPELESS_SEEDS : HOPELESS_LATER_SEEDS);
 }
 
 /* A real run that was cut short, or was no longer needed, counts if it has failed nevertheless. */
-static bool take_seed(void *argument, struct run_result *result)
+static bool take_seed(void *argument, struct child_result *result)
 {
     struct search *search = argument;
-    uint64_t seed = search->awaited_seed++;
-    bool real = !search->mode->runs_in_process, failed = result->outcome == VERDICT_FAIL;
+    uint64_t seed = result->run.seed = search->awaited_seed++; /* A crashed run lacks it. */
+    enum verdict_outcome outcome = verdict_of_run(&result->run);
+    bool real = !search->mode->runs_in_process, failed = outcome == VERDICT_FAIL;
     bool counts = (!search->has_ended && !result->cancelled) || (real && failed);
-    uint64_t operations = search->totals.operations;
-    bool keep = counts && totals_add(&search->totals, seed, result->outcome, result->verdict);
-    bool has_started =
-        result->outcome != VERDICT_CANNOT_RUN || search->totals.operations > operations;
+    bool keep = counts && totals_add(&search->totals, &result->run);
+    bool has_started = outcome != VERDICT_CANNOT_RUN || result->run.operations;
     if (counts)
         search->unstarted = has_started ? 0 : search->unstarted + 1;
     if (keep)
         fputs(text_get(&result->errors), stderr);
-    if (real && !keep) {
+    if (real && !keep)
         discard_files(search->context, seed);
-        json_object_set_new(result->verdict, "directory", json_null());
-    }
     search->gave_up |= is_hopeless(search);
     search->has_ended |= search->gave_up || (failed && !search->options->keep_going);
     return !search->has_ended;
@@ -122,7 +122,7 @@ static void show_progress(void *argument)
         return;
     char limit[UNITS_TEXT_MAX];
     struct text line = {0};
-    text_append(&line, "tried %" PRIu64, search->totals.seeds);
+    text_append(&line, "tried %" PRIu64, search->totals.seeds.count);
     if (options->search)
         text_append(&line, " of %" PRIu64, options->search);
     text_append(&line, " seeds in %" PRIu64 " s", (now_ns - search->began_ns) / NS_PER_S);
@@ -138,145 +138,69 @@ static void show_progress(void *argument)
 
 /* ---- the result ------------------------------------------------------------------------------ */
 
-static void summarize(const struct search *search, enum verdict_outcome outcome)
+/* Says why this seed is reported. */
+static const char *describe_choice(const struct search *search, enum verdict_outcome outcome)
+{
+    static const char *const found[] = {
+        [VERDICT_PASS] = "all pass",
+        [VERDICT_FAIL] = "this is the first that fails",
+        [VERDICT_CANNOT_RUN] = "none fails, but this one could not be run",
+        [VERDICT_UNKNOWN] = "none fails, but this one is unknown",
+    };
+    if (signals_count())
+        return "the search was interrupted";
+    if (search->gave_up)
+        return search->totals.seeds.count > HOPELESS_LATER_SEEDS
+                   ? "the last seeds could not be run, so the search stopped"
+                   : "none could be run, so the search stopped";
+    if (outcome == VERDICT_PASS && verdict_of_seeds(&search->totals.seeds).excused)
+        return "none fails, but some did not exercise every expectation";
+    return found[outcome];
+}
+
+static void summarize(const struct search *search, struct run_result *result)
 {
     const struct totals *totals = &search->totals;
-    struct report *report = &search->context->report;
-    report->search.seeds = totals->seeds;
-    report->search.details = totals_json(totals);
-    if (signals_count())
-        report->search.result = "the search was interrupted";
-    else if (search->gave_up && totals->seeds > HOPELESS_LATER_SEEDS)
-        report->search.result = "the last seeds could not be run, so the search stopped";
-    else if (search->gave_up)
-        report->search.result = "none could be run, so the search stopped";
-    else if (outcome == VERDICT_PASS && totals->excusable)
-        report->search.result = "none fails, but some did not exercise every expectation";
-    totals_append_summary(totals, &report->search.summary);
-    if (outcome == VERDICT_PASS && !signals_count() && !totals->leader_changes &&
-        report->experiment->nemesis.is_random && report->experiment->cluster.leader_line)
-        text_append(
-            &report->search.summary,
-            "note:    no fault replaced the leader; if the cluster can fail over, raise the "
-            "nemesis's 'interval' to the length of a failover\n");
-    if (search->mode->is_deterministic)
+    uint64_t seeds = totals->seeds.count;
+    result->searched = json_pack("{s:I, s:I}", "first_seed", (json_int_t)search->first_seed,
+                                 "seeds", (json_int_t)seeds);
+    json_object_update_new(result->searched, totals_json(totals));
+    if (seeds)
+        text_append(&result->notes, "seeds:   %" PRIu64 " tried, starting at %" PRIu64 ": %s\n",
+                    seeds, search->first_seed, describe_choice(search, verdict_of_run(result)));
+    totals_append_summary(totals, &result->notes);
+    if (search->mode->runs_in_process)
         return;
     char *directory = plain_copy(search->context->directory, PLAIN_LINE);
-    json_object_set_new(report->search.details, "directory", json_string(directory));
-    if (totals->counts[VERDICT_PASS] < totals->seeds)
-        text_append(&report->search.summary,
-                    "kept:    %s/seed-N, for at most %d seeds of each cause\n", directory,
-                    TOTALS_EXAMPLES);
+    json_object_set_new(result->searched, "directory", json_string(directory));
+    if (totals->counts[VERDICT_PASS] < seeds)
+        text_append(&result->notes, "kept:    %s/seed-N, for at most %d seeds of each cause\n",
+                    directory, TOTALS_EXAMPLES);
     free(directory);
 }
 
-/* Fills the report from the JSON verdict of a child. */
-static void restore_report(struct report *report, const json_t *verdict,
-                           enum verdict_outcome outcome)
+/* An interrupted search can only fail. It otherwise reports the seed that was cut short. */
+static struct run_result choose(const struct search *search)
 {
-    const json_t *list = json_object_get(verdict, "expectations");
-    text_append(&report->verdicts.explanation, "%s",
-                string_of(json_object_get(verdict, "details"), "explanation"));
-    if (*string_of(verdict, "obstacle") || outcome == VERDICT_CANNOT_RUN)
-        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error), "%s",
-                 run_result_obstacle(verdict));
-    size_t count = report->experiment->expectation_count;
-    if (json_array_size(list) != count ||
-        json_is_null(json_object_get(json_array_get(list, 0), "verdict")))
-        return;
-    report->verdicts.results = memory_allocate_zeroed(count, sizeof(*report->verdicts.results));
-    report->verdicts.result_count = count;
-    for (size_t i = 0; i < count; i++) {
-        const json_t *item = json_array_get(list, i);
-        struct check_result *result = &report->verdicts.results[i];
-        text_append(&result->log, "%s", string_of(item, "log"));
-        result->explained = json_is_true(json_object_get(item, "explained"));
-        check_result_set(result, check_cause_parse(string_of(item, "cause")), "%s",
-                         string_of(item, "summary"));
-    }
-}
-
-static void write_junit(struct report *report)
-{
-    struct text junit = {0};
-    struct error error = {0};
-    report_append_junit(report, &junit);
-    if (report_write_file(report, "junit.xml", &junit, &error) < 0) {
-        terminal_print_error(&error);
-        report_set_run_error(report, &error);
-    }
-    text_free(&junit);
-}
-
-/* Prints the verdict of a seed that is not simulated again. An interrupted search can only fail. */
-static enum verdict_outcome conclude(const struct search *search, json_t *verdict,
-                                     enum verdict_outcome outcome)
-{
-    struct run_context *context = search->context;
-    struct report *report = &context->report;
-    if (signals_count() && outcome != VERDICT_FAIL) {
-        struct text total = {0};
+    struct run_result result = totals_choose(&search->totals);
+    if (signals_count() && verdict_of_run(&result) != VERDICT_FAIL) {
+        run_result_free(&result);
+        result.seed = search->first_seed + search->totals.seeds.count;
+        text_append(&result.run_error, "interrupted after %" PRIu64, search->totals.seeds.count);
         if (search->options->search)
-            text_append(&total, " of %" PRIu64, search->options->search);
-        snprintf(report->verdicts.run_error, sizeof(report->verdicts.run_error),
-                 "interrupted after %" PRIu64 "%s seeds", search->totals.seeds, text_get(&total));
-        text_free(&total);
-        report->options.seed =
-            report->search.first_seed + search->totals.seeds; /* This one was cut short. */
-        verdict = NULL;
-    } else {
-        restore_report(report, verdict, outcome);
+            text_append(&result.run_error, " of %" PRIu64, search->options->search);
+        text_append(&result.run_error, " seeds");
     }
-    if (outcome == VERDICT_FAIL)
-        report_append_repeatability(verdict, "", &report->search.summary);
-    report->observed.start_ns = search->began_ns;
-    report->observed.end_ns = monotonic_now_ns();
-    if (context->directory)
-        write_junit(report);
-    const char *files = json_string_value(json_object_get(verdict, "directory"));
-    report->directory = files ? files : context->directory;
-    report->has_html = files != NULL;
-    json_t *printed = report_verdict_json(report);
-    static const char *const restored[] = {
-        "expectations",          "operations",     "operations_never_begun",
-        "faults_without_effect", "warnings",       "repeatable",
-        "as_recorded",           "changed_inputs", "record"};
-    for (size_t i = 0; report->verdicts.results && i < sizeof(restored) / sizeof(restored[0]); i++)
-        if (json_object_get(verdict, restored[i]))
-            json_object_set(printed, restored[i], json_object_get(verdict, restored[i]));
-    run_context_print_verdict(context, printed);
-    report->directory = context->directory;
-    return report_decide(report);
+    search->context->report.options.seed = result.seed;
+    if (result.expectation_count)
+        return result;
+    struct run_result unchecked = report_result(&search->context->report);
+    run_result_set_error(&unchecked, run_result_describe_error(&result));
+    run_result_free(&result);
+    return unchecked;
 }
 
-static void shrink_failure(const struct run_context *context, json_t *verdict)
-{
-    const struct run_options *options = &context->options;
-    struct shrink_setup setup = {.directory = context->directory,
-                                 .jobs = options->jobs,
-                                 .quiet = options->json || options->quiet};
-    json_t *shrunk = shrink_run(&setup);
-    if (shrunk && verdict)
-        json_object_set(verdict, "shrunk", shrunk);
-    else if (shrunk)
-        shrink_print(shrunk);
-    json_decref(shrunk);
-}
-
-/* Shrinking needs a run directory, so it makes one if there is none. */
-static void prepare_shrinking(struct run_context *context)
-{
-    struct error error = {0};
-    if (!context->directory && run_context_make_directory(context, &error) < 0) {
-        terminal_print_error(&error);
-        return;
-    }
-    context->shrink = shrink_failure;
-    context->report.directory = context->directory;
-    context->report.directory_fd = context->directory_fd;
-}
-
-int search_run(struct run_context *context, run_simulate_fn *simulate, void *argument)
+struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed)
 {
     const struct experiment *experiment = &context->experiment;
     const struct run_options *options = &context->options;
@@ -284,18 +208,16 @@ int search_run(struct run_context *context, run_simulate_fn *simulate, void *arg
         .context = context,
         .options = options,
         .mode = cluster_mode_of(options->mode),
-        .simulate = simulate,
-        .argument = argument,
+        .run_seed = run_seed,
         .first_seed = experiment->seed,
         .awaited_seed = experiment->seed,
         .limit = options->search ? options->search : (uint64_t)INT64_MAX + 1 - experiment->seed,
         .began_ns = monotonic_now_ns(),
         .progress_ns = monotonic_now_ns() + RUN_PROGRESS_NS,
-        .totals = {.random_faults = experiment->random_faults},
     };
     struct planner planner = {.context = &search,
                               .next = next_seed,
-                              .work = run_seed,
+                              .work = work,
                               .take = take_seed,
                               .show_progress = show_progress,
                               .jobs = children_choose_jobs(experiment, options)};
@@ -305,20 +227,87 @@ int search_run(struct run_context *context, run_simulate_fn *simulate, void *arg
                         experiment->name, experiment->seed, planner.jobs, context->directory);
     children_run(&planner);
     run_context_show_progress(context, NULL, 0);
-    enum verdict_outcome outcome;
-    json_t *verdict = totals_choose(&search.totals, &outcome);
-    context->report.search.first_seed = experiment->seed;
-    if (verdict)
-        context->report.options.seed = number_of(verdict, "seed");
-    summarize(&search, outcome);
-    /* A verdict without details is that of a crash or a hang, which would happen again. */
-    bool replays =
-        search.mode->is_deterministic && !signals_count() && json_object_get(verdict, "details");
-    if (replays && outcome == VERDICT_PASS)
-        context->event_log.out = NULL;
-    if (replays && outcome == VERDICT_FAIL && options->shrinks)
-        prepare_shrinking(context);
-    int result = replays ? RUN_REPLAY_SEED : (int)conclude(&search, verdict, outcome);
+    struct run_result result = choose(&search);
+    summarize(&search, &result);
+    result.duration_ns = monotonic_now_ns() - search.began_ns;
     totals_free(&search.totals);
     return result;
+}
+
+/* ---- the reports ----------------------------------------------------------------------------- */
+
+/* The seeds have their own directories, so the search adds only its JUnit file. */
+static enum verdict_outcome publish(struct run_context *context)
+{
+    struct run_result *result = &context->result;
+    struct text junit = {0};
+    struct error error = {0};
+    char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    if (context->directory && !result->directory.length)
+        text_append(&result->directory, "%s", context->directory);
+    run_release_space(context);
+    render_junit(result, &junit);
+    if (context->directory &&
+        report_write_file(&context->report, "junit.xml", &junit, &error) < 0) {
+        terminal_print_error(&error);
+        run_result_set_error(result, error_text(&error, message, sizeof(message)));
+    }
+    text_free(&junit);
+    return run_publish_verdict(context);
+}
+
+/* Shrinking needs a run directory, so it makes one if there is none. */
+static bool prepare_shrinking(struct run_context *context)
+{
+    struct error error = {0};
+    if (!context->directory && run_context_make_directory(context, &error) < 0) {
+        terminal_print_error(&error);
+        return false;
+    }
+    context->report.directory = context->directory;
+    context->report.directory_fd = context->directory_fd;
+    return true;
+}
+
+/* A simulated seed keeps no files, so it is simulated again. Text shows the verdict before the
+ * shrinking begins, whereas JSON has both in one object. */
+static enum verdict_outcome repeat_and_publish(struct run_context *context, struct run_result found)
+{
+    const struct run_options *options = &context->options;
+    enum verdict_outcome outcome = verdict_of_run(&found);
+    bool shrinks = outcome == VERDICT_FAIL && options->shrinks && prepare_shrinking(context);
+    if (outcome == VERDICT_PASS)
+        context->event_log.out = NULL;
+    run_perform(context);
+    context->result.searched = json_incref(found.searched);
+    text_append(&context->result.notes, "%s", text_get(&found.notes));
+    run_result_free(&found);
+    run_publish_files(context);
+    if (!options->json)
+        outcome = run_publish_verdict(context);
+    if (shrinks && !signals_count())
+        context->result.shrunk =
+            shrink_run(&(struct shrink_setup){.directory = context->directory,
+                                              .jobs = options->jobs,
+                                              .quiet = options->json || options->quiet});
+    if (options->json)
+        return run_publish_verdict(context);
+    if (context->result.shrunk)
+        shrink_print(context->result.shrunk);
+    return outcome;
+}
+
+enum verdict_outcome search_run(const struct run_options *options)
+{
+    struct run_context context = {0};
+    if (!run_context_start(&context, options))
+        return run_context_end(&context, VERDICT_CANNOT_RUN);
+    bool runs_in_process = cluster_mode_of(options->mode)->runs_in_process;
+    struct run_result found =
+        search_seeds(&context, runs_in_process ? run_simulate_seed : run_real_seed);
+    /* A seed that was not checked may have crashed or hung, which would happen again. */
+    if (runs_in_process && !signals_count() && found.expectations->is_checked)
+        return run_context_end(&context, repeat_and_publish(&context, found));
+    context.result = found;
+    return run_context_end(&context, publish(&context));
 }

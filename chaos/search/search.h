@@ -5,12 +5,13 @@
 
 #include "chaos/run/context.h"
 
-/* Searches as the context's options specify. If `simulate` is NULL, the runs are real, and their
- * files go below the context's directory. Call run_context_begin and catch signals first.
- *
- * It enters the summary and the chosen seed into the context's report. If that seed can be
- * simulated again, it returns RUN_REPLAY_SEED, and the caller does so and closes the context.
- * Otherwise it prints the verdict itself, and returns an enum verdict_outcome. */
-int search_run(struct run_context *context, run_simulate_fn *simulate, void *argument);
+/* Searches as the options specify, and prints the verdict. */
+enum verdict_outcome search_run(const struct run_options *options);
+
+/* Runs one seed in a child process. */
+typedef struct run_result search_seed_fn(struct run_context *context, uint64_t seed);
+/* Searches in a started context. Returns the result of the seed that stands for the search, with
+ * the summary in its `searched` and at the end of its `notes`. */
+struct run_result search_seeds(struct run_context *context, search_seed_fn *run_seed);
 
 #endif

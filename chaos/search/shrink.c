@@ -58,7 +58,7 @@ struct shrink {
     /* For guests, this maps a candidate's text to its verdict, or to null while it is running. */
     json_t *verdicts;
     uint64_t guests;    /* the number of guests that have given a verdict */
-    json_t *repetition; /* the verdict of the result's second run */
+    json_t *repetition; /* whether the result's second run had the same history */
 };
 
 /* ---- writing experiments --------------------------------------------------------------------- */
@@ -188,17 +188,18 @@ static bool reserve_verdict(struct shrink *shrink, uint64_t number)
 }
 
 /* Only a failure can be saved, so the records of other runs are dropped. */
-static void store_verdict(struct shrink *shrink, const struct run_result *result)
+static void store_verdict(struct shrink *shrink, const struct child_result *result)
 {
     struct text text = {0};
     write_attempt(shrink, result->number, &text);
     bool is_new = json_is_null(json_object_get(shrink->verdicts, text_get(&text)));
-    if (result->outcome != VERDICT_FAIL)
-        json_object_del(result->verdict, "record");
+    struct run_result kept = result->run;
+    if (verdict_of_run(&kept) != VERDICT_FAIL)
+        kept.record = NULL;
     if (is_new && result->cancelled)
         json_object_del(shrink->verdicts, text_get(&text));
     else if (is_new)
-        json_object_set(shrink->verdicts, text_get(&text), result->verdict);
+        json_object_set_new(shrink->verdicts, text_get(&text), run_result_encode(&kept));
     shrink->guests += is_new && !result->cancelled;
     text_free(&text);
 }
@@ -218,8 +219,15 @@ static uint64_t next_attempt(void *context, uint64_t number, size_t running)
     return run_timeout_ns(shrink->best, &shrink->run.options);
 }
 
+static struct run_result describe_error(const struct shrink *shrink)
+{
+    struct run_result result = {0};
+    run_result_set_error(&result, shrink->error.message);
+    return result;
+}
+
 /* This takes a fifth less time than an ordinary run, which keeps logs and explains its verdict. */
-static json_t *simulate(struct shrink *shrink, const struct text *text)
+static struct run_result simulate(struct shrink *shrink, const struct text *text)
 {
     struct experiment experiment;
     struct sim_result result = {0};
@@ -230,11 +238,11 @@ static json_t *simulate(struct shrink *shrink, const struct text *text)
     if (experiment_parse(text_get(text), text->length, report.options.file, &experiment,
                          &shrink->error) < 0 ||
         sim_check(&setup, &shrink->error) < 0)
-        return NULL;
+        return describe_error(shrink);
     setup.seed = experiment.seed;
     heap_use_huge_pages();
     run_sim_report_check(&setup, &result, &report);
-    return report_verdict_json(&report);
+    return report_result(&report);
 }
 
 static _Noreturn void become_run(const struct shrink *shrink, const struct text *text)
@@ -244,53 +252,52 @@ static _Noreturn void become_run(const struct shrink *shrink, const struct text 
     text_append(&out, "%s/%" PRIu64, shrink->scratch, shrink->started);
     options.text = text_get(text);
     options.out = text_get(&out);
-    options.virtual.runs_once = true;
+    options.runs_once = true;
     children_become_run(&options);
 }
 
-static json_t *run_attempt(void *context, uint64_t number)
+static struct run_result run_attempt(void *context, uint64_t number)
 {
     struct shrink *shrink = context;
     struct text text = {0};
-    int code = write_attempt(shrink, number, &text);
-    if (code < 0 || cluster_mode_of(shrink->run.options.mode)->runs_in_process) {
-        json_t *verdict = code < 0 ? NULL : simulate(shrink, &text);
-        return verdict ? verdict : json_pack("{s:s?}", "obstacle", shrink->error.message);
-    }
+    if (write_attempt(shrink, number, &text) < 0)
+        return describe_error(shrink);
+    if (cluster_mode_of(shrink->run.options.mode)->runs_in_process)
+        return simulate(shrink, &text);
     json_t *known = json_object_get(shrink->verdicts, text_get(&text));
     if (json_is_object(known))
-        return known;
+        return run_result_decode(known);
     become_run(shrink, &text);
 }
 
 /* A control that could not be run does not vouch for its candidate. */
-static bool control_has_failed(struct shrink *shrink, const struct run_result *result,
-                               const json_t *entry)
+static bool control_has_failed(struct shrink *shrink, const struct child_result *result,
+                               const struct result_expectation *entry)
 {
     const struct minimizer *minimizer = &shrink->minimizer;
-    enum check_cause cause = check_cause_parse(string_of(entry, "cause"));
-    const char *obstacle = string_of(result->verdict, "obstacle");
+    enum check_cause cause = entry ? entry->cause : CAUSE_ABORTED;
+    const char *obstacle = text_get(&result->run.run_error);
     if (!minimizer->shrinker.needs_fault)
         return failed_run_has_same_cause(&shrink->run, entry);
     snprintf(shrink->control_failure, sizeof(shrink->control_failure), "%s",
-             *obstacle ? obstacle : string_of(entry, "summary"));
+             *obstacle || !entry ? obstacle : text_get(&entry->summary));
     return cause == CAUSE_VIOLATION || cause == CAUSE_BROKEN_TEST ||
            (cause == CAUSE_ABORTED &&
             minimizer->attempts[result->number].candidate != MINIMIZER_BEST);
 }
 
-static bool take_attempt(void *context, struct run_result *result)
+static bool take_attempt(void *context, struct child_result *result)
 {
     struct shrink *shrink = context;
     const struct minimizer_attempt *attempt = &shrink->minimizer.attempts[result->number];
-    const char *run_error = string_of(result->verdict, "obstacle");
-    const json_t *entry =
-        run_result_find_expectation(result->verdict, shrink->best->expectations->text);
+    const char *run_error = text_get(&result->run.run_error);
+    const struct result_expectation *entry =
+        run_result_find(&result->run, shrink->best->expectations->text);
     if (shrink->verdicts)
         store_verdict(shrink, result);
     if (result->cancelled)
         return false;
-    if (!shrink->run.violation && !attempt->is_control)
+    if (!shrink->run.has_violation && !attempt->is_control)
         failed_run_set_violation(&shrink->run, entry);
     bool failed = attempt->is_control ? control_has_failed(shrink, result, entry)
                                       : failed_run_has_same_cause(&shrink->run, entry) &&
@@ -333,7 +340,7 @@ static uint64_t next_repetition(void *context, uint64_t number, size_t running)
     return number ? 0 : run_timeout_ns(shrink->best, &shrink->run.options);
 }
 
-static json_t *run_repetition(void *context, uint64_t number)
+static struct run_result run_repetition(void *context, uint64_t number)
 {
     struct text text = {0};
     (void)number;
@@ -341,10 +348,10 @@ static json_t *run_repetition(void *context, uint64_t number)
     become_run(context, &text);
 }
 
-static bool take_repetition(void *context, struct run_result *result)
+static bool take_repetition(void *context, struct child_result *result)
 {
     struct shrink *shrink = context;
-    shrink->repetition = json_incref(result->verdict);
+    shrink->repetition = json_incref(result->run.as_recorded);
     shrink->guests += !result->cancelled;
     return true;
 }
@@ -359,9 +366,9 @@ static void repeat_result(struct shrink *shrink, json_t *summary)
                                        .jobs = 1,
                                        .cancel_ns = shrink->cancel_ns,
                                        .kill_ns = shrink->kill_ns});
-    json_object_update_new(summary, json_pack("{s:b, s:I, s:O*}", "virtual", true, "runs",
-                                              (json_int_t)shrink->guests, "repeatable",
-                                              json_object_get(shrink->repetition, "as_recorded")));
+    json_object_update_new(summary,
+                           json_pack("{s:b, s:I, s:O*}", "virtual", true, "runs",
+                                     (json_int_t)shrink->guests, "repeatable", shrink->repetition));
 }
 
 /* ---- the beginning and the end --------------------------------------------------------------- */
@@ -383,16 +390,15 @@ static int prepare(struct shrink *shrink)
     const struct cluster_mode_type *mode = cluster_mode_of(run->options.mode);
     struct experiment experiment = run->experiment;
     experiment.expectation_count = 1;
-    bool is_virtual = run->options.virtual.enabled;
-    shrink->verdicts = is_virtual ? json_object() : NULL;
+    shrink->verdicts = mode->runs_in_guest ? json_object() : NULL;
     run->options.jobs = setup->jobs;
     setup->jobs = children_choose_jobs(&experiment, &run->options);
-    setup->time_ns = setup->time_ns || mode->has_virtual_time ? setup->time_ns : REAL_TIME_NS;
+    setup->time_ns = setup->time_ns || mode->has_simulated_time ? setup->time_ns : REAL_TIME_NS;
     shrink->minimizer = (struct minimizer){
         .shrinker = shrinker_create(&experiment, run->roles, run->role_count,
-                                    mode->has_virtual_time ? 0 : REAL_FAULT_MIN_NS),
-        .is_deterministic = mode->is_deterministic || is_virtual,
-        .is_slow = is_virtual,
+                                    mode->has_simulated_time ? 0 : REAL_FAULT_MIN_NS),
+        .is_deterministic = mode->is_deterministic,
+        .is_slow = mode->runs_in_guest,
         .budget_ns = setup->time_ns ? UINT64_MAX : SIMULATED_BUDGET * experiment.duration_ns,
         .context = shrink,
         .run = run_batch};
@@ -474,7 +480,7 @@ static json_t *perform(struct shrink *shrink)
                   shrink->best->expectations->text, shrink->control_failure);
         return summary;
     }
-    if (!shrink->run.violation) /* An older journal lacks it, so a new run has to show it. */
+    if (!shrink->run.has_violation) /* An older journal lacks it, so a new run has to show it. */
         minimizer_reproduce(minimizer);
     if (!minimizer_isolate(minimizer, &shrink->run.clues) && !minimizer->is_deterministic) {
         allow_time(shrink, monotonic_now_ns() - shrink->began_ns + time_ns / 4);

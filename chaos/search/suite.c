@@ -8,8 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "chaos/run/context.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/publish.h"
 #include "chaos/search/children.h"
 #include "chaos/terminal/signals.h"
 #include "chaos/terminal/terminal.h"
@@ -50,7 +50,7 @@ static uint64_t next_run(void *context, uint64_t number, size_t running)
     return runner->runs[number].test->timeout_ns;
 }
 
-static json_t *do_run(void *context, uint64_t number)
+static struct run_result do_run(void *context, uint64_t number)
 {
     const struct runner *runner = context;
     const struct planned_run *planned = &runner->runs[number];
@@ -66,7 +66,7 @@ static json_t *do_run(void *context, uint64_t number)
     children_become_run(&options);
 }
 
-static bool take_run(void *context, struct run_result *result)
+static bool take_run(void *context, struct child_result *result)
 {
     struct runner *runner = context;
     const struct run_options *options = &runner->options->run;
@@ -78,13 +78,18 @@ static bool take_run(void *context, struct run_result *result)
     if (faccessat(runner->suite->directory_fd, text_get(&report), F_OK, 0) == 0)
         run->report = memory_copy_text(text_get(&report));
     text_free(&report);
-    run->result = *result;
-    *result = (struct run_result){0};
-    if (!options->quiet && !options->json && !run->result.cancelled)
+    run->is_complete = !result->cancelled;
+    run->took_ns = result->took_ns;
+    run->result = result->run;
+    run->result.seed = planned->seed; /* The result of a crashed run lacks it. */
+    result->run = (struct run_result){0};
+    if (!options->quiet && !options->json && run->is_complete)
         terminal_print_line(
             stderr, "[%zu/%zu] %s, seed %" PRIu64 ": %s%s", ++runner->done, runner->count,
-            planned->test->label, planned->seed, verdict_outcome_name(run->result.outcome),
-            suite_run_result(planned->test, run) == SUITE_EXPECTED_FAIL ? ", as expected" : "");
+            planned->test->label, planned->seed, verdict_outcome_name(verdict_of_run(&run->result)),
+            verdict_grade(&run->result, &planned->test->expected) == SUITE_EXPECTED_FAIL
+                ? ", as expected"
+                : "");
     return true;
 }
 
@@ -182,7 +187,7 @@ enum verdict_outcome suite_run(const struct suite_options *options)
         code = suite.directory_fd =
             directory_make(options->run.out, "test", &directory, &absolute, &error);
     if (code < 0) {
-        run_context_refuse(&(struct run_context){.options = options->run}, &error);
+        run_publish_refusal(&options->run, &error);
     } else {
         suite.directory = directory;
         run_tests(options, &suite);

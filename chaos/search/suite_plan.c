@@ -87,14 +87,16 @@ static enum suite_result check(const struct plan *plan, struct run_context *cont
         error_set(error, -EINVAL, "the seeds exceed the largest seed: use a lower --seed");
         return SUITE_CANNOT_RUN;
     }
-    const char *failure = experiment->expected_failure;
-    if (failure && !has_expectation(experiment, failure)) {
+    for (size_t i = 0; i < experiment->expected.failures.count; i++) {
+        const char *failure = experiment->expected.failures.items[i];
+        if (has_expectation(experiment, failure))
+            continue;
         error_set_at(error, -EINVAL, "expected",
                      "'%.200s' is not in the list 'expect': copy the expectation exactly", failure);
         return SUITE_CANNOT_RUN;
     }
     if (run_virtual_check(experiment, options, error) < 0)
-        return options->virtual.enabled &&
+        return cluster_mode_of(options->mode)->runs_in_guest &&
                        cluster_type_of(experiment->cluster.network)->adopts_nodes
                    ? SUITE_SKIPPED
                    : SUITE_CANNOT_RUN;
@@ -136,8 +138,7 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
                               .overrides = context->options.overrides,
                               .first_seed = experiment->seed,
                               .timeout_ns = run_timeout_ns(experiment, &context->options),
-                              .expected_to_fail = experiment->expected_to_fail,
-                              .random_faults = experiment->random_faults,
+                              .draws_faults = experiment->random_faults,
                               .exclusive =
                                   cluster_type_of(experiment->cluster.network)->adopts_nodes};
     enum suite_result result = check(plan, context, &error);
@@ -145,8 +146,8 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
         add_unrun(plan, test, result, &error);
         return;
     }
-    if (experiment->expected_failure)
-        test.expected_failure = memory_copy_text(experiment->expected_failure);
+    test.expected = experiment->expected;
+    context->experiment.expected = (struct experiment_expected){0};
     test.run_count = plan->options->seeds ? plan->options->seeds : 1;
     test.runs = memory_allocate_zeroed(test.run_count, sizeof(*test.runs));
     ARRAY_APPEND(suite->tests, suite->count, test);
@@ -172,6 +173,7 @@ static void add_experiment(struct plan *plan, const char *path, const struct tex
         struct error error = {0};
         text_append_bytes(&context.text, text_get(text), text->length);
         int code = project_parse(&context.options, &context.text, &context.experiment, &error);
+        context.options.mode = plan->options->run.mode;
         context.options.virtual = plan->options->run.virtual;
         if (code == 0)
             code = run_virtual_merge_options(&context.experiment, &context.options, &error);

@@ -13,11 +13,11 @@
 #include "chaos/experiment/type.h"
 #include "chaos/process/postgres_path.h"
 #include "chaos/process/process.h"
-#include "chaos/report/json_fields.h"
 #include "chaos/run/directory.h"
 #include "chaos/search/children.h"
 #include "chaos/search/suite.h"
 #include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
 
 #define TIMEOUT_NS (60 * NS_PER_S)
 
@@ -83,7 +83,8 @@ static void end_group(int signal)
     kill(-getpid(), SIGKILL);
 }
 
-static json_t *check_in_child(void *context, uint64_t number)
+/* A requirement that is not met becomes a warning of the result. */
+static struct run_result check_in_child(void *context, uint64_t number)
 {
     const struct needs *needs = context;
     const struct experiment_words *requirements = &needs->experiment->requirements;
@@ -99,7 +100,10 @@ static json_t *check_in_child(void *context, uint64_t number)
         met = succeeds(command, needs->directory, &error);
         free(command);
     }
-    return json_pack("{s:s, s:s}", "verdict", met ? "pass" : "fail", "obstacle", error.message);
+    struct run_result result = {0};
+    if (!met)
+        plain_append_line(&result.warnings, "%s", error.message);
+    return result;
 }
 
 static uint64_t check_once(void *context, uint64_t number, size_t running)
@@ -109,14 +113,14 @@ static uint64_t check_once(void *context, uint64_t number, size_t running)
     return number == 0 ? TIMEOUT_NS : 0;
 }
 
-static bool take_result(void *context, struct run_result *result)
+static bool take_result(void *context, struct child_result *result)
 {
     struct needs *needs = context;
-    const char *why = string_of(result->verdict, "obstacle");
-    if (result->outcome == VERDICT_FAIL)
-        needs->code = error_set(needs->error, -ENOENT, "%s", why);
-    else if (result->outcome != VERDICT_PASS)
-        needs->code = error_set_at(needs->error, -EIO, "requires", "%s", why);
+    const struct text *unmet = &result->run.warnings, *why = &result->run.run_error;
+    if (unmet->length)
+        needs->code = error_set(needs->error, -ENOENT, "%.*s", (int)unmet->length - 1, unmet->data);
+    else if (why->length)
+        needs->code = error_set_at(needs->error, -EIO, "requires", "%s", text_get(why));
     return true;
 }
 

@@ -3,12 +3,13 @@
  * as those of nodes and ports, are one cause. The causes are kept as the JSON that is printed. */
 #include "chaos/search/totals.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "chaos/report/json_fields.h"
-#include "chaos/report/run_result.h"
+#include "chaos/report/warnings.h"
 
 static void increase(json_t *object, const char *key, uint64_t amount)
 {
@@ -25,14 +26,14 @@ static json_t *find_cause(const struct totals *totals, enum verdict_outcome outc
         json_t *cause = json_array_get(totals->causes, i);
         const char *known = string_of(cause, "cause");
         if (has_verdict(cause, outcome) && strcmp(string_of(cause, "kind"), kind) == 0 &&
-            (outcome == VERDICT_CANNOT_RUN ? run_result_texts_match(known, name)
+            (outcome == VERDICT_CANNOT_RUN ? warnings_match(known, name)
                                            : strcmp(known, name) == 0))
             return cause;
     }
     return NULL;
 }
 
-static bool add_cause(struct totals *totals, const json_t *verdict, enum verdict_outcome outcome,
+static bool add_cause(struct totals *totals, uint64_t seed, enum verdict_outcome outcome,
                       const char *kind, const char *name, const char *summary)
 {
     json_t *cause = find_cause(totals, outcome, kind, name);
@@ -44,89 +45,80 @@ static bool add_cause(struct totals *totals, const json_t *verdict, enum verdict
     }
     increase(cause, "count", 1);
     return number_of(cause, "count") <= TOTALS_EXAMPLES &&
-           json_array_append(json_object_get(cause, "seeds"), json_object_get(verdict, "seed")) ==
+           json_array_append_new(json_object_get(cause, "seeds"), json_integer((json_int_t)seed)) ==
                0;
 }
 
-static bool has_cause(const json_t *verdict, enum check_cause cause)
+static bool add_run_error(struct totals *totals, const struct run_result *result)
 {
-    const json_t *expectations = json_object_get(verdict, "expectations");
-    for (size_t i = 0; i < json_array_size(expectations); i++)
-        if (check_cause_parse(string_of(json_array_get(expectations, i), "cause")) == cause)
-            return true;
-    return false;
-}
-
-static bool add_run_error(struct totals *totals, const json_t *verdict)
-{
-    const char *summary = string_of(verdict, "obstacle_summary");
-    const char *cause = *summary ? summary : run_result_obstacle(verdict);
-    const char *kind =
-        check_cause_name(has_cause(verdict, CAUSE_BROKEN_TEST) ? CAUSE_BROKEN_TEST : CAUSE_ABORTED);
+    const char *cause = result->run_error_summary.length ? text_get(&result->run_error_summary)
+                                                         : run_result_describe_error(result);
+    bool is_broken = result->run_error_cause == CAUSE_BROKEN_TEST;
+    for (size_t i = 0; i < result->expectation_count; i++)
+        is_broken |= result->expectations[i].cause == CAUSE_BROKEN_TEST;
+    const char *kind = check_cause_name(is_broken ? CAUSE_BROKEN_TEST : CAUSE_ABORTED);
     if (json_array_size(totals->causes) >= TOTALS_CAUSES_MAX &&
         !find_cause(totals, VERDICT_CANNOT_RUN, kind, cause))
         cause = "other reasons";
-    return add_cause(totals, verdict, VERDICT_CANNOT_RUN, kind, cause, "");
+    return add_cause(totals, result->seed, VERDICT_CANNOT_RUN, kind, cause, "");
 }
 
-static bool add_expectations(struct totals *totals, json_t *verdict, enum verdict_outcome outcome)
+static bool add_causes(struct totals *totals, const struct run_result *result)
 {
-    const json_t *expectations = json_object_get(verdict, "expectations");
-    bool is_example = false;
-    for (size_t i = 0; i < json_array_size(expectations); i++) {
-        const json_t *item = json_array_get(expectations, i);
-        if (has_verdict(item, outcome))
-            is_example |= add_cause(totals, verdict, outcome, string_of(item, "cause"),
-                                    string_of(item, "expectation"), string_of(item, "summary"));
+    enum verdict_outcome outcome = verdict_of_run(result);
+    bool is_example = outcome == VERDICT_CANNOT_RUN && add_run_error(totals, result);
+    for (size_t i = 0; outcome != VERDICT_PASS && i < result->expectation_count; i++) {
+        const struct result_expectation *item = &result->expectations[i];
+        if (verdict_of_check(item->verdict) == outcome)
+            is_example |= add_cause(totals, result->seed, outcome, check_cause_name(item->cause),
+                                    text_get(&item->text), text_get(&item->summary));
     }
     return is_example;
 }
 
-bool totals_add(struct totals *totals, uint64_t seed, enum verdict_outcome outcome, json_t *verdict)
+bool totals_add(struct totals *totals, struct run_result *result)
 {
-    const json_t *details = json_object_get(verdict, "details"), *count;
+    enum verdict_outcome outcome = verdict_of_run(result);
+    struct totals_seed *first = &totals->first[outcome][verdict_is_untested(result)];
+    const json_t *count;
     const char *kind;
-    if (totals->seeds++ == 0) {
+    if (totals->seeds.count == 0) {
         totals->faults = json_object();
         totals->causes = json_array();
         totals->warnings = json_array();
     }
-    /* The verdict of a crashed run lacks the seed. */
-    json_object_set_new(verdict, "seed", json_integer((json_int_t)seed));
-    if (totals->counts[outcome]++ == 0)
-        totals->first[outcome] = json_incref(verdict);
-    if (run_result_is_excusable(verdict) && has_verdict(verdict, outcome))
-        totals->excusable++;
-    else if (!totals->decisive[outcome])
-        totals->decisive[outcome] = json_incref(verdict);
-    run_result_collect_warnings(verdict, totals->warnings);
-    totals->operations += number_of(verdict, "operations");
-    totals->faults_without_effect += number_of(verdict, "faults_without_effect");
-    totals->leader_changes += number_of(details, "leader_changes");
-    json_object_foreach(json_object_get(details, "faults"), kind, count)
+    bool is_example = add_causes(totals, result);
+    if (!is_example) {
+        text_clear(&result->directory);
+        result->has_page = false;
+    }
+    if (!first->result)
+        *first = (struct totals_seed){run_result_encode(result), totals->seeds.count};
+    verdict_add_seed(&totals->seeds, result);
+    warnings_collect(result, totals->warnings);
+    totals->counts[outcome]++;
+    totals->operations += result->operations;
+    totals->faults_without_effect += result->faults_without_effect;
+    totals->leader_changes += result->leader_changes;
+    json_object_foreach(result->faults, kind, count)
         increase(totals->faults, kind, (uint64_t)json_integer_value(count));
-    if (outcome == VERDICT_CANNOT_RUN)
-        return add_run_error(totals, verdict);
-    return outcome != VERDICT_PASS && add_expectations(totals, verdict, outcome);
+    return is_example;
 }
 
-/* Counts the seeds that do not affect the outcome. The result is 0 unless some seed has
- * passed, because only a pass shows that every expectation was tested. */
 static uint64_t count_excused(const struct totals *totals)
 {
-    return totals->random_faults && totals->counts[VERDICT_PASS] ? totals->excusable : 0;
+    return verdict_of_seeds(&totals->seeds).excused;
 }
 
-json_t *totals_choose(const struct totals *totals, enum verdict_outcome *outcome)
+struct run_result totals_choose(const struct totals *totals)
 {
-    for (*outcome = VERDICT_FAIL; *outcome <= VERDICT_UNKNOWN; (*outcome)++) {
-        if (totals->decisive[*outcome])
-            return totals->decisive[*outcome];
-        if (totals->first[*outcome] && !count_excused(totals))
-            return totals->first[*outcome];
-    }
-    *outcome = VERDICT_PASS;
-    return totals->first[VERDICT_PASS];
+    struct verdict_summary summary = verdict_of_seeds(&totals->seeds);
+    const struct totals_seed *first = totals->first[verdict_of_suite_result(summary.result)];
+    for (size_t i = 0; i < 2; i++)
+        if (first[i].result && first[i].number == summary.deciding.first)
+            return run_result_decode(first[i].result);
+    assert(totals->seeds.count == 0);
+    return (struct run_result){0};
 }
 
 void totals_free(struct totals *totals)
@@ -134,9 +126,9 @@ void totals_free(struct totals *totals)
     json_decref(totals->faults);
     json_decref(totals->causes);
     json_decref(totals->warnings);
-    for (size_t i = 0; i < TOTALS_OUTCOMES; i++) {
-        json_decref(totals->first[i]);
-        json_decref(totals->decisive[i]);
+    for (size_t i = 0; i < VERDICT_OUTCOMES; i++) {
+        json_decref(totals->first[i][0].result);
+        json_decref(totals->first[i][1].result);
     }
     *totals = (struct totals){0};
 }
@@ -176,7 +168,8 @@ void totals_append_summary(const struct totals *totals, struct text *out)
 {
     const char *kind, *separator = "";
     const json_t *count;
-    text_append(out, "covered: %" PRIu64 " seed%s (", totals->seeds, plural(totals->seeds));
+    text_append(out, "covered: %" PRIu64 " seed%s (", totals->seeds.count,
+                plural(totals->seeds.count));
     totals_append_counts(totals, out);
     text_append(out, "), %" PRIu64 " operation%s, %" PRIu64 " leader change%s\nfaults:  ",
                 totals->operations, plural(totals->operations), totals->leader_changes,
@@ -198,7 +191,7 @@ void totals_append_summary(const struct totals *totals, struct text *out)
         for (size_t i = 0; i < json_array_size(totals->causes); i++)
             if (has_verdict(json_array_get(totals->causes, i), outcome))
                 append_cause(json_array_get(totals->causes, i), out);
-    run_result_append_warnings(totals->warnings, "", out);
+    warnings_append(totals->warnings, "", out);
 }
 
 json_t *totals_json(const struct totals *totals)

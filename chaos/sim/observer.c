@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "chaos/experiment/experiment.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/sim/world.h"
+#include "chaos/verdict/input.h"
 #include "proxy/base/array.h"
 
 #define ROUND_NS (50 * NS_PER_MS)

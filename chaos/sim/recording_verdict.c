@@ -11,9 +11,10 @@
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/experiment.h"
 #include "chaos/history/txn.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/sim/json.h"
 #include "chaos/sim/recording.h"
+#include "chaos/verdict/input.h"
+#include "chaos/verdict/judge.h"
 
 /* The browser must stay responsive, so a longer search ends as unknown. */
 static const struct check_linearizable_limits limits = {.memory_bytes = 128 << 20,
@@ -26,6 +27,7 @@ struct moment {
     struct history history;  /* It owns its operations, and borrows the rest. */
     struct txn_history txns; /* It owns its transactions, and borrows the rest. */
     struct check_timeline timeline;
+    struct judge judge;
 };
 
 static void forget_later(struct moment *moment, uint64_t at_ns)
@@ -85,6 +87,8 @@ static void check_so_far(const struct moment *moment,
     if (moment->aborted && (moment->over || check_needs_periods(expectation)))
         state = CHECK_RUN_ABORTED;
     check_evaluate(expectation, &run, state, &settings, finding);
+    if (moment->over)
+        judge_qualify(&moment->judge, expectation, finding);
     log_search_free(&search);
     free(past);
 }
@@ -123,6 +127,7 @@ void recording_write_verdict(const struct recording *recording, uint64_t at_ns, 
         .over = at_ns >= recording->end_ns,
         .history = result->history,
         .timeline = input.timeline,
+        .judge = {.experiment = experiment, .observed = &observed},
         .aborted = !observed.periods,
     };
     if (!moment.over)

@@ -17,6 +17,7 @@
 #include "chaos/experiment/type.h"
 #include "chaos/history/file.h"
 #include "chaos/report/html/html.h"
+#include "chaos/report/render.h"
 #include "chaos/run/verdicts.h"
 #include "proxy/base/monotonic.h"
 
@@ -253,9 +254,12 @@ static void check_outputs(const struct report *report)
         history_read_run(text_get(&text), text.length, "history", &parsed, &fuzz_error));
     require(parsed.count >= history->count);
     text_clear(&text);
-    report_append_verdict(report, &text);
-    report_append_junit(report, &text);
+    struct run_result result = report_result(report);
+    render_text(&result, &text);
+    render_junit(&result, &text);
     json_t *journal = report_journal_json(report);
+    json_object_set_new(journal, "verdict", run_result_encode(&result));
+    run_result_free(&result);
     require(json_object_get(journal, "verdict") && json_dumpb(journal, NULL, 0, 0) > 0);
     size_t html_at = text.length;
     require_success(html_write(&(struct html_run){journal, &parsed}, NULL, 0, &text, &fuzz_error));

@@ -98,7 +98,7 @@ static void append_verdict(const struct html_report *html)
     text_append(html->out, "</p>\n");
 }
 
-const char *html_describe_history(const json_t *verdict)
+static const char *describe_history(const json_t *verdict)
 {
     if (json_is_true(json_object_get(verdict, "as_recorded")))
         return "identical to the recorded run";
@@ -110,7 +110,7 @@ const char *html_describe_history(const json_t *verdict)
 static void append_remarks(const struct html_report *html)
 {
     const json_t *warnings = json_object_get(html->verdict, "warnings");
-    const char *history = html_describe_history(html->verdict);
+    const char *history = describe_history(html->verdict);
     if (history)
         html_append_between(html->out, "<p>The history is ", history, ".</p>\n");
     for (size_t i = 0; i < json_array_size(warnings); i++)

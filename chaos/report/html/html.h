@@ -38,8 +38,6 @@ int html_write(const struct html_run *run, const struct html_log *logs, size_t l
 /* Appends a table that compares two runs, with a '*' before each row that differs. It returns the
  * same errors as html_write. */
 int html_compare(const struct html_run runs[2], struct text *out, struct error *error);
-/* Returns what a JSON verdict confirms about the history of a run in virtual time, or NULL. */
-const char *html_describe_history(const json_t *verdict);
 /* Appends untrusted text, escaped for the content or an attribute of HTML or XML. */
 void html_append_text(struct text *out, const char *text);
 

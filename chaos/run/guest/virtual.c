@@ -46,7 +46,7 @@ int run_virtual_merge_options(const struct experiment *experiment, struct run_op
     struct virtual_options *virtual = &options->virtual;
     if (!file->enabled || cluster_mode_of(options->mode)->runs_in_process)
         return 0;
-    virtual->enabled = true;
+    options->mode = CLUSTER_MODE_VIRTUAL;
     virtual->memory_bytes = virtual->memory_bytes ?: file->memory_bytes;
     if (!virtual->date_s)
         virtual->date_s = file->date_s == VIRTUAL_DATE_TODAY ? (uint64_t)wall_now_ns() / NS_PER_S
@@ -70,13 +70,14 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
                       struct error *error)
 {
     const struct virtual_options *options = &run->virtual;
-    if (!options->enabled && (options->variable_count || options->memory_bytes || options->date_s))
+    bool runs_in_guest = cluster_mode_of(run->mode)->runs_in_guest;
+    if (!runs_in_guest && (options->variable_count || options->memory_bytes || options->date_s))
         return error_set_at(error, -EINVAL,
                             options->variable_count ? "--env"
                             : options->date_s       ? "--date"
                                                     : "--memory",
                             "this option needs --virtual");
-    if (!options->enabled || run->origin)
+    if (!runs_in_guest || run->origin)
         return 0;
     if (cluster_type_of(experiment->cluster.network)->adopts_nodes)
         return error_set_at(error, -EINVAL, "--virtual",
@@ -192,15 +193,15 @@ static void print_error(void *argument, const char *line)
 /* ---- the run --------------------------------------------------------------------------------- */
 
 /* Returns the outcome of the run, or a negative errno if it has no verdict. */
-static int interpret(const struct guest_outcome *outcome, struct error *error)
+static int interpret(const struct launch *launch, struct error *error)
 {
     char ending[64];
-    int status = outcome->status;
-    if (outcome->output.length && WIFEXITED(status) && WEXITSTATUS(status) <= VERDICT_UNKNOWN)
+    int status = launch->outcome.status;
+    bool has_result = faccessat(launch->directory_fd, "journal.json", F_OK, 0) == 0;
+    if (has_result && WIFEXITED(status) && WEXITSTATUS(status) <= VERDICT_UNKNOWN)
         return WEXITSTATUS(status);
     if (signals_count())
-        return outcome->output.length ? VERDICT_CANNOT_RUN
-                                      : error_set(error, -ECANCELED, "interrupted");
+        return has_result ? VERDICT_CANNOT_RUN : error_set(error, -ECANCELED, "interrupted");
     return error_set(error, -ECHILD, "the run in the guest has ended without a verdict, %s",
                      process_describe_status(status, ending, sizeof(ending)));
 }
@@ -290,7 +291,7 @@ static int execute(struct launch *launch, struct error *error)
     };
     int code = request && late ? guest_run(&setup, &launch->outcome, error)
                                : error_set(error, -EILSEQ, REQUEST_ENCODING_MESSAGE);
-    code = code < 0 ? code : interpret(&launch->outcome, error);
+    code = code < 0 ? code : interpret(launch, error);
     if (code >= 0 && !signals_count())
         launch->record = make_record(launch, &setup);
     free(request);
@@ -306,18 +307,17 @@ static bool agree_on(const json_t *a, const json_t *b, const char *name)
 }
 
 /* Returns whether the run has repeated the history that its file records for this seed. */
-static bool compare_with_file(const struct launch *launch, struct virtual_comparison *result)
+static bool compare_with_file(const struct launch *launch, struct run_result *result)
 {
     json_t *recorded = virtual_record_read(&launch->context->experiment);
     bool is_same = agree_on(recorded, launch->record, RECORD_HISTORY);
     if (is_same) {
-        json_object_set_new(result->fields, "as_recorded", json_true());
+        result->as_recorded = json_true();
     } else if (json_object_get(recorded, RECORD_HISTORY) &&
                (!launch->context->options.has_seed || agree_on(recorded, launch->record, "seed"))) {
-        json_object_set_new(result->fields, "as_recorded", json_false());
+        result->as_recorded = json_false();
         text_append(&result->warnings, "the history differs from the recorded run; ");
-        json_object_set_new(result->fields, "changed_inputs",
-                            record_compare(recorded, launch->record, &result->warnings));
+        result->changed_inputs = record_compare(recorded, launch->record, &result->warnings);
         text_append(&result->warnings, "\n");
     }
     json_decref(recorded);
@@ -325,7 +325,7 @@ static bool compare_with_file(const struct launch *launch, struct virtual_compar
 }
 
 /* The failure stands, whatever happens in the second run. */
-static void run_again(const struct launch *first, struct virtual_comparison *result)
+static void run_again(const struct launch *first, struct run_result *result)
 {
     struct run_context *context = first->context;
     struct launch second = {context, first->view, first->request, .is_silent = true,
@@ -341,7 +341,7 @@ static void run_again(const struct launch *first, struct virtual_comparison *res
     int code = second.directory_fd < 0 ? second.directory_fd : execute(&second, &error);
     bool is_same = agree_on(first->record, second.record, RECORD_HISTORY);
     if (second.record)
-        json_object_set_new(result->fields, "repeatable", json_boolean(is_same));
+        result->repeatable = json_boolean(is_same);
     if (second.record && !is_same) {
         text_append(&result->warnings,
                     "the failure is not repeatable: the run in the subdirectory " SECOND_RUN
@@ -356,6 +356,8 @@ static void run_again(const struct launch *first, struct virtual_comparison *res
     if (second.directory_fd >= 0) {
         if (is_same || signals_count())
             directory_discard(second.directory_fd, absolute, false);
+        else if (second.record)
+            report_rebuild_html(second.directory_fd, shown, &error);
         close(second.directory_fd);
     }
     guest_outcome_free(&second.outcome);
@@ -366,22 +368,25 @@ static void run_again(const struct launch *first, struct virtual_comparison *res
 }
 
 /* An interrupted run has no record, because nothing can repeat it. */
-static int check_determinism(struct launch *launch, bool has_failed, struct error *error)
+static void check_determinism(const struct launch *launch)
 {
-    const struct run_context *context = launch->context;
-    int code = virtual_record_write_replay(context, launch->record, error);
-    if (code < 0 || !launch->record)
-        return code;
-    struct virtual_comparison result = {.fields = json_object()};
-    if (compare_with_file(launch, &result))
-        json_object_set_new(result.fields, "repeatable", json_true());
-    else if (has_failed && !context->options.virtual.runs_once)
-        run_again(launch, &result);
-    json_object_set(result.fields, "record", launch->record);
-    code = virtual_record_report(context, &result, &launch->outcome.output, error);
-    json_decref(result.fields);
-    text_free(&result.warnings);
-    return code;
+    struct run_result *result = &launch->context->result;
+    struct error error = {0};
+    char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    if (virtual_record_write_replay(launch->context, launch->record, &error) < 0)
+        run_result_set_error(result, error_text(&error, message, sizeof(message)));
+    if (!launch->record)
+        return;
+    result->record = json_incref(launch->record);
+    if (compare_with_file(launch, result))
+        result->repeatable = json_true();
+    else if (verdict_of_run(result) == VERDICT_FAIL && !launch->context->options.runs_once)
+        run_again(launch, result);
+    if (json_is_true(result->as_recorded))
+        text_append(&result->notes, "history: identical to the recorded run\n");
+    else if (json_is_true(result->repeatable))
+        text_append(&result->notes,
+                    "history: identical in two runs, so the failure is repeatable\n");
 }
 
 /* A replay must see the recorded paths, even if this checkout has lost or gained its .git. */
@@ -398,9 +403,8 @@ static char *find_repository(const struct experiment *experiment, const char *fi
     return repository;
 }
 
-enum verdict_outcome run_in_guest(struct run_context *context, const char *file_directory)
+int run_in_guest(struct run_context *context, const char *file_directory, struct error *error)
 {
-    struct error error = {0};
     char *repository = find_repository(&context->experiment, file_directory);
     char *project = repository ?: realpath(file_directory, NULL);
     char *work = realpath(context->experiment.program_directory ?: ".", NULL);
@@ -412,20 +416,15 @@ enum verdict_outcome run_in_guest(struct run_context *context, const char *file_
                             .directory_fd = context->directory_fd,
                             .is_repository = repository != NULL};
     launch.request = encode_request(&launch, file_directory);
-    int code = execute(&launch, &error);
-    if (code >= 0 && check_determinism(&launch, code == VERDICT_FAIL, &error) < 0) {
-        terminal_print_error(&error);
-        code = code == VERDICT_FAIL ? code : -EIO;
-    }
+    int code = execute(&launch, error);
     if (code >= 0)
-        fputs(text_get(&launch.outcome.output), stdout);
+        code = run_context_receive(context, error);
+    if (code == 0)
+        check_determinism(&launch);
     guest_outcome_free(&launch.outcome);
     json_decref(launch.request);
     json_decref(launch.record);
     free(project);
     free(work);
-    if (code >= 0)
-        return (enum verdict_outcome)code;
-    report_set_run_error(&context->report, &error);
-    return run_context_close(context); /* This replaces any verdict that the guest has written. */
+    return code;
 }

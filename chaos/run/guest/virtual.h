@@ -1,7 +1,7 @@
 /* Does an ordinary run inside a guest with virtual time (chaos/virtual/guest.h).
  *
  * The guest gets two requests. The first has everything that may influence the run. The second has
- * the user's paths and output options, and the guest reads it only once the cluster is down. Until
+ * the user's paths and command line, and the guest reads it only once the cluster is down. Until
  * then it prints a coloured event log with its own paths, which the host adapts line by line.
  *
  * The first request has the experiment in its canonical form, which a replay shares with its
@@ -19,8 +19,8 @@ int run_virtual_merge_options(const struct experiment *experiment, struct run_op
 /* Refuses a run that cannot be done in virtual time, and options that need --virtual without it. */
 int run_virtual_check(const struct experiment *experiment, const struct run_options *run,
                       struct error *error);
-/* Takes the place of the run and of run_context_close. */
-enum verdict_outcome run_in_guest(struct run_context *context, const char *file_directory);
+/* Does the run in a guest, and sets the result of the started context, unless it fails. */
+int run_in_guest(struct run_context *context, const char *file_directory, struct error *error);
 /* Implements `sever GUEST_RUN_COMMAND`. */
 int run_guest_main(void);
 

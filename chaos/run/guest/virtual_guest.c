@@ -85,7 +85,7 @@ static void translate_buffer(const struct guest_view *view, char *buffer, size_t
 static void prepare_report(struct run_context *context)
 {
     struct report *report = &context->report;
-    struct report_verdicts *verdicts = &report->verdicts;
+    struct verdict_findings *verdicts = &report->verdicts;
     dprintf(GUEST_FD_COMPUTING, "\n");
     late_request = read_request(GUEST_FD_LATE_REQUEST);
     request_decode_output(json_object_get(late_request, "output"), &context->options, &origin);
@@ -112,17 +112,17 @@ int run_guest_main(void)
     request = read_request(GUEST_FD_REQUEST);
     origin = (struct run_origin){
         .directory = GUEST_OUT,
-        .colour = true,
         .events = fdopen(GUEST_FD_EVENTS, "w"),
         .file_directory = json_text_at(request, "files"),
         .program_directory = json_string_value(json_object_get(request, "programs")),
         .prepare_run = prepare_run,
         .prepare_report = prepare_report,
     };
-    struct run_options options = {.origin = &origin, .file = VIEW_EXPERIMENT, .out = GUEST_OUT};
+    struct run_options options = {
+        .origin = &origin, .file = VIEW_EXPERIMENT, .out = GUEST_OUT, .mode = CLUSTER_MODE_VIRTUAL};
     request_decode_run(json_object_get(request, "run"), &options);
     enum verdict_outcome outcome =
-        chdir(json_text_at(request, "work")) == 0 ? run_experiment(&options) : VERDICT_CANNOT_RUN;
+        chdir(json_text_at(request, "work")) == 0 ? run_for_origin(&options) : VERDICT_CANNOT_RUN;
     free(options.extra);
     json_decref(request);
     json_decref(late_request);

@@ -11,7 +11,6 @@
 #include "chaos/virtual/record.h"
 #include "proxy/base/date.h"
 #include "proxy/base/json_text.h"
-#include "proxy/base/plain.h"
 #include "proxy/base/text_file.h"
 
 /* ---- the history ----------------------------------------------------------------------------- */
@@ -126,71 +125,4 @@ int virtual_record_write_replay(const struct run_context *context, json_t *recor
     code = report_write_file(&context->report, VIRTUAL_TIMELINE_FILE, &steps, error);
     text_free(&steps);
     return code < 0 ? code : write_exact_replay(context, record, error);
-}
-
-/* ---- reports --------------------------------------------------------------------------------- */
-
-static void extend_text(const struct virtual_comparison *comparison, struct text *out)
-{
-    const char *line = text_get(&comparison->warnings);
-    report_append_repeatability(comparison->fields, "", out);
-    for (const char *end; (end = strchr(line, '\n')); line = end + 1)
-        plain_append_line(out, "warning: %.*s", (int)(end - line), line);
-}
-
-/* Searches and suites show the warnings of their runs. The flags are those of json_dumps. */
-static void extend_json(const struct virtual_comparison *comparison, bool is_journal, size_t flags,
-                        struct text *text)
-{
-    json_t *root = json_loads(text_get(text), JSON_ALLOW_NUL, NULL);
-    json_t *verdict = is_journal ? json_object_get(root, "verdict") : root;
-    const char *line = text_get(&comparison->warnings);
-    if (!root)
-        return;
-    json_object_update(verdict, comparison->fields);
-    if (*line && !json_object_get(verdict, "warnings"))
-        json_object_set_new(verdict, "warnings", json_array());
-    for (const char *end; (end = strchr(line, '\n')); line = end + 1)
-        json_array_append_new(json_object_get(verdict, "warnings"),
-                              json_stringn(line, (size_t)(end - line)));
-    char *extended = memory_must(json_dumps(root, flags));
-    text_clear(text);
-    text_append(text, "%s\n", extended);
-    free(extended);
-    json_decref(root);
-}
-
-/* The HTML report is made from the journal, which must have been extended already. */
-static int extend_reports(const struct run_context *context, const char *lines, struct error *error)
-{
-    struct text report = {0}, junit = {0};
-    int code = read_result(context, "report.txt", &report, error);
-    code = code < 0 ? code : read_result(context, "junit.xml", &junit, error);
-    text_append(&report, "%s", lines);
-    report_extend_junit(lines, &junit);
-    code = code < 0 ? code : report_write_file(&context->report, "report.txt", &report, error);
-    code = code < 0 ? code : report_write_file(&context->report, "junit.xml", &junit, error);
-    text_free(&report);
-    text_free(&junit);
-    return code < 0 ? code : report_rebuild_html(context->directory_fd, context->directory, error);
-}
-
-int virtual_record_report(const struct run_context *context,
-                          const struct virtual_comparison *comparison, struct text *output,
-                          struct error *error)
-{
-    struct text journal = {0}, lines = {0};
-    if (context->options.json)
-        extend_json(comparison, false, JSON_INDENT(2), output);
-    else
-        extend_text(comparison, output);
-    int code = read_result(context, "journal.json", &journal, error);
-    extend_json(comparison, true, JSON_INDENT(1) | JSON_REAL_PRECISION(9), &journal);
-    extend_text(comparison, &lines);
-    code = code < 0 ? code : report_write_file(&context->report, "journal.json", &journal, error);
-    if (code == 0 && lines.length)
-        code = extend_reports(context, text_get(&lines), error);
-    text_free(&journal);
-    text_free(&lines);
-    return code;
 }

@@ -55,7 +55,6 @@ struct launch {
     struct kubectl kubectl;
     FILE *stream; /* This reads kubectl's output until the deadline or an interruption. */
     uint64_t deadline_ns, heartbeat_ns; /* No heartbeat is sent while heartbeat_ns is 0. */
-    struct text verdict; /* The end of the output is held back until all files have arrived. */
 };
 
 /* ---- kubectl --------------------------------------------------------------------------------- */
@@ -384,19 +383,20 @@ static int send_files(const struct launch *launch, FILE *out, struct error *erro
     return code;
 }
 
-/* Prints the event log, which ends with an empty line, and keeps the verdict that follows it. */
 static void relay_output(struct launch *launch)
 {
-    bool holds = !launch->context->event_log.out;
-    for (int byte, last = 0; (byte = fgetc(launch->stream)) != EOF; last = byte) {
+    struct text line = {0};
+    for (int byte; (byte = fgetc(launch->stream)) != EOF;) {
         if (byte == TRANSFER_MARK && ungetc(byte, launch->stream) != EOF)
-            return;
-        holds |= byte == '\n' && last == '\n';
-        if (holds)
-            text_append_bytes(&launch->verdict, &(char){(char)byte}, 1);
-        else if (putchar(byte) == '\n')
-            fflush(stdout);
+            break;
+        if (byte == '\n') {
+            event_log_relay(&launch->context->event_log, text_get(&line));
+            text_clear(&line);
+        } else {
+            text_append_bytes(&line, &(char){(char)byte}, 1);
+        }
     }
+    text_free(&line);
 }
 
 /* Returns the outcome of the run, or a negative errno. */
@@ -559,29 +559,37 @@ static void delete_ruleset(const struct launch *launch)
     finish(&kubectl, 0, &ignored);
 }
 
-enum verdict_outcome run_on_kubernetes(struct run_context *context, const char *file_directory)
+static int receive_result(struct launch *launch, struct error *error)
+{
+    struct run_result *result = &launch->context->result;
+    char message[ERROR_MESSAGE_MAX + ERROR_PLACE_MAX];
+    int code = run_context_receive(launch->context, error);
+    enum verdict_outcome outcome = verdict_of_run(result);
+    if (outcome == VERDICT_PASS && check_services(launch, error) < 0)
+        run_result_set_error(result, error_text(error, message, sizeof(message)));
+    if (outcome == VERDICT_FAIL && check_services(launch, error) == -EREMOTE)
+        text_append(&result->warnings, "%s\n", error->message);
+    return code;
+}
+
+int run_on_kubernetes(struct run_context *context, const char *file_directory, struct error *error)
 {
     struct launch launch = {.context = context,
                             .file_directory = file_directory,
                             .files = open(file_directory, O_PATH | O_CLOEXEC)};
     struct kubectl cleanup = {.output = -1, .errors = -1};
-    struct error error = {0}, remains = {0};
-    int code = prepare(&launch, &error);
+    struct error remains = {0};
+    int code = prepare(&launch, error);
     if (code == 0)
         code = spawn(&launch,
                      (const char *[]){"delete", "job", launch.name, "--ignore-not-found",
                                       "--cascade=foreground", "--timeout=30s", NULL},
-                     &cleanup, &error);
+                     &cleanup, error);
     if (code == 0)
-        code = run_in_pod(&launch, &error);
-    if (code == VERDICT_PASS && check_services(&launch, &error) < 0)
-        code = -EREMOTE;
-    if (code == VERDICT_FAIL && check_services(&launch, &error) == -EREMOTE)
-        terminal_print_line(stderr, "sever: warning: %s", error.message);
+        code = run_in_pod(&launch, error);
     if (code >= 0)
-        fputs(text_get(&launch.verdict), stdout);
-    fflush(stdout);
-    if (launch.job && code != VERDICT_PASS)
+        code = receive_result(&launch, error);
+    if (launch.job && verdict_of_run(&context->result) != VERDICT_PASS)
         delete_ruleset(&launch);
     if (finish(&cleanup, launch.is_refused ? SIGKILL : 0, &remains) < 0)
         terminal_print_line(stderr, "sever: warning: the job %s may still exist: %s", launch.name,
@@ -591,10 +599,6 @@ enum verdict_outcome run_on_kubernetes(struct run_context *context, const char *
     json_decref(launch.groups);
     json_decref(launch.slices);
     json_decref(launch.pod);
-    text_free(&launch.verdict);
     free(launch.program);
-    if (code >= 0)
-        return (enum verdict_outcome)code;
-    report_set_run_error(&context->report, &error);
-    return run_context_close(context);
+    return code;
 }

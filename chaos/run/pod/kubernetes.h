@@ -2,7 +2,7 @@
  * Job with kubectl, attaches to its pod, and lets the sever in that pod do the run.
  *
  * Each side sends files and then one message (transfer.h). After its request, the user's side sends
- * a heartbeat every second, and the pod exits without it. The pod sends the output of the run, the
+ * a heartbeat every second, and the pod exits without it. The pod sends the event log, the
  * files of the results, and the exit status. */
 #ifndef SEVER_CHAOS_RUN_POD_KUBERNETES_H
 #define SEVER_CHAOS_RUN_POD_KUBERNETES_H
@@ -12,14 +12,13 @@
 
 #define KUBERNETES_POD_COMMAND "--in-pod"
 /* Both sides must agree on this. Raise the number whenever the request or its results change. */
-#define KUBERNETES_VERSION SEVER_VERSION " (run protocol 3)"
+#define KUBERNETES_VERSION SEVER_VERSION " (run protocol 4)"
 enum { KUBERNETES_REFUSED = 127 }; /* The pod has printed why it cannot do the run. */
 enum { KUBERNETES_HEARTBEAT = '.', KUBERNETES_INTERRUPT = 'i' };
 
-/* Does the run in a pod, and prints its verdict. The caller has called run_context_begin, and
- * catches signals. No object is left in the cluster, however this process ends. */
-enum verdict_outcome run_on_kubernetes(struct run_context *context, const char *file_directory);
-
+/* Does the run in a pod, and sets the result of the started context, unless it fails. No object is
+ * left in the cluster, however this process ends. */
+int run_on_kubernetes(struct run_context *context, const char *file_directory, struct error *error);
 /* This is the main function of the pod. It keeps all files in the working directory. */
 int run_kubernetes_pod_main(void);
 

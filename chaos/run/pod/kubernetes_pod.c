@@ -26,6 +26,7 @@ static _Noreturn void become_run(json_t *request)
     char *files = realpath("files", NULL);
     struct run_origin origin = {.namespace = kube_text(request, "namespace"),
                                 .ruleset = kube_text(request, "ruleset"),
+                                .events = stdout,
                                 .file_directory = files};
     struct run_options options = {.origin = &origin, .out = "../out"};
     request_decode_run(request, &options);
@@ -33,7 +34,7 @@ static _Noreturn void become_run(json_t *request)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigaction(SIGINT, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     bool is_ready = freopen("/dev/null", "r", stdin) && files && chdir(files) == 0;
-    enum verdict_outcome outcome = is_ready ? run_experiment(&options) : VERDICT_CANNOT_RUN;
+    enum verdict_outcome outcome = is_ready ? run_for_origin(&options) : VERDICT_CANNOT_RUN;
     json_decref(request);
     free(options.extra);
     free(files);

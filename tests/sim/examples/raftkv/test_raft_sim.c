@@ -6,7 +6,7 @@
 #include "tests/sim/examples/sim.h"
 
 #include "chaos/check/finding.h"
-#include "chaos/nemesis/verdict.h"
+#include "chaos/verdict/input.h"
 #include "examples/raftkv/core/raft.h"
 
 enum { SEEDS = 40, SEEDS_FOR_A_BUG = 1000 };

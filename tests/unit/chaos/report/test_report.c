@@ -10,6 +10,7 @@
 
 #include "chaos/experiment/experiment.h"
 #include "chaos/report/html/html.h"
+#include "chaos/report/render.h"
 #include "chaos/report/report.h"
 
 static struct experiment_expectation expectations[] = {
@@ -48,6 +49,19 @@ static void fill(struct fixture *fixture, enum check_verdict first, enum check_v
                                       .observed.records = &fixture->record,
                                       .observed.record_count = 1,
                                       .verdicts.results = fixture->results};
+}
+
+/* The result passes through its codec, as it does on the way out of a child process. */
+static void render(void (*format)(const struct run_result *, struct text *),
+                   const struct report *report, struct text *out)
+{
+    struct run_result result = report_result(report);
+    json_t *object = run_result_encode(&result);
+    struct run_result copy = run_result_decode(object);
+    format(&copy, out);
+    json_decref(object);
+    run_result_free(&copy);
+    run_result_free(&result);
 }
 
 static enum verdict_outcome decide(enum check_verdict first, enum check_verdict second,
@@ -93,7 +107,7 @@ static void junit_has_one_case_per_expectation(void **state)
     fill(&fixture, CHECK_FAIL, CHECK_UNKNOWN, NEMESIS_PROVED);
     text_append(&fixture.report.verdicts.explanation, "read <3> & died");
     fixture.results[0].explained = true;
-    report_append_junit(&fixture.report, &xml);
+    render(render_junit, &fixture.report, &xml);
     assert_non_null(
         strstr(text_get(&xml), "tests=\"2\" failures=\"1\" errors=\"1\" time=\"2.000\""));
     assert_non_null(strstr(text_get(&xml), "<testsuite name=\"a &amp; b\""));
@@ -115,7 +129,7 @@ static void junit_reports_ineffective_faults_and_run_errors(void **state)
     struct fixture fixture;
     struct text xml = {0};
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_UNPROVED);
-    report_append_junit(&fixture.report, &xml);
+    render(render_junit, &fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"3\" failures=\"0\" errors=\"1\""));
     assert_non_null(strstr(text_get(&xml), "split: leader / rest"));
     assert_null(strstr(text_get(&xml), "the run got through"));
@@ -123,7 +137,7 @@ static void junit_reports_ineffective_faults_and_run_errors(void **state)
     fixture.record.proof = NEMESIS_PROVED; /* Only the run error remains. */
     strncpy(fixture.report.verdicts.run_error, "n1 ended",
             sizeof(fixture.report.verdicts.run_error) - 1);
-    report_append_junit(&fixture.report, &xml);
+    render(render_junit, &fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"3\" failures=\"0\" errors=\"1\""));
     assert_non_null(strstr(text_get(&xml), "name=\"the run got through\""));
     assert_non_null(strstr(text_get(&xml), "<error message=\"n1 ended\">n1 ended\nagain: "));
@@ -133,7 +147,7 @@ static void junit_reports_ineffective_faults_and_run_errors(void **state)
     fixture.record.proof = NEMESIS_PENDING;
     strncpy(fixture.report.verdicts.run_error, "no severd",
             sizeof(fixture.report.verdicts.run_error) - 1);
-    report_append_junit(&fixture.report, &xml);
+    render(render_junit, &fixture.report, &xml);
     assert_non_null(strstr(text_get(&xml), "tests=\"2\" failures=\"0\" errors=\"2\""));
     assert_non_null(strstr(text_get(&xml), "<error message=\"no severd\">no severd\nagain: "));
     text_free(&xml);
@@ -158,14 +172,14 @@ static void the_verdict_names_the_step_and_how_to_run_again(void **state)
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_UNPROVED);
     fixture.report.options.extra_arguments = extra;
     fixture.report.options.extra_count = 2;
-    report_append_verdict(&fixture.report, &text);
+    render(render_text, &fixture.report, &text);
     assert_non_null(strstr(text_get(&text), "NO EFFECT  line 12, split: leader / rest"));
     assert_non_null(strstr(text_get(&text), "verdict: cannot run (seed 7)"));
     assert_non_null(
         strstr(text_get(&text), "sever run 'my file.yaml' --seed 7 -- --bug 'it'\\''s'\n"));
     text_clear(&text);
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
-    report_append_verdict(&fixture.report, &text);
+    render(render_text, &fixture.report, &text);
     assert_non_null(strstr(text_get(&text), "verdict: pass (seed 7)"));
     assert_null(strstr(text_get(&text), "again:"));
     text_free(&text);
@@ -179,16 +193,15 @@ static void a_simulated_run_says_how_to_run_it_for_real(void **state)
     fill(&fixture, CHECK_FAIL, CHECK_PASS, NEMESIS_PROVED);
     fixture.report.options.mode = CLUSTER_MODE_SIMULATED;
     fixture.report.directory = NULL;
-    fixture.report.search.first_seed = 3;
-    fixture.report.search.seeds = 5;
-    report_append_verdict(&fixture.report, &text);
+    render(render_text, &fixture.report, &text);
     const char *end = strstr(text_get(&text), "verdict:");
     assert_non_null(end);
     assert_string_equal(end, "verdict: fail (seed 7)\n"
-                             "seeds:   5 tried, starting at 3: this is the first that fails\n"
                              "again:   sever sim 'my file.yaml' --seed 7\n"
                              "real:    sever run 'my file.yaml' --seed 7  # without simulation\n");
-    json_t *verdict = report_verdict_json(&fixture.report);
+    struct run_result result = report_result(&fixture.report);
+    json_t *verdict = run_result_encode(&result);
+    run_result_free(&result);
     assert_true(json_is_true(json_object_get(verdict, "simulated")));
     assert_true(json_is_null(json_object_get(verdict, "directory")));
     json_decref(verdict);
@@ -213,8 +226,6 @@ static void the_journal_is_valid_json_despite_invalid_utf8(void **state)
     json_t *change = json_array_get(json_object_get(journal, "roles"), 0);
     assert_int_equal(json_integer_value(json_object_get(change, "time_ns")), -500);
     assert_string_equal(json_string_value(json_object_get(change, "node")), "n2");
-    json_t *verdict = json_object_get(journal, "verdict");
-    assert_string_equal(json_string_value(json_object_get(verdict, "verdict")), "fail");
     char *text = json_dumps(journal, 0);
     assert_non_null(text);
     free(text);
@@ -272,7 +283,7 @@ static void the_times_of_the_cases_add_up_to_that_of_the_run(void **state)
     struct text xml = {0};
     long suite;
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_UNPROVED); /* three cases */
-    report_append_junit(&fixture.report, &xml);
+    render(render_junit, &fixture.report, &xml);
     assert_int_equal(sum_times(text_get(&xml), &suite), 2000);
     assert_int_equal(suite, 2000);
     text_free(&xml);
@@ -289,12 +300,12 @@ static void node_output_cannot_forge_report_lines(void **state)
     strncpy(fixture.report.verdicts.run_error, message_text,
             sizeof(fixture.report.verdicts.run_error) - 1);
     text_append(&fixture.report.verdicts.explanation, "n1 read \033[31m5\n");
-    report_append_verdict(&fixture.report, &out);
+    render(render_text, &fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));
     assert_null(strstr(text_get(&out), "\nverdict: pass"));
     assert_non_null(strstr(text_get(&out), "\nCANNOT RUN  n1 ended: \\x1b[2J"));
     text_clear(&out);
-    report_append_junit(&fixture.report, &out);
+    render(render_junit, &fixture.report, &out);
     assert_null(strchr(text_get(&out), '\033'));
     text_free(&fixture.report.verdicts.explanation);
     text_free(&out);
@@ -370,11 +381,13 @@ static void one_unwritable_file_does_not_block_the_others(void **state)
     struct error error = {0};
     assert_non_null(mkdtemp(directory));
     fill(&fixture, CHECK_PASS, CHECK_PASS, NEMESIS_PROVED);
+    struct run_result result = report_result(&fixture.report);
+    json_t *journal = report_journal_json(&fixture.report);
     fixture.report.directory = directory;
     fixture.report.directory_fd = open(directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     snprintf(path, sizeof(path), "%s/junit.xml", directory);
     assert_int_equal(mkdir(path, 0755), 0);
-    assert_compare(report_write_files(&fixture.report, "story", &error), <, 0);
+    assert_compare(report_write_files(&fixture.report, &result, journal, "story", &error), <, 0);
     assert_string_equal(error.place, path);
     for (size_t i = 0; i < 2; i++) {
         snprintf(path, sizeof(path), "%s/%s", directory, names_of_files[i]);
@@ -382,9 +395,9 @@ static void one_unwritable_file_does_not_block_the_others(void **state)
     }
     snprintf(path, sizeof(path), "%s/junit.xml", directory);
     assert_int_equal(rmdir(path), 0);
-    assert_int_equal(report_write_files(&fixture.report, "story", &error), 0);
+    assert_int_equal(report_write_files(&fixture.report, &result, journal, "story", &error), 0);
     /* A second call overwrites the files. */
-    assert_int_equal(report_write_files(&fixture.report, "again", &error), 0);
+    assert_int_equal(report_write_files(&fixture.report, &result, journal, "again", &error), 0);
     for (size_t i = 0; i < 3; i++) {
         snprintf(path, sizeof(path), "%s/%s", directory, names_of_files[i]);
         assert_int_equal(unlink(path), 0);
@@ -392,6 +405,8 @@ static void one_unwritable_file_does_not_block_the_others(void **state)
     assert_int_equal(report_write_history(&fixture.report, &error), 0); /* There is no history. */
     assert_int_equal(rmdir(directory), 0);                              /* No other file is left. */
     close(fixture.report.directory_fd);
+    json_decref(journal);
+    run_result_free(&result);
 }
 
 int main(void)

@@ -7,6 +7,7 @@
 
 #include "chaos/check/log_search.h"
 #include "chaos/process/log_file.h"
+#include "chaos/report/render.h"
 #include "chaos/run/node_logs.h"
 #include "chaos/run/sim/report.h"
 #include "chaos/run/verdicts.h"
@@ -43,14 +44,14 @@ static void expect(struct trial trial, enum verdict_outcome outcome, const char 
     } else {
         run_sim_report_check(&setup, &result, &report);
     }
-    report_append_verdict(&report, &text);
+    struct run_result verdict = report_result(&report);
+    render_text(&verdict, &text);
     if (report_decide(&report) != outcome || !strstr(text_get(&text), words))
         fail_msg("expected %s with '%s', got:\n%s", verdict_outcome_name(outcome), words,
                  text_get(&text));
-    json_t *verdict = report_verdict_json(&report);
-    assert_int_equal(json_object_get(verdict, "obstacle_cause") != NULL,
+    assert_int_equal(verdict.run_error_cause == CAUSE_DRAWN_FAULTS,
                      strstr(report.verdicts.run_error, "no fault of the kind") != NULL);
-    json_decref(verdict);
+    run_result_free(&verdict);
     text_free(&text);
     report_free(&report);
     sim_result_free(&result);

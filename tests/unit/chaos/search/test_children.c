@@ -16,21 +16,21 @@ static uint64_t next_forever(void *context, uint64_t number, size_t running)
     return 3600 * NS_PER_S;
 }
 
-static json_t *never_clean_up(void *context, uint64_t number)
+static struct run_result never_clean_up(void *context, uint64_t number)
 {
     (void)context;
     (void)number;
     sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
     for (;;)
         pause();
-    return NULL;
+    return (struct run_result){0};
 }
 
-static bool count_cancelled(void *context, struct run_result *result)
+static bool count_cancelled(void *context, struct child_result *result)
 {
     unsigned *count = context;
     assert_true(result->cancelled);
-    assert_int_equal(result->outcome, VERDICT_CANNOT_RUN);
+    assert_int_equal(verdict_of_run(&result->run), VERDICT_CANNOT_RUN);
     ++*count;
     return true;
 }
@@ -61,16 +61,18 @@ static uint64_t next_two_briefly(void *context, uint64_t number, size_t running)
 }
 
 /* The child inherits a blocked SIGTERM, so the signal cannot come too early. */
-static json_t *answer_when_stopped(void *context, uint64_t number)
+static struct run_result answer_when_stopped(void *context, uint64_t number)
 {
     sigwaitinfo(context, NULL);
-    return json_pack("{s:s}", "verdict", number ? "pass" : "fail");
+    return run_result_decode(
+        json_pack("{s:[{s:s}]}", "expectations", "verdict", number ? "pass" : "fail"));
 }
 
-static bool expect_only_the_failure(void *context, struct run_result *result)
+static bool expect_only_the_failure(void *context, struct child_result *result)
 {
     (void)context;
-    assert_int_equal(result->outcome, result->number ? VERDICT_CANNOT_RUN : VERDICT_FAIL);
+    assert_int_equal(verdict_of_run(&result->run),
+                     result->number ? VERDICT_CANNOT_RUN : VERDICT_FAIL);
     function_called();
     return true;
 }

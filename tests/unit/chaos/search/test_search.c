@@ -7,6 +7,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "chaos/report/render.h"
 #include "chaos/search/search.h"
 #include "chaos/search/totals.h"
 #include "proxy/base/monotonic.h"
@@ -14,11 +15,13 @@
 enum { FIRST = 5 };
 
 static struct run_context context;
+static struct run_result found;
+static const char *letters;
 
 /* Each letter is a seed: it passes (.), fails expectation a or b, fails a slowly (A), is not tested
  * (n), stops serving (d), is unknown (u), can't run (c), is killed (k) or hangs (h). All further
  * seeds pass. */
-static json_t *describe(char letter, uint64_t seed)
+static struct run_result describe(char letter, uint64_t seed)
 {
     bool a = letter == 'a' || letter == 'A', b = letter == 'b', unknown = strchr("ndu", letter);
     const char *verdict = a || b ? "fail" : unknown ? "unknown" : "pass";
@@ -41,12 +44,16 @@ static json_t *describe(char letter, uint64_t seed)
     if (letter == 'c')
         json_object_set_new(result, "obstacle_summary",
                             json_sprintf("n%d is not ready", (int)seed));
-    return result;
+    struct run_result decoded = run_result_decode(result);
+    json_decref(result);
+    decoded.seed = seed;
+    return decoded;
 }
 
-static json_t *simulate(void *argument, uint64_t seed)
+static struct run_result simulate(struct run_context *unused, uint64_t seed)
 {
-    const char *script = argument;
+    (void)unused;
+    const char *script = letters;
     char letter = seed - FIRST < strlen(script) ? script[seed - FIRST] : (char)'.';
     if (letter == 'k')
         raise(SIGKILL);
@@ -57,27 +64,27 @@ static json_t *simulate(void *argument, uint64_t seed)
     return describe(letter, seed);
 }
 
-static int search(const char *script, struct run_options options)
+static enum verdict_outcome search(const char *script, struct run_options options)
 {
     static struct experiment experiment = {.seed = FIRST};
     static char name[] = "scripted";
-    char *copy = memory_copy_text(script);
+    letters = script;
+    run_result_free(&found);
     report_free(&context.report);
     experiment.name = name;
     options.mode = CLUSTER_MODE_SIMULATED;
     options.quiet = true;
     context = (struct run_context){.options = options, .experiment = experiment};
     context.report = (struct report){.experiment = &context.experiment, .options.file = "f.yaml"};
-    int result = search_run(&context, simulate, copy);
-    free(copy);
+    found = search_seeds(&context, simulate);
     assert_int_equal(waitpid(-1, NULL, WNOHANG), -1); /* No child is left. */
-    return result;
+    return verdict_of_run(&found);
 }
 
 static void assert_summary_has(const char *words)
 {
-    if (!strstr(text_get(&context.report.search.summary), words))
-        fail_msg("no '%s' in:\n%s", words, text_get(&context.report.search.summary));
+    if (!strstr(text_get(&found.notes), words))
+        fail_msg("no '%s' in:\n%s", words, text_get(&found.notes));
 }
 
 static void the_lowest_failure_is_reported_for_any_number_of_jobs(void **state)
@@ -85,11 +92,12 @@ static void the_lowest_failure_is_reported_for_any_number_of_jobs(void **state)
     (void)state;
     for (unsigned jobs = 1; jobs <= 7; jobs += 3) {
         struct run_options options = {.search = 1000000, .jobs = jobs};
-        assert_int_equal(search(".u.Abh", options), RUN_REPLAY_SEED);
-        assert_int_equal(context.report.options.seed, FIRST + 3);
-        assert_int_equal(context.report.search.seeds, 4);
+        assert_int_equal(search(".u.Abh", options), VERDICT_FAIL);
+        assert_int_equal(found.seed, FIRST + 3);
+        assert_int_equal(json_integer_value(json_object_get(found.searched, "seeds")), 4);
         assert_string_equal(
-            text_get(&context.report.search.summary),
+            text_get(&found.notes),
+            "seeds:   4 tried, starting at 5: this is the first that fails\n"
             "covered: 4 seeds (2 pass, 1 fail, 1 unknown), 40 operations, 4 leader changes\n"
             "faults:  8 kill\n"
             "cause:   fail in 1 seed (8): a\n           seed 8: seen\n"
@@ -101,14 +109,14 @@ static void a_search_that_keeps_going_groups_the_causes(void **state)
 {
     (void)state;
     search("cabacaa.c", (struct run_options){.search = 10, .jobs = 3, .keep_going = true});
-    assert_int_equal(context.report.options.seed, FIRST + 1);
-    assert_int_equal(context.report.search.seeds, 10);
+    assert_int_equal(found.seed, FIRST + 1);
+    assert_int_equal(json_integer_value(json_object_get(found.searched, "seeds")), 10);
     assert_summary_has("fail in 4 seeds (6, 8, 10, ...): a\n");
     assert_summary_has("fail in 1 seed (7): b\n");
     assert_summary_has("cannot run in 3 seeds (5, 9, 13): n5 is not ready\n");
     struct text junit = {0};
-    report_append_junit(&context.report, &junit);
-    assert_non_null(strstr(text_get(&junit), "tests=\"2\" failures=\"1\" errors=\"1\""));
+    render_junit(&found, &junit);
+    assert_non_null(strstr(text_get(&junit), "tests=\"4\" failures=\"2\" errors=\"1\""));
     assert_non_null(strstr(text_get(&junit), "name=\"seed 7: b\""));
     text_free(&junit);
 }
@@ -117,12 +125,12 @@ static void a_crash_or_a_hang_is_reported_and_the_search_goes_on(void **state)
 {
     (void)state;
     assert_int_equal(search(".k", (struct run_options){.search = 4}), VERDICT_CANNOT_RUN);
-    assert_int_equal(context.report.options.seed, FIRST + 1);
-    assert_string_equal(context.report.verdicts.run_error,
+    assert_int_equal(found.seed, FIRST + 1);
+    assert_string_equal(text_get(&found.run_error),
                         "the run crashed (Killed), probably because the system ran out of memory");
     assert_summary_has("4 seeds (3 pass, 1 cannot run)");
-    assert_int_equal(search("ka", (struct run_options){.search = 4}), RUN_REPLAY_SEED);
-    assert_int_equal(context.report.options.seed, FIRST + 1);
+    assert_int_equal(search("ka", (struct run_options){.search = 4}), VERDICT_FAIL);
+    assert_int_equal(found.seed, FIRST + 1);
     struct run_options limited = {.search = 2, .jobs = 1, .timeout_ns = 10 * NS_PER_MS};
     assert_int_equal(search("hh", limited), VERDICT_CANNOT_RUN);
     assert_summary_has("2 seeds (5, 6): the run did not end within 10ms, and was stopped\n");
@@ -133,19 +141,34 @@ static void the_time_or_a_failure_or_a_broken_setup_ends_a_search(void **state)
     (void)state;
     struct run_options hour = {.time_ns = 3600 * NS_PER_S};
     search("", (struct run_options){.time_ns = 1, .jobs = 1});
-    assert_int_equal(context.report.search.seeds, 1);
+    assert_int_equal(json_integer_value(json_object_get(found.searched, "seeds")), 1);
     search("..a", hour);
-    assert_int_equal(context.report.search.seeds, 3);
+    assert_int_equal(json_integer_value(json_object_get(found.searched, "seeds")), 3);
     search("cccccccccc", hour);
-    assert_int_equal(context.report.search.seeds, 5);
-    assert_string_equal(context.report.search.result, "none could be run, so the search stopped");
+    assert_int_equal(json_integer_value(json_object_get(found.searched, "seeds")), 5);
+    assert_summary_has("none could be run, so the search stopped");
     char breaks_later[112] = ".cccccc.";
     memset(breaks_later + 8, 'c', 102);
     breaks_later[110] = 'a';
-    assert_int_equal(search(breaks_later, hour), RUN_REPLAY_SEED);
+    assert_int_equal(search(breaks_later, hour), VERDICT_CANNOT_RUN);
     assert_summary_has("108 seeds (2 pass, 106 cannot run)");
     search("cccccccccca", (struct run_options){.search = 20});
-    assert_int_equal(context.report.options.seed, FIRST + 10);
+    assert_int_equal(found.seed, FIRST + 10);
+}
+
+static bool add(struct totals *totals, struct run_result result)
+{
+    bool is_example = totals_add(totals, &result);
+    run_result_free(&result);
+    return is_example;
+}
+
+static void assert_choice(const struct totals *totals, enum verdict_outcome outcome, uint64_t seed)
+{
+    struct run_result chosen = totals_choose(totals);
+    assert_int_equal(verdict_of_run(&chosen), outcome);
+    assert_int_equal(chosen.seed, seed);
+    run_result_free(&chosen);
 }
 
 static void the_worst_seed_decides_the_outcome(void **state)
@@ -153,28 +176,18 @@ static void the_worst_seed_decides_the_outcome(void **state)
     (void)state;
     static const struct {
         const char *script;
-        bool random_faults;
         enum verdict_outcome outcome;
-        int seed;
+        uint64_t seed;
     } cases[] = {
-        {"...", false, VERDICT_PASS, 0},      {".ucb", false, VERDICT_FAIL, 3},
-        {".uc", true, VERDICT_CANNOT_RUN, 2}, {".n", false, VERDICT_UNKNOWN, 1},
-        {"n.n", true, VERDICT_PASS, 1},       {"nn", true, VERDICT_UNKNOWN, 0},
-        {".nu", true, VERDICT_UNKNOWN, 2},
+        {"...", VERDICT_PASS, 0},    {".ucb", VERDICT_FAIL, 3}, {".uc", VERDICT_CANNOT_RUN, 2},
+        {".u", VERDICT_UNKNOWN, 1},  {"n.n", VERDICT_PASS, 1},  {"nn", VERDICT_UNKNOWN, 0},
+        {".nu", VERDICT_UNKNOWN, 2},
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        struct totals totals = {.random_faults = cases[i].random_faults};
-        enum verdict_outcome outcome;
-        for (size_t seed = 0; cases[i].script[seed]; seed++) {
-            char letter = cases[i].script[seed];
-            json_t *verdict = describe(letter, seed);
-            outcome = letter == '.' ? VERDICT_PASS : letter == 'b' ? VERDICT_FAIL : VERDICT_UNKNOWN;
-            totals_add(&totals, seed, letter == 'c' ? VERDICT_CANNOT_RUN : outcome, verdict);
-            json_decref(verdict);
-        }
-        const json_t *chosen = totals_choose(&totals, &outcome);
-        assert_int_equal(outcome, cases[i].outcome);
-        assert_int_equal(json_integer_value(json_object_get(chosen, "seed")), cases[i].seed);
+        struct totals totals = {0};
+        for (size_t seed = 0; cases[i].script[seed]; seed++)
+            add(&totals, describe(cases[i].script[seed], seed));
+        assert_choice(&totals, cases[i].outcome, cases[i].seed);
         totals_free(&totals);
     }
 }
@@ -185,12 +198,10 @@ static void many_reasons_for_not_running_do_not_hide_a_failure(void **state)
     struct totals totals = {0};
     struct text summary = {0};
     for (uint64_t seed = 0; seed < 26; seed++) {
-        json_t *verdict = describe('b', seed);
-        json_object_set_new(verdict, "obstacle", json_sprintf("reason %c", 'a' + (int)seed));
-        bool is_example =
-            totals_add(&totals, seed, seed < 25 ? VERDICT_CANNOT_RUN : VERDICT_FAIL, verdict);
+        struct run_result result = describe(seed < 25 ? '.' : 'b', seed);
+        text_append(&result.run_error, "reason %c", 'a' + (int)seed);
+        bool is_example = add(&totals, result);
         assert_int_equal(is_example, seed < TOTALS_CAUSES_MAX + TOTALS_EXAMPLES || seed == 25);
-        json_decref(verdict);
     }
     totals_append_summary(&totals, &summary);
     assert_non_null(strstr(text_get(&summary), "in 5 seeds (20, 21, 22, ...): other reasons\n"));
@@ -203,16 +214,11 @@ static void a_seed_whose_cluster_stops_serving_prevents_a_pass(void **state)
 {
     (void)state;
     static const char script[] = ".nnnnd";
-    struct totals totals = {.random_faults = true};
+    struct totals totals = {0};
     struct text summary = {0};
-    enum verdict_outcome outcome;
     for (uint64_t seed = 0; script[seed]; seed++) {
-        json_t *verdict = describe(script[seed], seed);
-        bool kept = totals_add(&totals, seed, seed ? VERDICT_UNKNOWN : VERDICT_PASS, verdict);
-        assert_int_equal(kept, seed != 0 && seed != 4);
-        totals_choose(&totals, &outcome);
-        assert_int_equal(outcome, script[seed] == 'd' ? VERDICT_UNKNOWN : VERDICT_PASS);
-        json_decref(verdict);
+        assert_int_equal(add(&totals, describe(script[seed], seed)), seed != 0 && seed != 4);
+        assert_choice(&totals, seed == 5 ? VERDICT_UNKNOWN : VERDICT_PASS, seed == 5 ? 5 : 0);
     }
     json_t *json = totals_json(&totals);
     totals_append_summary(&totals, &summary);
@@ -226,17 +232,13 @@ static void a_seed_whose_cluster_stops_serving_prevents_a_pass(void **state)
 static void a_seed_without_one_kind_of_fault_is_excused_by_a_pass(void **state)
 {
     (void)state;
-    struct totals totals = {.random_faults = true};
-    enum verdict_outcome outcome;
+    struct totals totals = {0};
     for (uint64_t seed = 0; seed < 3; seed++) {
-        enum verdict_outcome own = seed == 1 ? VERDICT_PASS : VERDICT_CANNOT_RUN;
-        json_t *verdict = describe(seed == 1 ? '.' : 'c', seed);
+        struct run_result result = describe(seed == 1 ? '.' : 'c', seed);
         if (seed == 0)
-            json_object_set_new(verdict, "obstacle_cause", json_string("drawn-faults"));
-        totals_add(&totals, seed, own, verdict);
-        assert_ptr_equal(totals_choose(&totals, &outcome), verdict);
-        assert_int_equal(outcome, own);
-        json_decref(verdict);
+            result.run_error_cause = CAUSE_DRAWN_FAULTS;
+        add(&totals, result);
+        assert_choice(&totals, seed == 1 ? VERDICT_PASS : VERDICT_CANNOT_RUN, seed);
     }
     totals_free(&totals);
 }

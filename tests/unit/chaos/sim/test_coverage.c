@@ -4,7 +4,7 @@
 
 #include "chaos/check/checker.h"
 #include "chaos/check/finding.h"
-#include "chaos/nemesis/verdict.h"
+#include "chaos/verdict/input.h"
 
 #define SPLIT "timeline: [{at: 1s, isolate: n1}, {at: 4s, heal: all}]\n"
 #define SPLIT_LEADER "timeline: [{at: 1s, isolate: leader}, {at: 4s, heal: all}]\n"

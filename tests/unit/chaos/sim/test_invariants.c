@@ -3,9 +3,9 @@
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
 #include "chaos/check/finding.h"
-#include "chaos/nemesis/verdict.h"
 #include "chaos/sim/apkv.h"
 #include "chaos/sim/world.h"
+#include "chaos/verdict/input.h"
 #include "examples/raftkv/core/raft.h"
 
 #define LIGHT "workload: {kind: register, clients: 3, keys: 3, rate: 40}\n"

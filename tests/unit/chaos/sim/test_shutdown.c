@@ -1,7 +1,7 @@
 /* "minority shuts down", and the other expectations when nodes exit by themselves. */
 #include "tests/unit/chaos/sim/sim_fixture.h"
 
-#include "chaos/nemesis/verdict.h"
+#include "chaos/verdict/input.h"
 #include "tests/unit/chaos/check/lib_expectation.h"
 
 static void assert_result(const struct check_result *found, enum check_verdict verdict,

@@ -19,7 +19,7 @@ static void each_refusal_says_what_to_do(void **state)
     assert_int_equal(run_virtual_check(&context.experiment, &context.options, NULL), 0);
     context.options.virtual.memory_bytes = 1 << 30;
     assert_refused(&context, "needs --virtual");
-    context.options.virtual.enabled = true;
+    context.options.mode = CLUSTER_MODE_VIRTUAL;
     assert_refused(&context, "run 'make virtual'");
     context.options.hold = true;
     assert_refused(&context, "'run' step");

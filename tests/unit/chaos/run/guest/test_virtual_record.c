@@ -85,7 +85,7 @@ static void a_file_keeps_its_options_and_its_record(void **state)
     assert_true(json_equal(record, copy));
     assert_int_equal(run_virtual_merge_options(&experiment, &real, NULL), 0);
     assert_int_equal(run_virtual_merge_options(&experiment, &simulated, NULL), 0);
-    assert_true(real.virtual.enabled && !simulated.virtual.enabled);
+    assert_true(real.mode == CLUSTER_MODE_VIRTUAL && simulated.mode == CLUSTER_MODE_SIMULATED);
     assert_int_equal(real.virtual.memory_bytes, written.memory_bytes);
     assert_int_equal(real.virtual.variable_count, 2);
     experiment_free(&experiment);

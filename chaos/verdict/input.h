@@ -1,7 +1,7 @@
 /* Converts the records of a run into the input of the checkers. The command line and the browser
  * simulator both use it. */
-#ifndef SEVER_CHAOS_NEMESIS_VERDICT_H
-#define SEVER_CHAOS_NEMESIS_VERDICT_H
+#ifndef SEVER_CHAOS_VERDICT_INPUT_H
+#define SEVER_CHAOS_VERDICT_INPUT_H
 
 #include "chaos/nemesis/observations.h"
 

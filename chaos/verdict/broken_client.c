@@ -1,4 +1,4 @@
-#include "chaos/run/broken_client.h"
+#include "chaos/verdict/broken_client.h"
 
 #include <errno.h>
 

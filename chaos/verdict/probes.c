@@ -1,5 +1,5 @@
 /* The probes are checked one at a time, because one that works must not hide one that fails. */
-#include "chaos/run/probe_verdicts.h"
+#include "chaos/verdict/probes.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -69,22 +69,22 @@ static void doubt_skipped(const struct history *all, size_t probe, struct histor
     check_result_free(&worst);
 }
 
-static void evaluate_probe(const struct report *report, size_t probe,
+static void evaluate_probe(const struct judge *judge, size_t probe,
                            const struct experiment_expectation *expectation,
                            struct check_timeline timeline, const struct check_settings *settings,
                            struct check_result *finding)
 {
-    const struct experiment_workload *workload = &report->experiment->probes[probe].workload;
+    const struct experiment_workload *workload = &judge->experiment->probes[probe].workload;
     struct history own = {0};
-    size_t *indexes = select_probe(report->observed.probes, workload->probe, &own);
+    size_t *indexes = select_probe(judge->observed->probes, workload->probe, &own);
     timeline.clientless &= workload->skipped_nodes;
     timeline.periods = hide_nodes(expectation, &timeline, workload->skipped_nodes);
     const struct check_run run = {workload, &own, &timeline};
     check_evaluate(expectation, &run,
-                   report->observed.periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
+                   judge->observed->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
                    finding);
-    doubt_skipped(report->observed.probes, probe, &own, expectation, &run, finding);
-    if (report->observed.probes != report->observed.history)
+    doubt_skipped(judge->observed->probes, probe, &own, expectation, &run, finding);
+    if (judge->observed->probes != judge->observed->history)
         finding->evidence_count = 0;
     for (size_t i = 0; i < finding->evidence_count; i++)
         finding->evidence[i] = indexes[finding->evidence[i]];
@@ -102,7 +102,7 @@ static bool applies(const struct experiment *experiment, size_t probe,
            (nodes & ~experiment->probes[probe].workload.skipped_nodes);
 }
 
-void probe_verdicts_evaluate(const struct report *report,
+void probe_verdicts_evaluate(const struct judge *judge,
                              const struct experiment_expectation *expectation,
                              const struct check_timeline *timeline,
                              const struct check_settings *settings, struct check_result *finding)
@@ -110,17 +110,17 @@ void probe_verdicts_evaluate(const struct report *report,
     struct text summary = {0};
     *finding = (struct check_result){0};
     check_result_set(finding, CAUSE_EXPERIMENT, "not tested: no probe is sent to that node");
-    for (size_t i = 0; report->observed.probes && i < report->experiment->probe_count; i++) {
+    for (size_t i = 0; judge->observed->probes && i < judge->experiment->probe_count; i++) {
         struct check_result next;
-        if (!applies(report->experiment, i, expectation))
+        if (!applies(judge->experiment, i, expectation))
             continue;
-        evaluate_probe(report, i, expectation, *timeline, settings, &next);
+        evaluate_probe(judge, i, expectation, *timeline, settings, &next);
         bool is_worse = !summary.length || next.cause > finding->cause;
         if (is_worse)
             text_clear(&summary);
         if (is_worse || next.verdict == finding->verdict)
             text_append(&summary, "%s%s (probe %s)", summary.length ? " | " : "", next.summary,
-                        report->experiment->probes[i].workload.probe);
+                        judge->experiment->probes[i].workload.probe);
         check_result_free(is_worse ? finding : &next);
         if (is_worse)
             *finding = next;

@@ -1,6 +1,6 @@
 /* Distinguishes a broken client from an unavailable system. */
-#ifndef SEVER_CHAOS_RUN_BROKEN_CLIENT_H
-#define SEVER_CHAOS_RUN_BROKEN_CLIENT_H
+#ifndef SEVER_CHAOS_VERDICT_BROKEN_CLIENT_H
+#define SEVER_CHAOS_VERDICT_BROKEN_CLIENT_H
 
 #include "chaos/nemesis/periods.h"
 #include "proxy/base/error.h"

@@ -1,5 +1,5 @@
 /* Converts the records of a run into the input of the checkers. */
-#include "chaos/nemesis/verdict.h"
+#include "chaos/verdict/input.h"
 
 #include <stdlib.h>
 #include <string.h>

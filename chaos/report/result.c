@@ -1,0 +1,241 @@
+/* Condenses the report of a run into its result. */
+#include <inttypes.h>
+
+#include "chaos/experiment/type.h"
+#include "chaos/nemesis/cluster.h"
+#include "chaos/report/report.h"
+#include "chaos/verdict/input.h"
+#include "proxy/base/plain.h"
+
+static void append_counts(const struct report *report, struct text *out)
+{
+    struct workload_counts counts = {0};
+    size_t watchdogs = 0;
+    const struct history *history = report->observed.history;
+    if (!history || history->count == 0)
+        return;
+    for (size_t i = 0; i < history->count; i++) {
+        workload_count(&counts, &history->operations[i]);
+        watchdogs += experiment_workload_has_clients(&report->experiment->workload) &&
+                     history->operations[i].client >= report->experiment->workload.clients;
+    }
+    text_append(out, "%zu operations: %" PRIu64 " ok, %" PRIu64 " refused, %" PRIu64 " unknown",
+                history->count, counts.ok, counts.refused, counts.unknown);
+    if (counts.timed_out)
+        text_append(out, ", %" PRIu64 " timed out without effect", counts.timed_out);
+    text_append(out, "\n");
+    if (watchdogs)
+        text_append(
+            out, "%zu of them were sent by watchdog clients, to a node whose own clients were %s\n",
+            watchdogs, report->experiment->workload.fails_over ? "waiting or gone" : "all waiting");
+    if (history->missed_count)
+        text_append(out,
+                    "%zu more were due but never started, because their client was still waiting\n",
+                    history->missed_count);
+}
+
+static void append_probe_counts(const struct report *report, struct text *out)
+{
+    size_t ok = 0;
+    if (!report->observed.probes || report->observed.probes == report->observed.history)
+        return;
+    for (size_t i = 0; i < report->observed.probes->count; i++)
+        ok += report->observed.probes->operations[i].outcome == HISTORY_OK;
+    text_append(out, "%zu probes: %zu ok, %zu failed (see probes.html)\n",
+                report->observed.probes->count, ok, report->observed.probes->count - ok);
+}
+
+static void append_unproved(const struct report *report, struct text *out)
+{
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
+        if (report_step_obstructs(report, record))
+            plain_append_line(out, "%s  line %u, %s: %s", nemesis_proof_word(record),
+                              record->step->line, record->step->text,
+                              record->evidence ? record->evidence : "no effect was observed");
+    }
+}
+
+static void append_harmless(const struct report *report, struct text *out)
+{
+    size_t steps = 0, harmless = 0;
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct nemesis_record *record = &report->observed.records[i];
+        steps += record->proof != NEMESIS_NOT_NEEDED;
+        harmless += record->proof == NEMESIS_UNPROVED && !report_step_obstructs(report, record);
+    }
+    if (harmless)
+        text_append(out, "%zu of %zu steps had no effect, which is normal for random faults\n",
+                    harmless, steps);
+}
+
+/* A node has joined or left when its membership is certain again, and differs from before. */
+static void append_membership(const struct report *report, struct text *out)
+{
+    const struct experiment_cluster *cluster = &report->experiment->cluster;
+    const struct periods *periods = report->observed.periods;
+    size_t changes = 0;
+    if (!cluster->membership.is_described || !periods || periods->count == 0)
+        return;
+    node_set first = node_set_all(cluster->node_count - cluster->membership.spares);
+    node_set members = first, uncertain = 0;
+    for (size_t i = 0; i < periods->count; i++) {
+        uncertain = 0;
+        for (size_t node = 0; node < cluster->node_count; node++) {
+            uint8_t now = periods->items[i].membership[node];
+            bool differs = now == (node_set_has(members, node) ? CHECK_NO_MEMBER : CHECK_MEMBER);
+            uncertain |= (now == CHECK_MAYBE_MEMBER) ? node_set_of(node) : 0;
+            members ^= differs ? node_set_of(node) : 0;
+            changes += differs;
+        }
+    }
+    if (changes) {
+        text_append(out, "the membership changed %zu time%s, from ", changes,
+                    changes == 1 ? "" : "s");
+        nemesis_append_names(cluster, first, out);
+    }
+    text_append(out, changes ? " to " : "the membership remained ");
+    nemesis_append_names(cluster, members, out);
+    text_append(out, "%s", uncertain ? "; a change was unfinished for " : "");
+    nemesis_append_names(cluster, uncertain, out);
+    text_append(out, "\n");
+}
+
+static uint64_t count_leader_changes(const struct report *report)
+{
+    uint64_t changes = 0;
+    size_t leader = SIZE_MAX;
+    for (size_t i = 0; i < report->observed.role_count; i++) {
+        const struct report_role_change *change = &report->observed.roles[i];
+        if (!verdict_is_leader(&report->experiment->cluster, change->role))
+            continue;
+        changes += leader != SIZE_MAX && change->node != leader &&
+                   change->at_ns > report->observed.start_ns;
+        leader = change->node;
+    }
+    return changes;
+}
+
+/* Returns the fault's name in a random nemesis, or else its name in a timeline. */
+static const char *kind_name(const struct experiment_step *step)
+{
+    if (experiment_nemesis_kind_of(step) != NEMESIS_KINDS)
+        return experiment_nemesis_kind_name(experiment_nemesis_kind_of(step));
+    return step_has_link_fault(step->action) ? ruleset_fault_type_name(step->fault.type)
+                                             : step_action_name(step->action);
+}
+
+static json_t *count_faults(const struct report *report)
+{
+    json_t *faults = json_object();
+    for (size_t i = 0; i < report->observed.record_count; i++) {
+        const struct experiment_step *step = report->observed.records[i].step;
+        if (!report->observed.records[i].done_ns || step_ends_fault(step) ||
+            step_is_check(step->action))
+            continue;
+        json_int_t count = json_integer_value(json_object_get(faults, kind_name(step)));
+        json_object_set_new(faults, kind_name(step), json_integer(count + 1));
+    }
+    return faults;
+}
+
+static json_t *encode_audit(const struct report *report, const struct check_audit *audit)
+{
+    json_t *read = json_array(), *lacking = json_array();
+    for (size_t i = 0; i < report->experiment->cluster.node_count; i++) {
+        if (node_set_has(audit->read, i))
+            json_array_append_new(read, json_string(report->experiment->cluster.nodes[i]));
+        if (node_set_has(audit->lacking, i))
+            json_array_append_new(lacking, json_string(report->experiment->cluster.nodes[i]));
+    }
+    return json_pack("{s:b, s:o, s:o}", "serves", audit->service == CHECK_SERVICE_RESUMED, "read",
+                     read, "lacking", lacking);
+}
+
+static struct result_violation describe_violation(const struct report *report,
+                                                  const struct check_violation *found)
+{
+    struct result_violation violation = {
+        .status = found->status,
+        .time_ns = found->at_ns ? (int64_t)(found->at_ns - report->observed.start_ns) : 0,
+        .sample = found->sample,
+        .is_covered = found->is_covered};
+    text_append(&violation.kind, "%s", found->kind ?: "");
+    for (size_t i = 0; i < report->observed.record_count; i++)
+        violation.blocking_steps += report_step_obstructs(report, &report->observed.records[i]);
+    return violation;
+}
+
+static struct result_expectation describe_expectation(const struct report *report, size_t index)
+{
+    struct result_expectation item = {.cause = CAUSE_ABORTED};
+    text_append(&item.text, "%s", report->experiment->expectations[index].text);
+    if (!report->verdicts.results)
+        return item;
+    const struct check_result *found = &report->verdicts.results[index];
+    item.is_checked = true;
+    item.verdict = found->verdict;
+    item.cause = found->cause;
+    item.is_explained = found->explained;
+    item.has_violation = found->verdict == CHECK_FAIL;
+    if (item.has_violation)
+        item.violation = describe_violation(report, &found->violation);
+    text_append(&item.summary, "%s", found->summary);
+    text_append(&item.log, "%s", text_get(&found->log));
+    item.evidence = found->evidence_count ? json_array() : NULL;
+    for (size_t k = 0; k < found->evidence_count; k++)
+        json_array_append_new(item.evidence, json_integer((json_int_t)found->evidence[k]));
+    return item;
+}
+
+struct run_result report_result(const struct report *report)
+{
+    const struct observations *observed = &report->observed;
+    const struct verdict_findings *findings = &report->verdicts;
+    struct run_result result = {
+        .seed = report->options.seed,
+        .is_model = cluster_mode_of(report->options.mode)->is_model,
+        .is_virtual = cluster_mode_of(report->options.mode)->runs_in_guest,
+        .expectation_count = report->experiment->expectation_count,
+        .operations = observed->history ? observed->history->count : 0,
+        .operations_never_begun = observed->history ? observed->history->missed_count : 0,
+        .faults_without_effect = report_count_unproved(report),
+        .leader_changes = count_leader_changes(report),
+        .duration_ns =
+            observed->end_ns > observed->start_ns ? observed->end_ns - observed->start_ns : 0,
+        .faults = count_faults(report),
+    };
+    result.expectations =
+        memory_allocate_zeroed(result.expectation_count + 1, sizeof(*result.expectations));
+    for (size_t i = 0; i < result.expectation_count; i++)
+        result.expectations[i] = describe_expectation(report, i);
+    text_append(&result.name, "%s", report->experiment->name);
+    text_append(&result.directory, "%s", report->directory ?: "");
+    text_append(&result.run_error, "%s", findings->run_error);
+    text_append(&result.run_error_summary, "%s", findings->run_error_summary);
+    text_append(&result.warnings, "%s", text_get(&findings->warnings));
+    text_append(&result.explanation, "%s", text_get(&findings->explanation));
+    text_append(&result.client_output, "%s", text_get(&observed->clients));
+    if (report->options.file)
+        report_append_command(report, &result.again);
+    if (report->options.file && result.is_model)
+        report_append_real_command(report, &result.real);
+    if (observed->audit && observed->audit->service != CHECK_SERVICE_NOT_AUDITED)
+        result.audit = encode_audit(report, observed->audit);
+    append_unproved(report, &result.blocking_steps);
+    if (findings->lacks_fault_kind && !result.blocking_steps.length)
+        result.run_error_cause = CAUSE_DRAWN_FAULTS;
+    append_counts(report, &result.overview);
+    append_probe_counts(report, &result.overview);
+    append_harmless(report, &result.overview);
+    append_membership(report, &result.overview);
+    return result;
+}
+
+enum verdict_outcome report_decide(const struct report *report)
+{
+    struct run_result result = report_result(report);
+    enum verdict_outcome outcome = verdict_of_run(&result);
+    run_result_free(&result);
+    return outcome;
+}

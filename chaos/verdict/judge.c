@@ -1,0 +1,253 @@
+#include "chaos/verdict/judge.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdlib.h>
+
+#include "chaos/check/log_search.h"
+#include "chaos/experiment/expect/type.h"
+#include "chaos/experiment/type.h"
+#include "chaos/verdict/input.h"
+#include "chaos/verdict/probes.h"
+
+void verdict_findings_free(struct verdict_findings *verdicts)
+{
+    for (size_t i = 0; i < verdicts->result_count; i++)
+        check_result_free(&verdicts->results[i]);
+    free(verdicts->results);
+    text_free(&verdicts->explanation);
+    text_free(&verdicts->warnings);
+}
+
+void verdict_set_run_error(struct verdict_findings *findings, const struct error *error)
+{
+    if (findings->run_error[0] && !findings->lacks_fault_kind)
+        return;
+    findings->lacks_fault_kind = false;
+    struct error brief = error_without_details(error);
+    error_text(error, findings->run_error, sizeof(findings->run_error));
+    if (error->details_at)
+        error_text(&brief, findings->run_error_summary, sizeof(findings->run_error_summary));
+}
+
+/* Among random faults, some are bound to meet idle links or dead nodes. A command that failed, and
+ * a node that never responded again, are still not acceptable. */
+bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
+                       const struct nemesis_record *record)
+{
+    const struct periods *periods = observed->periods;
+    enum step_failure on_failure = step_type_of(record->step->action)->on_failure;
+    if (record->proof != NEMESIS_UNPROVED)
+        return false;
+    if (!experiment->random_faults || on_failure == STEP_BLOCKS_PASS || record->is_skipped)
+        return true;
+    if (on_failure == STEP_TOLERATED || !periods || periods->count == 0)
+        return false;
+    for (size_t i = 0; i < experiment->cluster.node_count; i++)
+        if (node_set_has(record->nodes, i) &&
+            node_set_has(periods->items[periods->count - 1].restarting, i))
+            return true;
+    return false;
+}
+
+/* A single random fault may have no effect. But if a required kind has none, the faults probably
+ * can't reach this cluster, and the run has not tested what it was asked to. Another seed that
+ * passes shows that they can, so searches and suites then excuse this run. */
+static void check_fault_kinds(const struct judge *judge)
+{
+    struct nemesis_tally tally = nemesis_count_kinds(
+        &judge->experiment->nemesis, judge->observed->records, judge->observed->record_count);
+    struct error error = {0};
+    if (!tally.missing || !judge->observed->periods || judge->findings->run_error[0])
+        return;
+    enum nemesis_kind kind = 0;
+    while (!(tally.missing >> kind & 1))
+        kind++;
+    if (tally.injected[kind])
+        error_set(&error, -EINVAL,
+                  "no fault of the kind '%s' had an effect on the nodes (%zu injected): check that "
+                  "they %s, or list other kinds in 'faults'",
+                  experiment_nemesis_kind_name(kind), tally.injected[kind],
+                  experiment_nemesis_kind_advice(kind));
+    else
+        error_set(&error, -EINVAL,
+                  "no fault of the kind '%s' was injected: make the 'duration' longer, or the "
+                  "'interval' shorter",
+                  experiment_nemesis_kind_name(kind));
+    verdict_set_run_error(judge->findings, &error);
+    judge->findings->lacks_fault_kind = true;
+}
+
+/* A client that has read a value back works in principle, so a stale read is the system's fault. */
+static bool has_read_a_value(const struct history *history)
+{
+    for (size_t i = 0; i < history->count; i++) {
+        const struct history_operation *read = &history->operations[i];
+        bool number = operation_returns(read->function, OPERATION_RETURNS_NUMBER) &&
+                      read->value != HISTORY_NIL && read->value != HISTORY_GARBAGE;
+        bool string = operation_returns(read->function, OPERATION_RETURNS_STRING) && read->string &&
+                      *read->string;
+        if (read->outcome == HISTORY_OK && (number || string))
+            return true;
+    }
+    return false;
+}
+
+/* A failure before the first fault may be a mistake in the user's own client. */
+static void blame_client(const struct judge *judge, const struct check_result *finding)
+{
+    uint64_t first_fault_ns =
+        judge->observed->record_count ? judge->observed->records[0].began_ns : UINT64_MAX;
+    if (finding->evidence_count == CHECK_EVIDENCE_MAX)
+        return; /* Later operations may have been left out. */
+    for (size_t i = 0; i < finding->evidence_count; i++)
+        if (judge->observed->history->operations[finding->evidence[i]].settled_ns >= first_fault_ns)
+            return;
+    text_append(&judge->findings->explanation, "  This happened before any fault was injected.\n");
+    if (!has_read_a_value(judge->observed->history))
+        text_append(&judge->findings->explanation,
+                    "  No read returned a value: check that the client reads what it writes.\n");
+}
+
+static void explain(const struct judge *judge, bool linearizable,
+                    const struct check_result *finding)
+{
+    bool strings = linearizable && workload_type_of(judge->experiment->workload.kind)->data ==
+                                       WORKLOAD_DATA_STRINGS;
+    if (linearizable && !strings)
+        text_append(&judge->findings->explanation,
+                    "  Each row shows a client, a node and an operation, "
+                    "with a bar from request to response.\n");
+    judge->findings->reason_at =
+        finding->reason_at ? judge->findings->explanation.length + finding->reason_at : 0;
+    text_append(&judge->findings->explanation, "%s%s", text_get(&finding->explanation),
+                strings ? "  Line numbers refer to history.jsonl.\n" : "");
+    if (linearizable && system_type_of(judge->experiment->cluster.system)->answers_by_program)
+        blame_client(judge, finding);
+}
+
+/* Other faults might have made a node log the line, so a search can excuse this seed. */
+static const char *find_idle_trigger(const struct judge *judge)
+{
+    const struct experiment_nemesis *nemesis = &judge->experiment->nemesis;
+    for (size_t k = 0; k < nemesis->trigger_count; k++)
+        if (!nemesis_trigger_had_effect(nemesis->triggers[k], judge->observed->records,
+                                        judge->observed->record_count))
+            return nemesis->triggers[k];
+    return NULL;
+}
+
+void judge_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
+                   struct check_result *result)
+{
+    const struct expectation_type *type = expectation_type_of(expectation->kind);
+    const struct experiment *experiment = judge->experiment;
+    const struct observations *observed = judge->observed;
+    const char *trigger = find_idle_trigger(judge);
+    if (observed->startup_failed &&
+        (type->demand == DEMAND_EVENTUAL_SERVICE || type->demand == DEMAND_RECOVERY)) {
+        result->violation = (struct check_violation){.kind = "never-ready"};
+        check_result_set(
+            result, CAUSE_VIOLATION,
+            "the cluster starts without faults, but never became ready after the startup faults");
+    } else if (observed->data_is_elsewhere && type->concerns_data == EXPECTATION_YES &&
+               result->cause <= CAUSE_DRAWN_FAULTS) {
+        check_result_set(result, CAUSE_DATA_ELSEWHERE, "%s", text_get(&observed->power_doubt));
+    } else if (result->verdict == CHECK_PASS && trigger) {
+        check_result_set(result, CAUSE_DRAWN_FAULTS,
+                         "not tested: the trigger \"%s\" never led to a fault; compare it with the "
+                         "nodes' logs, or search more seeds",
+                         trigger);
+    } else if (result->verdict == CHECK_PASS && experiment->startup_ns &&
+               experiment->nemesis.is_random &&
+               !nemesis_disturbed_startup(observed->records, observed->record_count)) {
+        check_result_set(result, CAUSE_DRAWN_FAULTS,
+                         "not tested: no fault had an effect during the startup; make 'startup' "
+                         "longer, or list other 'faults'");
+    }
+}
+
+static void evaluate(const struct judge *judge, size_t index, struct check_timeline timeline,
+                     const struct check_settings *settings)
+{
+    const struct experiment_expectation *expectation = &judge->experiment->expectations[index];
+    const struct check_run run = {&judge->experiment->workload, judge->observed->history,
+                                  &timeline};
+    struct check_result *result = &judge->findings->results[index];
+    struct check_log_search search = {0};
+    if (expectation_type_of(expectation->kind)->input == INPUT_LOGS) {
+        judge->search_logs(judge->context, expectation->pattern, &search);
+        timeline.log_search = &search;
+    }
+    if (expectation->of_probes)
+        probe_verdicts_evaluate(judge, expectation, &timeline, settings, result);
+    else
+        check_evaluate(expectation, &run,
+                       judge->observed->periods ? CHECK_RUN_COMPLETE : CHECK_RUN_ABORTED, settings,
+                       result);
+    if (search.matches)
+        text_append(&result->log, "%s", text_get(&search.excerpt));
+    /* A broken test does not excuse a crash, which may be the reason why nothing succeeded. */
+    if (judge->findings->test_is_broken && result->verdict == CHECK_FAIL &&
+        expectation_type_of(expectation->kind)->demand != DEMAND_SURVIVAL)
+        check_result_set(result, CAUSE_BROKEN_TEST, "not counted, because the test is broken: %s",
+                         result->summary);
+    if (result->explanation.length && judge->findings->explanation.length == 0)
+        explain(judge, !expectation->model[0], result);
+    judge_qualify(judge, expectation, result);
+    log_search_free(&search);
+}
+
+/* The power losses may not have reached the data about which an expectation has passed. */
+static void warn_of_power_losses(const struct judge *judge)
+{
+    bool has_passed = false;
+    for (size_t i = 0; i < judge->findings->result_count; i++)
+        has_passed |= judge->findings->results[i].verdict == CHECK_PASS &&
+                      expectation_type_of(judge->experiment->expectations[i].kind)->concerns_data ==
+                          EXPECTATION_YES;
+    if (has_passed && judge->observed->power_doubt.length)
+        text_append(&judge->findings->warnings, "%s\n", text_get(&judge->observed->power_doubt));
+}
+
+/* Corrupt values fail every expectation about values, so they need a warning only if the experiment
+ * has no such expectation. */
+static void warn_of_data(const struct judge *judge)
+{
+    const struct history_operation *garbage = check_find_garbage(judge->observed->history);
+    if (judge->observed->audit && judge->observed->audit->warning[0])
+        text_append(&judge->findings->warnings, "%s\n", judge->observed->audit->warning);
+    if (garbage && !expectation_any_examines(judge->experiment, INPUT_VALUES))
+        text_append(&judge->findings->warnings, "%s returned something that no client wrote: %s\n",
+                    garbage->node, garbage->reason);
+}
+
+static void warn_of_restarts(const struct judge *judge)
+{
+    for (size_t node = 0; node < judge->experiment->cluster.node_count; node++) {
+        size_t count = 0;
+        for (size_t i = 0; i < judge->observed->exit_count; i++)
+            count += judge->observed->exits[i].node == node && judge->observed->exits[i].restarts;
+        if (count)
+            text_append(&judge->findings->warnings, "%s exited and was restarted %zu time%s\n",
+                        judge->experiment->cluster.nodes[node], count, count == 1 ? "" : "s");
+    }
+}
+
+void judge_run(const struct judge *judge, const struct check_settings *settings)
+{
+    const struct experiment *experiment = judge->experiment;
+    struct verdict_findings *findings = judge->findings;
+    assert(judge->observed->history && !findings->results);
+    struct verdict_input input = verdict_input_create(&experiment->cluster, judge->observed);
+    check_fault_kinds(judge);
+    findings->results =
+        memory_allocate_zeroed(experiment->expectation_count, sizeof(*findings->results));
+    findings->result_count = experiment->expectation_count;
+    for (size_t i = 0; i < experiment->expectation_count; i++)
+        evaluate(judge, i, input.timeline, settings);
+    warn_of_power_losses(judge);
+    warn_of_data(judge);
+    warn_of_restarts(judge);
+    verdict_input_free(&input);
+}

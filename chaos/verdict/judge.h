@@ -1,0 +1,45 @@
+/* Turns the observations of a run into one finding for each expectation, by the rules of verdict.h.
+ * It needs no JSON, so that the browser's simulator can use it too. */
+#ifndef SEVER_CHAOS_VERDICT_JUDGE_H
+#define SEVER_CHAOS_VERDICT_JUDGE_H
+
+#include "chaos/check/finding.h"
+#include "chaos/experiment/experiment.h"
+#include "chaos/nemesis/observations.h"
+
+/* The conclusions that were drawn from the observations. */
+struct verdict_findings {
+    struct check_result *results; /* Each expectation has one. This is NULL before the check. */
+    size_t result_count;
+    struct text explanation; /* It explains the first failure that has a counterexample. */
+    size_t reason_at;        /* The explanation's closing reason begins here, unless this is 0. */
+    struct text warnings;    /* Each is one line. They do not change the verdict. */
+    bool test_is_broken;     /* A client, a probe or the command does not work. */
+    bool lacks_fault_kind;   /* The only run error is that a kind of random fault had no effect. */
+    char run_error[1024];    /* It says why the run could not be done, or is empty. */
+    char run_error_summary[1024]; /* If the run error has details, this is the part before them. */
+};
+void verdict_findings_free(struct verdict_findings *verdicts);
+/* Records the run error, unless there already is one that a search cannot excuse. */
+void verdict_set_run_error(struct verdict_findings *findings, const struct error *error);
+
+struct judge {
+    const struct experiment *experiment;
+    const struct observations *observed;
+    struct verdict_findings *findings;
+    /* Finds the lines of the nodes' logs that match a pattern. */
+    void (*search_logs)(const void *context, const char *pattern, struct check_log_search *search);
+    const void *context;
+};
+
+/* Adds the results, the explanation and the warnings to the findings. The run must have a history.
+ * Several threads may call this at once, each with its own findings. */
+void judge_run(const struct judge *judge, const struct check_settings *settings);
+/* Applies the rules about the run as a whole to a checker's result, without using the findings. */
+void judge_qualify(const struct judge *judge, const struct experiment_expectation *expectation,
+                   struct check_result *result);
+/* Returns whether the step prevents a pass, because it failed or had no effect. */
+bool judge_step_blocks(const struct experiment *experiment, const struct observations *observed,
+                       const struct nemesis_record *record);
+
+#endif

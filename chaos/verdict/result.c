@@ -1,0 +1,277 @@
+/* One table for each structure drives its encoding, its decoding and its release, so that no field
+ * can be lost on the way from one process to another. */
+#include "chaos/verdict/result.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "chaos/verdict/verdict.h"
+#include "proxy/base/json_text.h"
+#include "proxy/base/plain.h"
+
+enum type { TYPE_TEXT, TYPE_LINES, TYPE_NUMBER, TYPE_FLAG, TYPE_CAUSE, TYPE_JSON };
+enum if_empty { EMPTY_WRITTEN, EMPTY_NULL, EMPTY_OMITTED };
+
+struct field {
+    const char *name; /* NULL ends a table. */
+    size_t offset;
+    enum type type;
+    enum if_empty if_empty;
+};
+
+#define AT(member) offsetof(struct run_result, member)
+static const struct field run_fields[] = {
+    {"name", AT(name), TYPE_TEXT, EMPTY_OMITTED},
+    {"seed", AT(seed), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"faults_without_effect", AT(faults_without_effect), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"obstacle", AT(run_error), TYPE_TEXT, EMPTY_NULL},
+    {"obstacle_cause", AT(run_error_cause), TYPE_CAUSE, EMPTY_OMITTED},
+    {"obstacle_summary", AT(run_error_summary), TYPE_TEXT, EMPTY_OMITTED},
+    {"operations", AT(operations), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"operations_never_begun", AT(operations_never_begun), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"directory", AT(directory), TYPE_TEXT, EMPTY_NULL},
+    {"again", AT(again), TYPE_TEXT, EMPTY_OMITTED},
+    {"audit", AT(audit), TYPE_JSON, EMPTY_OMITTED},
+    {"warnings", AT(warnings), TYPE_LINES, EMPTY_OMITTED},
+    {"simulated", AT(is_model), TYPE_FLAG, EMPTY_OMITTED},
+    {"real", AT(real), TYPE_TEXT, EMPTY_OMITTED},
+    {"virtual", AT(is_virtual), TYPE_FLAG, EMPTY_OMITTED},
+    {"as_recorded", AT(as_recorded), TYPE_JSON, EMPTY_OMITTED},
+    {"repeatable", AT(repeatable), TYPE_JSON, EMPTY_OMITTED},
+    {"changed_inputs", AT(changed_inputs), TYPE_JSON, EMPTY_OMITTED},
+    {"record", AT(record), TYPE_JSON, EMPTY_OMITTED},
+    {"searched", AT(searched), TYPE_JSON, EMPTY_OMITTED},
+    {"shrunk", AT(shrunk), TYPE_JSON, EMPTY_OMITTED},
+    {0}};
+
+/* These are under "details", which is for Sever itself and may change. */
+static const struct field detail_fields[] = {
+    {"blocking_steps", AT(blocking_steps), TYPE_LINES, EMPTY_OMITTED},
+    {"leader_changes", AT(leader_changes), TYPE_NUMBER, EMPTY_OMITTED},
+    {"duration_ns", AT(duration_ns), TYPE_NUMBER, EMPTY_OMITTED},
+    {"faults", AT(faults), TYPE_JSON, EMPTY_OMITTED},
+    {"overview", AT(overview), TYPE_TEXT, EMPTY_OMITTED},
+    {"explanation", AT(explanation), TYPE_TEXT, EMPTY_OMITTED},
+    {"client_output", AT(client_output), TYPE_TEXT, EMPTY_OMITTED},
+    {"notes", AT(notes), TYPE_TEXT, EMPTY_OMITTED},
+    {"has_page", AT(has_page), TYPE_FLAG, EMPTY_OMITTED},
+    {0}};
+#undef AT
+
+#define AT(member) offsetof(struct result_expectation, member)
+static const struct field expectation_fields[] = {
+    {"expectation", AT(text), TYPE_TEXT, EMPTY_WRITTEN},
+    {"cause", AT(cause), TYPE_CAUSE, EMPTY_WRITTEN},
+    {"summary", AT(summary), TYPE_TEXT, EMPTY_WRITTEN},
+    {"log", AT(log), TYPE_TEXT, EMPTY_OMITTED},
+    {0}};
+static const struct field evidence_fields[] = {
+    {"evidence", AT(evidence), TYPE_JSON, EMPTY_OMITTED},
+    {"explained", AT(is_explained), TYPE_FLAG, EMPTY_WRITTEN},
+    {0}};
+static const struct field violation_fields[] = {
+    {"kind", AT(violation.kind), TYPE_TEXT, EMPTY_NULL},
+    {"status", AT(violation.status), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"time_ns", AT(violation.time_ns), TYPE_NUMBER, EMPTY_NULL},
+    {"sample", AT(violation.sample), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"covered", AT(violation.is_covered), TYPE_FLAG, EMPTY_WRITTEN},
+    {"blocking_steps", AT(violation.blocking_steps), TYPE_NUMBER, EMPTY_WRITTEN},
+    {0}};
+
+/* ---- encoding -------------------------------------------------------------------------------- */
+
+static json_t *encode_text(const char *text, size_t length)
+{
+    struct text clean = {0};
+    plain_append(&clean, text, length, PLAIN_LINES);
+    json_t *string = json_string(text_get(&clean));
+    text_free(&clean);
+    return string;
+}
+
+static json_t *encode_lines(const char *text)
+{
+    json_t *list = json_array();
+    for (const char *end; (end = strchr(text, '\n')); text = end + 1)
+        json_array_append_new(list, encode_text(text, (size_t)(end - text)));
+    return list;
+}
+
+static json_t *encode_member(enum type type, const void *member, bool *is_empty)
+{
+    switch (type) {
+    case TYPE_TEXT:
+    case TYPE_LINES:
+        *is_empty = !*text_get(member);
+        return type == TYPE_LINES ? encode_lines(text_get(member))
+                                  : encode_text(text_get(member), strlen(text_get(member)));
+    case TYPE_NUMBER:
+        *is_empty = !*(const int64_t *)member;
+        return json_integer(*(const int64_t *)member);
+    case TYPE_FLAG:
+        *is_empty = !*(const bool *)member;
+        return json_boolean(!*is_empty);
+    case TYPE_CAUSE:
+        *is_empty = *(const enum check_cause *)member == CAUSE_NONE;
+        return json_string(check_cause_name(*(const enum check_cause *)member));
+    case TYPE_JSON:
+        break;
+    }
+    *is_empty = !*(json_t *const *)member;
+    return json_incref(*(json_t *const *)member);
+}
+
+/* Returns `object`. */
+static json_t *encode_fields(const struct field *field, const void *from, json_t *object)
+{
+    for (bool is_empty; field->name; field++) {
+        json_t *value = encode_member(field->type, (const char *)from + field->offset, &is_empty);
+        if (!is_empty || field->if_empty == EMPTY_WRITTEN)
+            json_object_set(object, field->name, value);
+        else if (field->if_empty == EMPTY_NULL)
+            json_object_set(object, field->name, json_null());
+        else
+            json_object_del(object, field->name);
+        json_decref(value);
+    }
+    return object;
+}
+
+/* The null values only put their fields first. */
+json_t *run_result_encode(const struct run_result *result)
+{
+    json_t *list = json_array();
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        const struct result_expectation *expectation = &result->expectations[i];
+        json_t *item =
+            json_pack("{s:n, s:s?}", "expectation", "verdict",
+                      expectation->is_checked ? check_verdict_name(expectation->verdict) : NULL);
+        json_array_append_new(list, encode_fields(expectation_fields, expectation, item));
+        if (expectation->has_violation)
+            json_object_set_new(item, "violation",
+                                encode_fields(violation_fields, expectation, json_object()));
+        if (expectation->evidence || expectation->is_explained)
+            encode_fields(evidence_fields, expectation, item);
+    }
+    json_t *object = json_pack("{s:n, s:n, s:s, s:o}", "name", "seed", "verdict",
+                               verdict_outcome_name(verdict_of_run(result)), "expectations", list);
+    encode_fields(run_fields, result, object);
+    json_object_set_new(object, "details", encode_fields(detail_fields, result, json_object()));
+    return object;
+}
+
+/* ---- decoding -------------------------------------------------------------------------------- */
+
+static void decode_fields(const struct field *field, const json_t *object, void *to)
+{
+    for (; field->name; field++) {
+        json_t *value = json_object_get(object, field->name);
+        void *member = (char *)to + field->offset;
+        if (!value)
+            continue;
+        switch (field->type) {
+        case TYPE_TEXT:
+            text_append(member, "%s", json_text(value));
+            break;
+        case TYPE_LINES:
+            for (size_t i = 0; i < json_array_size(value); i++)
+                text_append(member, "%s\n", json_text(json_array_get(value, i)));
+            break;
+        case TYPE_NUMBER:
+            *(int64_t *)member = json_integer_value(value);
+            break;
+        case TYPE_FLAG:
+            *(bool *)member = json_is_true(value);
+            break;
+        case TYPE_CAUSE:
+            *(enum check_cause *)member = check_cause_parse(json_text(value));
+            break;
+        case TYPE_JSON:
+            *(json_t **)member = json_incref(value);
+            break;
+        }
+    }
+}
+
+struct run_result run_result_decode(const json_t *object)
+{
+    const json_t *list = json_object_get(object, "expectations");
+    struct run_result result = {.expectation_count = json_array_size(list)};
+    result.expectations =
+        memory_allocate_zeroed(result.expectation_count + 1, sizeof(*result.expectations));
+    decode_fields(run_fields, object, &result);
+    decode_fields(detail_fields, json_object_get(object, "details"), &result);
+    for (size_t i = 0; i < result.expectation_count; i++) {
+        struct result_expectation *expectation = &result.expectations[i];
+        const json_t *item = json_array_get(list, i);
+        const char *verdict = json_text_at(item, "verdict");
+        expectation->is_checked = *verdict;
+        if (strcmp(verdict, check_verdict_name(CHECK_PASS)) == 0)
+            expectation->verdict = CHECK_PASS;
+        if (strcmp(verdict, check_verdict_name(CHECK_FAIL)) == 0)
+            expectation->verdict = CHECK_FAIL;
+        expectation->has_violation = json_object_get(item, "violation");
+        decode_fields(expectation_fields, item, expectation);
+        decode_fields(evidence_fields, item, expectation);
+        decode_fields(violation_fields, json_object_get(item, "violation"), expectation);
+    }
+    return result;
+}
+
+static void free_fields(const struct field *field, void *owner)
+{
+    for (; field->name; field++) {
+        void *member = (char *)owner + field->offset;
+        if (field->type == TYPE_TEXT || field->type == TYPE_LINES)
+            text_free(member);
+        else if (field->type == TYPE_JSON)
+            json_decref(*(json_t **)member);
+    }
+}
+
+void run_result_free(struct run_result *result)
+{
+    for (size_t i = 0; i < result->expectation_count; i++) {
+        free_fields(expectation_fields, &result->expectations[i]);
+        free_fields(evidence_fields, &result->expectations[i]);
+        free_fields(violation_fields, &result->expectations[i]);
+    }
+    free(result->expectations);
+    free_fields(run_fields, result);
+    free_fields(detail_fields, result);
+    *result = (struct run_result){0};
+}
+
+/* ---- access ---------------------------------------------------------------------------------- */
+
+void run_result_set_error(struct run_result *result, const char *message)
+{
+    if (result->run_error.length && result->run_error_cause != CAUSE_DRAWN_FAULTS)
+        return;
+    result->run_error_cause = CAUSE_NONE;
+    text_clear(&result->run_error);
+    text_append(&result->run_error, "%s", message);
+}
+
+const char *run_result_describe_error(const struct run_result *result)
+{
+    return result->run_error.length ? text_get(&result->run_error) : "a fault had no effect";
+}
+
+const struct result_expectation *run_result_find(const struct run_result *result, const char *text)
+{
+    for (size_t i = 0; i < result->expectation_count; i++)
+        if (strcmp(text, text_get(&result->expectations[i].text)) == 0)
+            return &result->expectations[i];
+    return NULL;
+}
+
+const struct result_expectation *run_result_find_failure(const struct run_result *result,
+                                                         const char *text)
+{
+    for (size_t i = 0; i < result->expectation_count; i++)
+        if (result->expectations[i].verdict == CHECK_FAIL &&
+            (!text || strcmp(text, text_get(&result->expectations[i].text)) == 0))
+            return &result->expectations[i];
+    return NULL;
+}

@@ -1,0 +1,77 @@
+/* The result of one run. Every report is rendered from it, and it is what a run hands to a search,
+ * a suite, shrinking, or the host of its guest or pod. Its JSON form is what --json prints.
+ *
+ * A result does not store its outcome, which verdict_of_run derives. It starts zeroed, which is
+ * unknown, and owns all its members. A new member needs one row in a table of result.c. */
+#ifndef SEVER_CHAOS_VERDICT_RESULT_H
+#define SEVER_CHAOS_VERDICT_RESULT_H
+
+#include <jansson.h>
+
+#include "chaos/check/result.h"
+
+struct result_violation { /* See struct check_violation. */
+    struct text kind;
+    int64_t status;
+    int64_t time_ns; /* This counts from the start of the workload, and is 0 if it is unknown. */
+    uint64_t sample, blocking_steps;
+    bool is_covered;
+};
+
+struct result_expectation {
+    struct text text;
+    bool is_checked;
+    enum check_verdict verdict;
+    enum check_cause cause;
+    struct text summary, log;
+    bool has_violation; /* Only a failure has one, unless an early release recorded it. */
+    struct result_violation violation;
+    json_t *evidence; /* These are indexes into the history. */
+    bool is_explained;
+};
+
+struct run_result {
+    struct text name, directory;
+    uint64_t seed;
+    struct text again, real; /* These commands repeat the run, the second without simulation. */
+    bool is_model, is_virtual;
+    struct result_expectation *expectations;
+    size_t expectation_count;
+    struct text run_error;         /* It says why the run shows nothing. */
+    struct text run_error_summary; /* If the error quotes a log, this is the error alone. */
+    enum check_cause run_error_cause;
+    struct text blocking_steps; /* Each line is a step that failed or had no effect. */
+    struct text warnings;       /* Each is one line. They do not change the verdict. */
+    uint64_t operations, operations_never_begun, faults_without_effect, leader_changes;
+    uint64_t duration_ns;
+    json_t *faults; /* the number of faults of each kind */
+
+    /* These lines are only printed. */
+    struct text overview;      /* They come before the expectations. */
+    struct text explanation;   /* It explains the first failure that has a counterexample. */
+    struct text client_output; /* This is the last output of external clients. */
+    struct text notes;         /* They follow the verdict, and each begins with a label. */
+    bool has_page;             /* The directory has report.html. */
+
+    /* These may be NULL. chaos/doc/SEVER.md and VIRTUAL.md describe them. */
+    json_t *audit, *searched, *shrunk;
+    json_t *record, *as_recorded, *repeatable, *changed_inputs;
+};
+void run_result_free(struct run_result *result);
+
+/* Returns a new object. */
+json_t *run_result_encode(const struct run_result *result);
+/* Reads such an object, or that of an earlier release. A missing field stays zeroed. */
+struct run_result run_result_decode(const json_t *object);
+
+/* Records a run error, unless there already is one that a search cannot excuse. */
+void run_result_set_error(struct run_result *result, const char *message);
+/* Returns the reason for the verdict "cannot run". */
+const char *run_result_describe_error(const struct run_result *result);
+/* Returns the expectation that has this text, or NULL. */
+const struct result_expectation *run_result_find(const struct run_result *result, const char *text);
+/* Returns that expectation only if it has failed. A NULL text selects the first that has. */
+const struct result_expectation *run_result_find_failure(const struct run_result *result,
+                                                         const char *text);
+
+#endif
