@@ -1,8 +1,8 @@
 /* Sets the nemesis's partitions and faults in severd, and reads their effect from its counters.
  *
- * A scripted fault that tests a user's command is strict. Its proof must be an attempt to connect
- * to a live server, data, the reset of a connection, or a connection that outlived the idle
- * timeout. */
+ * Every fault of `sever with` is strict, and so is a scripted one that tests the command of a run.
+ * Its proof must be an attempt to connect to a live server, data, the reset of a connection, or a
+ * connection that outlived the idle timeout. */
 #ifndef SEVER_CHAOS_CLUSTER_RULES_H
 #define SEVER_CHAOS_CLUSTER_RULES_H
 

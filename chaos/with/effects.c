@@ -1,5 +1,6 @@
 #include "chaos/with/effects.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -198,14 +199,30 @@ static long long count_served(const struct with_effects *effects, const struct r
     return totals.received_bytes + (is_tcp ? totals.sent_bytes : 0);
 }
 
-/* A server may exit as soon as the fault ends its connection, so that is looked for in advance. */
-void with_effects_begin_fault(struct with_effects *effects, size_t option)
+static struct with_proof *find_proof(const struct with_effects *effects,
+                                     const struct cluster_rule *rule)
 {
-    const struct with_fault *fault = &effects->plan->faults[option];
+    for (size_t i = 0; i < effects->proof_count; i++)
+        if (strcmp(effects->proofs[i].rule, rule->name) == 0)
+            return &effects->proofs[i];
+    return NULL;
+}
+
+/* A server may exit as soon as the fault ends its connection, so that is looked for in advance. */
+void with_effects_begin_fault(struct with_effects *effects, const struct cluster_rule *rule,
+                              const struct with_fault *option)
+{
+    struct with_proof *proof = find_proof(effects, rule);
     struct ruleset_route route;
-    for (size_t i = 0; fault->at_ns && i < effects->plan->service_count; i++) {
-        struct with_liveness *liveness = &effects->liveness[i][option];
-        if (!aims_at(effects->plan, fault, i) || !read_route(effects, i, &route))
+    if (!proof) {
+        ARRAY_APPEND(effects->proofs, effects->proof_count, (struct with_proof){.option = option});
+        proof = &effects->proofs[effects->proof_count - 1];
+        memcpy(proof->rule, rule->name, sizeof(proof->rule));
+    }
+    memset(proof->liveness, 0, sizeof(proof->liveness));
+    for (size_t i = 0; (!option || option->at_ns) && i < effects->plan->service_count; i++) {
+        struct with_liveness *liveness = &proof->liveness[i];
+        if ((option && !aims_at(effects->plan, option, i)) || !read_route(effects, i, &route))
             continue;
         liveness->traffic_before = count_served(effects, &route);
         liveness->is_live = liveness->traffic_before && has_open_connection(&route);
@@ -269,21 +286,23 @@ static struct cluster_rule select_part(const struct cluster_rule *rule, const ch
     return part;
 }
 
-int with_effects_measure(struct with_effects *effects, size_t option, bool on_routes,
-                         struct cluster_rule *rule, struct text *evidence, struct error *error)
+int with_effects_measure(struct with_effects *effects, bool on_routes, struct cluster_rule *rule,
+                         struct text *evidence, struct error *error)
 {
+    struct with_proof *proof = find_proof(effects, rule);
+    assert(proof && rule->is_strict);
     bool met_live = false;
     int effect = rules_measure(effects->daemon->client, on_routes, rule, evidence, error);
     for (size_t i = 0; effect > 0 && i < count_targets(effects->plan); i++) {
         struct cluster_rule part = select_part(rule, name_of(effects->plan, i));
-        struct text *own = &effects->evidence[i][option];
+        struct text *own = &proof->evidence[i];
         text_clear(own);
         int code = rules_measure(effects->daemon->client, on_routes, &part, own, error);
         uint64_t measured = part.measured;
         cluster_rule_free(&part);
         if (code < 0)
             return code;
-        struct with_liveness *liveness = &effects->liveness[i][option];
+        struct with_liveness *liveness = &proof->liveness[i];
         if (code > 0 && !liveness->is_live && measured > liveness->dismissed)
             liveness->is_live = is_live(effects, i, liveness, measured, rule->is_ending);
         if (code > 0 && liveness->is_live)
@@ -307,10 +326,14 @@ static void list_faults(const struct with_effects *effects, const char *name, st
     const struct with_plan *plan = effects->plan;
     size_t target = find_target(plan, name);
     for (size_t i = 0; target < count_targets(plan) && i < plan->fault_count; i++) {
-        const struct text *evidence = &effects->evidence[target][i];
+        const char *evidence = "no effect";
+        for (size_t k = 0; k < effects->proof_count; k++) {
+            const struct with_proof *proof = &effects->proofs[k];
+            if (proof->option == &plan->faults[i] && proof->evidence[target].length)
+                evidence = text_get(&proof->evidence[target]);
+        }
         if (aims_at(plan, &plan->faults[i], target))
-            text_append(out, "%s: %s\n", plan->faults[i].text,
-                        evidence->length ? text_get(evidence) : "no effect");
+            text_append(out, "%s: %s\n", plan->faults[i].text, evidence);
     }
     if (!out->length && plan->is_random && target < plan->service_count)
         text_append(out, "random");
@@ -364,6 +387,7 @@ int with_effects_print(const struct with_effects *effects, struct error *error)
 void with_effects_free(struct with_effects *effects)
 {
     for (size_t i = 0; i < count_targets(effects->plan); i++)
-        for (size_t k = 0; k < effects->plan->fault_count; k++)
-            text_free(&effects->evidence[i][k]);
+        for (size_t k = 0; k < effects->proof_count; k++)
+            text_free(&effects->proofs[k].evidence[i]);
+    free(effects->proofs);
 }

@@ -25,7 +25,8 @@
 enum { BURST_MS_MIN = 2000, BURST_MS_MAX = 6000, COUNTER_LAG_MS = 250 };
 
 static const char traffic_advice[] =
-    "Check that the command uses the service over the network while the fault is active.";
+    "Check that the command uses the service over the network while the fault is active, and "
+    "that the service is up.";
 
 struct with_faults {
     const struct with_plan *plan;
@@ -62,23 +63,23 @@ static int check(void *context, struct error *error)
     return with_daemon_check(((struct with_faults *)context)->daemon, error);
 }
 
-/* Returns the index of the option that made the rule, or their number for a random fault. */
-static size_t find_option(const struct with_faults *faults, const struct cluster_rule *rule)
+/* Returns the option that made the rule, or NULL for a random fault. */
+static const struct with_fault *find_option(const struct with_faults *faults,
+                                            const struct cluster_rule *rule)
 {
-    size_t i = 0;
-    while (i < faults->timeline.step_count && strcmp(faults->steps[i].name, rule->name) != 0)
-        i++;
-    return i;
+    for (size_t i = 0; i < faults->timeline.step_count; i++)
+        if (strcmp(faults->steps[i].name, rule->name) == 0)
+            return &faults->plan->faults[i];
+    return NULL;
 }
 
 static int change_network(void *context, const struct cluster_change *change, struct error *error)
 {
     struct with_faults *faults = context;
     for (size_t i = 0; i < change->added_count; i++) {
-        size_t option = find_option(faults, change->added[i]);
-        change->added[i]->is_strict = option < faults->timeline.step_count;
-        if (change->added[i]->is_strict)
-            with_effects_begin_fault(&faults->effects, option);
+        struct cluster_rule *rule = change->added[i];
+        rule->is_strict = true;
+        with_effects_begin_fault(&faults->effects, rule, find_option(faults, rule));
     }
     return rules_change(faults->daemon->client, change, error);
 }
@@ -89,10 +90,7 @@ static int measure(void *context, struct cluster_rule *rule, struct text *eviden
     struct with_faults *faults = context;
     bool on_routes =
         !faults->has_lab || (rule->fault_count && ruleset_fault_follows_handover(&rule->faults[0]));
-    if (rule->is_strict)
-        return with_effects_measure(&faults->effects, find_option(faults, rule), on_routes, rule,
-                                    evidence, error);
-    return rules_measure(faults->daemon->client, on_routes, rule, evidence, error);
+    return with_effects_measure(&faults->effects, on_routes, rule, evidence, error);
 }
 
 static int set_clock(void *context, size_t node, const struct clock_rule *rule, struct error *error)
@@ -387,10 +385,10 @@ static void print_random_effect(const struct with_faults *faults, double seconds
 
 /* severd reads the counters of its socket filters only periodically, so a fault on a route may
  * still be proved by what happened just before the command ended. */
-static void await_counters(const struct with_faults *faults)
+static void await_counters(const struct nemesis *nemesis)
 {
     size_t count;
-    const struct nemesis_record *records = nemesis_records(faults->scripted, &count);
+    const struct nemesis_record *records = nemesis_records(nemesis, &count);
     bool is_pending = false;
     for (size_t i = 0; i < count; i++)
         is_pending |=
@@ -403,7 +401,9 @@ int with_faults_finish(struct with_faults *faults, struct error *error)
 {
     double seconds = seconds_since_start(faults);
     size_t count;
-    await_counters(faults);
+    await_counters(faults->scripted);
+    if (faults->random && !faults->random_effective)
+        await_counters(faults->random);
     int idle = 0, code = nemesis_finish(faults->scripted, error);
     if (code == 0 && faults->random)
         code = finish_round(faults, error);

@@ -385,6 +385,19 @@ def test_a_table_shows_each_service():
     assert re.search(r'db +1 ', output), output
 
 
+def test_random_faults_prove_nothing_while_the_service_is_down():
+    knock = client('for _ in range(40):\n'
+                   '    with contextlib.suppress(OSError):\n'
+                   '        socket.create_connection(("127.0.0.1", {port.db}), 0.05).send(b"x")\n'
+                   '    time.sleep(0.05)')
+    with socket.socket() as closed:
+        closed.bind(('127.0.0.1', 0))
+        runs = [start(f'--network {network} --port db={closed.getsockname()[1]} '
+                      '--nemesis random --seed 1', knock) for network in ('lab', 'routes')]
+        for run in runs:
+            finish(run, 2, 'sever: 0 of ')
+
+
 def test_the_random_nemesis_proves_its_faults():
     db = serve()
     knock = client(
