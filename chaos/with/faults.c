@@ -3,6 +3,7 @@
  * is, and the command's length is unknown, so it plays rounds until the command ends. */
 #include "chaos/with/faults.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
@@ -231,6 +232,7 @@ static int check_target(const struct with_faults *faults, const struct with_faul
 
 static int add_step(struct with_faults *faults, const struct with_fault *fault, struct error *error)
 {
+    assert(fault == &faults->plan->faults[faults->timeline.step_count]);
     struct experiment_step *step = &faults->steps[faults->timeline.step_count++];
     bool inwards = fault->direction == RULESET_DOWNSTREAM;
     *step = (struct experiment_step){.at_ns = fault->at_ns,

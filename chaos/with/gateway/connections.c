@@ -1,4 +1,5 @@
 /* Connects to the servers of flows, and joins each connection with that of its client. */
+#include <assert.h>
 #include <errno.h>
 #include <poll.h>
 #include <string.h>
@@ -85,7 +86,7 @@ static void on_connected(struct loop_watch *watch, uint32_t events)
     }
     loop_timer_cancel(&flow->timer);
     loop_watch_remove(watch);
-    flow->is_connected = true;
+    gateway_move_flow(flow, FLOW_CONNECTED);
     gateway_count(flow, GATEWAY_CONNECTION);
     gateway_release_flow(flow);
 }
@@ -94,6 +95,8 @@ void gateway_dial(struct gateway_flow *flow)
 {
     struct loop *loop = flow->gateway->loop;
     int code = -ECONNREFUSED;
+    assert(flow->server.fd < 0);
+    gateway_move_flow(flow, FLOW_DIALING);
     while (code < 0 && flow->tried < flow->target_count)
         code = gateway_connect(flow, &flow->targets[flow->tried++]);
     if (code >= 0) {
@@ -130,7 +133,7 @@ static void join_outbound(const struct gateway_listener *listener, int fd,
 {
     const struct conntrack_tuple key = gateway_make_key(IPPROTO_TCP, peer, &listener->address);
     struct gateway_flow *flow = gateway_find_translated(listener->gateway, &key);
-    if (!flow || !flow->is_connected) {
+    if (!flow || flow->state != FLOW_CONNECTED) {
         socket_close_reset(fd);
         return;
     }

@@ -42,9 +42,10 @@ static void report_closed_port(struct gateway_flow *flow)
     if (listener && listener->node)
         unreachable_send(&listener->node->icmp, &flow->peer, &listener->address, 0,
                          UNREACHABLE_PORT);
-    if (!flow->is_refused)
-        gateway_count(flow, GATEWAY_REFUSAL);
-    flow->is_refused = true;
+    if (flow->state == FLOW_REFUSED)
+        return;
+    gateway_count(flow, GATEWAY_REFUSAL);
+    gateway_move_flow(flow, FLOW_REFUSED);
 }
 
 static void on_reply(struct loop_watch *watch, uint32_t events)
@@ -67,6 +68,7 @@ int gateway_open_session(struct gateway_flow *flow, const struct address *target
     if (fd < 0)
         return fd;
     flow->server.fd = fd;
+    gateway_move_flow(flow, FLOW_RELAYING);
     return loop_watch_add(flow->gateway->loop, &flow->server, fd, EPOLLIN, on_reply);
 }
 

@@ -62,8 +62,8 @@ static struct gateway_flow *find_failed_attempt(const struct gateway_flow *flow)
     struct sock_diag_socket client;
     for (struct gateway_flow *other = LIST_FIRST(&flow->gateway->flows); other;
          other = LIST_NEXT(other, link))
-        if (other->service == flow->service && other->key.protocol == IPPROTO_TCP &&
-            other->key.address_size != flow->key.address_size && other->mark && !other->tried &&
+        if (other->service == flow->service && other->state == FLOW_CROSSING &&
+            other->key.address_size != flow->key.address_size &&
             other->active_ns + FALLBACK_NS > flow->active_ns &&
             !sock_diag_find_in(flow->gateway->sockets, IPPROTO_TCP, &other->client,
                                &other->destination, &client))
@@ -115,10 +115,12 @@ static int begin_flow(struct gateway_flow *flow)
         code = live ? gateway_open_session(flow, live) : -ECONNREFUSED;
     if (code < 0)
         return code;
-    if (flow->key.protocol == IPPROTO_UDP || (flow->service && live))
-        gateway_release_flow(flow);
-    else
+    if (flow->state == FLOW_DECIDING && flow->service && live)
+        gateway_move_flow(flow, FLOW_CROSSING);
+    if (flow->state == FLOW_DECIDING)
         gateway_dial(flow);
+    else
+        gateway_release_flow(flow);
     return 0;
 }
 
@@ -128,6 +130,7 @@ void gateway_route_flow(struct gateway_flow *flow)
     struct error error = {0};
     if (!flow->service && (gateway_stays_in_lab(gateway, &flow->destination) ||
                            gateway_is_own_server(flow, &flow->destination))) {
+        gateway_move_flow(flow, FLOW_STAYING);
         gateway_release_flow(flow);
         return;
     }
@@ -152,7 +155,7 @@ static void hold(struct gateway_flow *flow, const struct gateway_node *node, uin
 static void leave_app(struct with_gateway *gateway, const struct with_packet *packet)
 {
     struct gateway_flow *flow = gateway_find_flow(gateway, &packet->key);
-    bool is_new = !flow || flow->is_refused || flow->sequence != packet->sequence;
+    bool is_new = !flow || flow->state == FLOW_REFUSED || flow->sequence != packet->sequence;
     if (is_new) {
         if (flow)
             gateway_end_flow(flow);
@@ -180,9 +183,9 @@ static void reach_service(struct gateway_node *node, const struct with_packet *p
         return;
     }
     hold(flow, node, packet->id);
-    if (flow->is_connected)
+    if (flow->state == FLOW_CONNECTED)
         gateway_release_flow(flow);
-    else if (flow->tried == 0)
+    else if (flow->state == FLOW_CROSSING)
         gateway_dial(flow);
 }
 

@@ -1,4 +1,5 @@
 /* Keeps the table of flows, and gives their packets a verdict. */
+#include <assert.h>
 #include <errno.h>
 #include <search.h>
 #include <string.h>
@@ -56,6 +57,7 @@ struct gateway_flow *gateway_find_translated(struct with_gateway *gateway,
 struct gateway_flow *gateway_add_flow(struct with_gateway *gateway,
                                       const struct conntrack_tuple *key)
 {
+    assert(!gateway_find_flow(gateway, key));
     struct gateway_flow *flow = memory_allocate(sizeof(*flow));
     *flow = (struct gateway_flow){
         .key = *key,
@@ -68,6 +70,20 @@ struct gateway_flow *gateway_add_flow(struct with_gateway *gateway,
     return flow;
 }
 
+void gateway_move_flow(struct gateway_flow *flow, enum flow_state state)
+{
+    static const unsigned predecessors[] = {
+        [FLOW_STAYING] = 1U << FLOW_DECIDING,
+        [FLOW_CROSSING] = 1U << FLOW_DECIDING,
+        [FLOW_DIALING] = 1U << FLOW_DECIDING | 1U << FLOW_CROSSING | 1U << FLOW_DIALING,
+        [FLOW_CONNECTED] = 1U << FLOW_DIALING,
+        [FLOW_RELAYING] = 1U << FLOW_DECIDING,
+        [FLOW_REFUSED] = 1U << FLOW_RELAYING,
+    };
+    assert(predecessors[state] >> flow->state & 1);
+    flow->state = state;
+}
+
 static void mark_held(struct gateway_flow *flow, uint32_t mark)
 {
     for (size_t i = 0; i < flow->held_count; i++)
@@ -77,6 +93,8 @@ static void mark_held(struct gateway_flow *flow, uint32_t mark)
 
 void gateway_release_flow(struct gateway_flow *flow)
 {
+    assert(flow->state != FLOW_DECIDING && flow->state != FLOW_DIALING);
+    assert((flow->state == FLOW_STAYING) == !flow->node);
     flow->mark = flow->node ? flow->node->mark : WITH_MARK_PASS;
     mark_held(flow, flow->mark);
 }
@@ -113,7 +131,7 @@ static bool is_over(const struct gateway_flow *flow, uint64_t idle_ns)
 {
     struct sock_diag_socket client;
     bool is_udp = flow->key.protocol == IPPROTO_UDP;
-    if (flow->mark == WITH_MARK_PASS)
+    if (flow->state == FLOW_STAYING)
         return true; /* The command's own server may have closed since the decision. */
     if (idle_ns <
         (flow->is_inbound || (is_udp && flow->arrived < flow->sent) ? SESSION_IDLE_NS : QUIET_NS))

@@ -160,7 +160,7 @@ static bool has_data_in_flight(struct with_gateway *gateway)
     json_t *status = NULL;
     for (const struct gateway_flow *flow = LIST_FIRST(&gateway->flows); flow;
          flow = LIST_NEXT(flow, link))
-        if (flow->is_connected ||
+        if (flow->state == FLOW_CONNECTED ||
             (flow->key.protocol == IPPROTO_UDP && flow->node && flow->arrived < flow->sent &&
              loop_now_ns(gateway->loop) < flow->active_ns + DRAIN_NS))
             return true;

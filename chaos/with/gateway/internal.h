@@ -59,11 +59,28 @@ struct gateway_held {
     uint32_t id;
 };
 
+/* A flow can end in any state, and otherwise moves only along these arrows:
+ *
+ *     DECIDING -> STAYING
+ *     DECIDING -> CROSSING -> DIALING -> CONNECTED     TCP to a service that may be live
+ *     DECIDING -------------> DIALING -> CONNECTED     any other TCP
+ *     DECIDING -> RELAYING -> REFUSED                  UDP */
+enum flow_state {
+    FLOW_DECIDING,  /* Its packets are held while its service and its server are looked up. */
+    FLOW_STAYING,   /* Its server is in the lab, so its packets pass unchanged. */
+    FLOW_CROSSING,  /* Its SYN is on the way through the switch, where a fault may stop it. */
+    FLOW_DIALING,   /* Its SYN is held while the server's addresses are tried in turn. */
+    FLOW_CONNECTED, /* The server has accepted, and the client's handshake may now complete. */
+    FLOW_RELAYING,  /* The session has a socket to its server. */
+    FLOW_REFUSED,   /* The server's port was closed, so the next datagram needs a new decision. */
+};
+
 /* A flow is a UDP session, or a TCP connection until both of its handshakes are complete. */
 struct gateway_flow {
     struct conntrack_tuple key; /* This must be first. It has the addresses before translation. */
     LIST_ENTRY(gateway_flow) link;
     struct with_gateway *gateway;
+    enum flow_state state; /* Only gateway_move_flow changes it. */
     struct address client, destination;
     uint32_t sequence; /* the client's initial sequence number */
     bool is_inbound;   /* It came through a published port. */
@@ -81,8 +98,6 @@ struct gateway_flow {
     size_t target_count, tried;
     struct loop_timer timer;  /* It gives up an address that does not respond. */
     struct loop_watch server; /* Its fd is -1 while there is no socket. */
-    bool is_connected;
-    bool is_refused; /* A session has found its port closed, so it needs a new decision. */
 
     struct gateway_listener *listener; /* A session's replies leave through this socket. */
     struct address peer;               /* It is the client as the listener sees it. */
@@ -171,6 +186,8 @@ struct gateway_flow *gateway_find_translated(struct with_gateway *gateway,
                                              const struct conntrack_tuple *key);
 struct gateway_flow *gateway_add_flow(struct with_gateway *gateway,
                                       const struct conntrack_tuple *key);
+/* Asserts that the transition is allowed, and makes it. */
+void gateway_move_flow(struct gateway_flow *flow, enum flow_state state);
 /* Lets the flow's packets go on, including those that it holds. */
 void gateway_release_flow(struct gateway_flow *flow);
 /* Ends a flow, so that its client gets the error -code. */
