@@ -78,7 +78,7 @@ static void set_watch(struct exchange *exchange, enum exchange_target target, js
 static bool awaits_confirmation(const struct plan *plan)
 {
     for (size_t i = 0; i < plan->pod_count; i++)
-        if (plan->pods[i].newcomer && plan->pods[i].affected && plan->pods[i].network)
+        if (plan_pod_is_new(&plan->pods[i]) && plan->pods[i].affected && plan->pods[i].network)
             return true;
     return false;
 }

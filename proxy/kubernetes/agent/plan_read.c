@@ -49,13 +49,13 @@ static json_t *choose_spec(struct plan *plan, const struct plan_input *input,
                            struct kube_spec *spec)
 {
     struct error error;
-    json_t *resource = input->resource, *valid = kube_at(plan->valid, "resource"), *chosen = NULL;
+    json_t *resource = input->resource, *valid = plan->valid.resource, *chosen = NULL;
     bool rejected = kube_number(resource, "metadata.generation") == plan->rejected_generation;
     snprintf(plan->invalid, PLAN_TEXT_MAX, "%s", rejected ? plan->rejection : input->invalid);
-    plan_replace(&plan->proposed, NULL);
+    plan_set_source(&plan->proposed, (struct plan_source){0});
     if (input->pods && !plan->invalid[0]) {
         if (kube_spec_read(resource, input->pods, input->now_ns, spec, &error) == 0) {
-            plan->proposed = json_pack("{s:O, s:O}", "resource", resource, "pods", input->pods);
+            plan_set_source(&plan->proposed, (struct plan_source){resource, input->pods});
             return input->pods;
         }
         error_text(&error, plan->invalid, PLAN_TEXT_MAX);
@@ -64,7 +64,7 @@ static json_t *choose_spec(struct plan *plan, const struct plan_input *input,
                                 kube_at(valid, "spec"));
     bool same = json_equal(kube_at(resource, "spec.pods"), kube_at(valid, "spec.pods"));
     for (int i = 0; valid && !chosen && i < 3; i++) {
-        json_t *pods = i == 0 && same && input->pods ? input->pods : kube_at(plan->valid, "pods");
+        json_t *pods = i == 0 && same && input->pods ? input->pods : plan->valid.pods;
         if (kube_spec_read(i < 2 ? renewed : valid, pods, input->now_ns, spec, NULL) == 0)
             chosen = pods;
     }
@@ -102,19 +102,21 @@ static json_t *find_missing_zone(const struct plan *plan, json_t *pods)
     return NULL;
 }
 
-static void select_pod(struct plan *plan, json_t *summary, bool affected, bool excused)
+static void select_pod(struct plan *plan, json_t *summary, bool affected, bool is_new_selection)
 {
     size_t i = 0;
     while (i < plan->pod_count &&
            !(plan->pods[i].selected && strcmp(plan->pods[i].uid, kube_text(summary, "uid")) == 0))
         i++;
     if (i == plan->pod_count) {
-        struct plan_pod pod = {.selected = true, .newcomer = true, .excused = excused};
+        struct plan_pod pod = {.selected = true};
         snprintf(pod.name, sizeof(pod.name), "%s", kube_text(summary, "name"));
         snprintf(pod.uid, sizeof(pod.uid), "%s", kube_text(summary, "uid"));
         /* A pod that already has an address may have run an init container, which is gone. */
-        pod.newcomer = excused || !json_array_size(kube_at(summary, "addresses"));
-        if (!pod.newcomer && affected)
+        pod.admission = is_new_selection                                 ? POD_PREEXISTING
+                        : json_array_size(kube_at(summary, "addresses")) ? POD_STARTED
+                                                                         : POD_NEW;
+        if (pod.admission == POD_STARTED && affected)
             plan_note(plan, 1,
                       plan_sentence("pod %s started before its rules were active", pod.name));
         ARRAY_APPEND(plan->pods, plan->pod_count, pod);
@@ -125,7 +127,7 @@ static void select_pod(struct plan *plan, json_t *summary, bool affected, bool e
 }
 
 static void select_pods(struct plan *plan, json_t *pods, json_t *owners,
-                        const struct ruleset *ruleset, bool excused)
+                        const struct ruleset *ruleset, bool is_new_selection)
 {
     json_t *own = json_object();
     plan_replace(&plan->peers, json_object());
@@ -150,7 +152,7 @@ static void select_pods(struct plan *plan, json_t *pods, json_t *owners,
             bool may_join = plan->missing_zone || (kube_groups_have_ranges(ruleset) &&
                                                    !json_array_size(kube_at(pod, "addresses")));
             select_pod(plan, pod, (plan->has_rules && may_join) || is_affected(ruleset, name),
-                       excused);
+                       is_new_selection);
         }
     }
     for (size_t i = 0; i < plan->pod_count; i++) {
@@ -159,7 +161,8 @@ static void select_pods(struct plan *plan, json_t *pods, json_t *owners,
             continue;
         pod->selected = false;
         bool has_left_group = pod->affected && ruleset->group_count && plan->has_rules;
-        if (!excused && pod->view.program && (has_left_group || is_affected(ruleset, pod->name)))
+        if (!is_new_selection && pod->view.program &&
+            (has_left_group || is_affected(ruleset, pod->name)))
             plan_note(
                 plan, 1,
                 plan_sentence("pod %s was still running when it left the Ruleset, as happens when "
@@ -246,11 +249,11 @@ void plan_read(struct plan *plan, const struct plan_input *input)
         plan->inherited = false; /* The restart has been reported once for all pods. */
     plan_replace(&plan->resource, json_incref(input->resource));
     json_t *pods = choose_spec(plan, input, &spec);
-    json_t *selectors = kube_at(plan->proposed ?: plan->valid, "resource.spec.pods");
-    bool excused = pods && !json_equal(selectors, plan->selectors) && !plan->inherited;
+    json_t *selectors = kube_at(plan_chosen_resource(plan), "spec.pods");
+    bool is_new_selection = pods && !json_equal(selectors, plan->selectors) && !plan->inherited;
     plan->has_rules = spec.ruleset.partition_count || spec.ruleset.fault_count ||
                       json_array_size(spec.paused) || json_array_size(spec.killed);
-    if (excused)
+    if (is_new_selection)
         plan->unsettled_samples = plan->has_rules ? UNSETTLED_SAMPLES : 1;
     if (plan->expired && !spec.expired && plan->has_rules && plan->concerned)
         plan_note(plan, 1, plan_sentence("the Ruleset had expired before it was renewed"));
@@ -260,7 +263,7 @@ void plan_read(struct plan *plan, const struct plan_input *input)
     plan_replace(&plan->missing_zone,
                  spec.has_zones && !spec.expired ? find_missing_zone(plan, pods) : NULL);
     select_pods(plan, spec.expired ? NULL : pods, input->owners, &spec.ruleset,
-                excused || plan->expired);
+                is_new_selection || plan->expired);
     assign_addresses(plan, pods, &spec);
     json_t *warning = plan->missing_zone ? NULL : kube_check_effect(input->resource, pods, &spec);
     plan_replace(&plan->no_effect, warning ? plan_sentence("%s", json_text(warning)) : NULL);

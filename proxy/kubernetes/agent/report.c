@@ -1,4 +1,6 @@
 /* Builds a host's report. Its counters never decrease, although each child starts from zero. */
+#include <assert.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -24,6 +26,7 @@ json_t *plan_sentence(const char *format, ...)
 
 void plan_note(struct plan *plan, int64_t lapses, json_t *sentence)
 {
+    assert(lapses >= 0);
     json_array_append_new(plan->notes, sentence);
     while (json_array_size(plan->notes) > NOTES_MAX)
         json_array_remove(plan->notes, 0);
@@ -43,10 +46,10 @@ static json_t *index_by(json_t *items, const char *key, const char *only)
     return index;
 }
 
-static json_t *index_counters(json_t *links, json_t *faults)
+static struct plan_counters index_counters(json_t *links, json_t *faults)
 {
-    return json_pack("{s:o, s:o}", "links", index_by(links, "link", NULL), "faults",
-                     index_by(faults, "name", "touched"));
+    return (struct plan_counters){index_by(links, "link", NULL),
+                                  index_by(faults, "name", "touched")};
 }
 
 static json_t *list_by(json_t *index, const char *key)
@@ -87,30 +90,34 @@ static void accumulate(json_t *totals, json_t *now, json_t *before)
     }
 }
 
-/* Forgets the faults that are gone, and the links of former pods once there are many. */
-static void add_sample(struct plan *plan, json_t *sample)
+static void replace_counters(struct plan_counters *member, struct plan_counters value)
 {
-    json_t *links = kube_at(plan->totals, "links"), *faults = kube_at(plan->totals, "faults"),
-           *item;
+    plan_replace(&member->links, value.links);
+    plan_replace(&member->faults, value.faults);
+}
+
+/* Forgets the faults that are gone, and the links of former pods once there are many. */
+static void add_sample(struct plan *plan, struct plan_counters sample)
+{
+    json_t *links = plan->totals.links, *faults = plan->totals.faults, *item;
     const char *name;
     void *next;
     json_object_foreach_safe(faults, next, name, item)
     {
-        if (sample && !json_object_get(kube_at(sample, "faults"), name))
+        if (sample.faults && !json_object_get(sample.faults, name))
             json_object_del(faults, name);
     }
     json_object_foreach_safe(links, next, name, item)
     {
         json_object_del(item, "held_bytes");
-        if (json_object_size(links) > LINKS_KEPT &&
-            !json_object_get(kube_at(sample, "links"), name))
+        if (json_object_size(links) > LINKS_KEPT && !json_object_get(sample.links, name))
             json_object_del(links, name);
     }
-    accumulate(plan->totals, sample, plan->sample);
-    plan_replace(&plan->sample, sample);
-    plan_replace(&plan->counters,
-                 json_pack("{s:o, s:o}", "links", list_by(kube_at(plan->totals, "links"), "link"),
-                           "faults", list_by(kube_at(plan->totals, "faults"), "name")));
+    accumulate(links, sample.links, plan->sample.counters.links);
+    accumulate(faults, sample.faults, plan->sample.counters.faults);
+    replace_counters(&plan->sample.counters, sample);
+    plan_replace(&plan->counters, json_pack("{s:o, s:o}", "links", list_by(links, "link"), "faults",
+                                            list_by(faults, "name")));
 }
 
 /* Adds the contacts that have had a packet since the previous sample. Newly selected pods have
@@ -121,7 +128,7 @@ static void add_contacts(struct plan *plan, json_t *kinds)
     json_t *times, *time;
     json_object_foreach(kinds, kind, times)
     {
-        json_t *before = kube_at(kube_at(plan->sample, "contacts"), kind);
+        json_t *before = kube_at(plan->sample.contacts, kind);
         json_object_foreach(times, address, time)
         {
             if (!json_equal(time, json_object_get(before, address)))
@@ -138,43 +145,53 @@ void plan_continue_report(struct plan *plan, json_t *report)
 {
     json_t *notes = kube_at(report, "notes");
     int64_t lapses = kube_number(report, "lapses");
+    assert(!plan->notes);
     plan->reported = json_incref(report);
     plan->notes = json_is_array(notes) ? json_copy(notes) : json_array();
     plan->lapses = lapses > 0 && lapses < INT32_MAX ? lapses : 0;
-    plan->totals = json_object();
+    plan->totals = (struct plan_counters){json_object(), json_object()};
     plan->contacts = json_object();
     kube_merge_contacts(plan->contacts, report);
     add_sample(plan, index_counters(kube_at(report, "links"), kube_at(report, "faults")));
-    plan_replace(&plan->sample, NULL);
+    replace_counters(&plan->sample.counters, (struct plan_counters){0});
 }
 
 void plan_count(struct plan *plan, json_t *responses)
 {
     json_t *adopted = json_array_get(responses, 0);
-    int64_t lapses = kube_number(adopted, "lapses") - kube_number(plan->sample, "lapses");
+    int64_t lapses = kube_number(adopted, "lapses") - plan->sample.lapses;
     const char *why = "severd was stalled, or a device was adopted late";
     for (size_t i = 0; i < plan->pod_count; i++) {
         json_t *node = kube_named(kube_at(adopted, "nodes"), plan->pods[i].name);
         why = kube_text(node, "bypass")[0] ? kube_text(node, "bypass") : why;
         if (!responses || (plan->pods[i].adopted && node))
-            plan_replace(&plan->pods[i].description, json_incref(node));
+            plan_describe_pod(&plan->pods[i], node);
     }
     if (lapses > 0)
         plan_note(plan, lapses, plan_sentence("packets may have bypassed the rules: %s", why));
     add_contacts(plan, kube_at(adopted, "contacts"));
     add_sample(plan, responses ? index_counters(kube_at(json_array_get(responses, 1), "links"),
                                                 kube_at(json_array_get(responses, 2), "faults"))
-                               : NULL);
-    json_object_set(plan->sample, "lapses", kube_at(adopted, "lapses"));
-    json_object_set(plan->sample, "contacts", kube_at(adopted, "contacts"));
+                               : (struct plan_counters){0});
+    plan->sample.lapses = kube_number(adopted, "lapses");
+    plan_replace(&plan->sample.contacts, json_incref(kube_at(adopted, "contacts")));
+}
+
+void plan_describe_pod(struct plan_pod *pod, json_t *node)
+{
+    struct pod_description *description = &pod->description;
+    json_t *devices = kube_at(node, "devices");
+    plan_replace(&description->addresses, json_array());
+    for (size_t i = 0; i < json_array_size(devices); i++)
+        json_array_extend(description->addresses, kube_at(json_array_get(devices, i), "addresses"));
+    snprintf(description->problem, PLAN_TEXT_MAX, "%s", kube_text(node, "problem"));
+    snprintf(description->bypass, PLAN_TEXT_MAX, "%s", kube_text(node, "bypass"));
 }
 
 json_t *plan_addresses(const struct plan_pod *pod)
 {
-    json_t *addresses = json_array(), *devices = kube_at(pod->description, "devices");
-    for (size_t i = 0; pod->adopted == pod->network && i < json_array_size(devices); i++)
-        json_array_extend(addresses, kube_at(json_array_get(devices, i), "addresses"));
-    return addresses;
+    return json_copy(pod->adopted == pod->network ? pod->description.addresses : NULL)
+               ?: json_array();
 }
 
 /* A terminating pod without processes needs no adoption, because it cannot send anything. */
@@ -184,10 +201,10 @@ static json_t *describe_pod(const struct plan_pod *pod)
         pod->view.error && pod->hold != HOLD_NONE
             ? json_sprintf("severd cannot %s its processes: %s",
                            pod->hold == HOLD_KILL ? "kill" : "pause", strerror(pod->view.error))
-            : plan_sentence("%s", pod->problem[0] ? pod->problem
-                                                  : kube_text(pod->description, "problem"));
-    bool covered = pod->settled || (pod->terminating && pod->view.valid && !pod->network);
-    const char *process = !pod->view.program             ? pod->down ? "killed" : "stopped"
+            : plan_sentence("%s", pod->problem[0] ? pod->problem : pod->description.problem);
+    bool covered =
+        pod->admission == POD_SETTLED || (pod->terminating && pod->view.valid && !pod->network);
+    const char *process = !pod->view.program ? pod->kill != POD_NOT_KILLED ? "killed" : "stopped"
                           : pod->view.hold == HOLD_PAUSE ? "paused"
                                                          : "running";
     json_t *running = json_array();
@@ -199,8 +216,8 @@ static json_t *describe_pod(const struct plan_pod *pod)
                      json_text(problem)[0] ? "failed"
                      : covered             ? "adopted"
                                            : "joining",
-                     "problem", problem, "bypass", kube_text(pod->description, "bypass"), "process",
-                     process, "addresses", plan_addresses(pod), "running", running);
+                     "problem", problem, "bypass", pod->description.bypass, "process", process,
+                     "addresses", plan_addresses(pod), "running", running);
 }
 
 /* Returns the warning that kubectl shows in a column. If there is none, the key is deleted. */
@@ -224,7 +241,8 @@ json_t *plan_report(const struct plan *plan)
     json_t *last = plan->reported;
     bool obsolete = json_array_size(kube_at(last, "pods")) || kube_text(last, "problem")[0] ||
                     kube_number(last, "lapses") < plan->lapses;
-    if (!plan->stamp || !(plan->concerned || obsolete) || (plan->is_reading_zone && !plan->ended))
+    if (!plan->version.refresh || !(plan->concerned || obsolete) ||
+        (plan->is_reading_zone && !plan->ended))
         return NULL;
     if (plan->last_sample) /* Clients take a report without pods to be complete. */
         return NULL;
@@ -245,7 +263,8 @@ json_t *plan_report(const struct plan *plan)
                                (json_int_t)plan->lapses, "notes", json_copy(plan->notes));
     json_object_set(report, "zone", plan->zone);
     json_object_set_new(report, "contacts", json_deep_copy(plan->contacts));
-    json_object_update(report, plan->stamp);
+    json_object_set_new(report, "generation", json_integer(plan->version.generation));
+    json_object_set_new(report, "refresh", json_string(plan->version.refresh));
     json_object_update(report, plan->counters);
     json_object_set_new(report, "warning",
                         warning_of(report, plan->concerned ? plan->no_effect : NULL));
