@@ -2,9 +2,9 @@
  * reads the lists under "Commands:", "Options:" and "Types:" from that help. */
 #include "ctl/command.h"
 #include "ctl/connect.h"
-#include "ctl/input/fault_words.h"
 #include "ctl/kubernetes.h"
-#include "ctl/synonyms.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/synonyms.h"
 
 #include "proxy/base/plain.h"
 #include "proxy/base/version.h"

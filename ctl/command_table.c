@@ -1,6 +1,6 @@
 /* Lists each command with its name, its arguments, its --help text and its function. */
 #include "ctl/command.h"
-#include "ctl/input/fault_words.h"
+#include "ctl/lib/fault_words.h"
 
 enum { FAULT_WORDS = 32 }; /* the most positional arguments that a fault command takes */
 

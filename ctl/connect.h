@@ -2,7 +2,7 @@
 #ifndef SEVER_CTL_CONNECT_H
 #define SEVER_CTL_CONNECT_H
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 
 /* Creates session->client, and returns an exit code. `option` is the value of --url, or NULL. The
  * address is the first of these: --url, SEVER_URL, the default address if something listens there,

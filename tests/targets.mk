@@ -78,7 +78,7 @@ tsan: ## build with the thread sanitizer in build/tsan
 ifeq ($(CONFIG)$(ONLY),tsan)
 THREADS := proxy/api/% proxy/capture/% proxy/clock/% proxy/daemon/% proxy/io/% proxy/lab/% proxy/wire/% \
     proxy/packet/test_ring proxy/packet/test_threads proxy/stream/test_dial chaos/cluster/% chaos/process/% chaos/driver/% \
-    chaos/run/% chaos/search/% chaos/cli/% ctl/test_session
+    chaos/run/% chaos/search/% chaos/cli/% ctl/lib/test_session
 THREADS_TOGETHER := adopt adopt_targets capture connections contract lab run debug_log torture
 sim_ALL :=
 platform_ALL :=

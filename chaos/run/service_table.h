@@ -4,7 +4,7 @@
 #define SEVER_CHAOS_RUN_SERVICE_TABLE_H
 
 #include "chaos/cluster/rules.h"
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 
 /* The caller ends the table with table_end. */
 void service_table_begin(struct table *table);

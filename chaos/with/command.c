@@ -21,7 +21,7 @@
 #include "chaos/with/plan.h"
 #include "chaos/with/signals.h"
 #include "chaos/with/ssh.h"
-#include "ctl/clock/environment.h"
+#include "ctl/lib/clock_environment.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"

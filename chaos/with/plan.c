@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/input/fault_words.h"
-#include "ctl/input/table_file.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/table_file.h"
 #include "proxy/base/clock_words.h"
 #include "proxy/base/units.h"
 

@@ -7,8 +7,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "ctl/clock/environment.h"
 #include "ctl/format/format.h"
+#include "ctl/lib/clock_environment.h"
 #include "proxy/base/plain.h"
 #include "proxy/clock/clock_process.h"
 #include "proxy/clock/clock_program.h"

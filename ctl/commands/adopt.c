@@ -6,7 +6,7 @@
 
 #include "ctl/command.h"
 #include "ctl/format/format.h"
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 #include "proxy/base/monotonic.h"
 
 #define ADOPTED "/v1/adopted"

@@ -1,8 +1,8 @@
 /* Implements the commands that shift a node's clock and run programs under it. */
-#include "ctl/clock/environment.h"
 #include "ctl/clock/survey.h"
 #include "ctl/command.h"
 #include "ctl/format/format.h"
+#include "ctl/lib/clock_environment.h"
 
 #include <errno.h>
 #include <stdio.h>

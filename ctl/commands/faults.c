@@ -3,8 +3,8 @@
 #include "ctl/commands/tables.h"
 #include "ctl/format/format.h"
 #include "ctl/format/legacy.h"
-#include "ctl/input/fault_words.h"
-#include "ctl/input/target.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/target.h"
 
 #include <stdio.h>
 #include <string.h>

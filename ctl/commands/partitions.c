@@ -3,7 +3,7 @@
 #include "ctl/commands/route_link.h"
 #include "ctl/format/format.h"
 #include "ctl/format/legacy.h"
-#include "ctl/input/target.h"
+#include "ctl/lib/target.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -2,7 +2,7 @@
 #ifndef SEVER_CTL_COMMANDS_ROUTE_LINK_H
 #define SEVER_CTL_COMMANDS_ROUTE_LINK_H
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 #include "proxy/fault/ruleset.h"
 
 /* Sets *link to the link from the route's client to its server, and returns an exit code. A

@@ -7,7 +7,7 @@
 
 #include "ctl/command.h"
 #include "ctl/format/format.h"
-#include "ctl/input/table_file.h"
+#include "ctl/lib/table_file.h"
 
 /* Returns whether severd's table of this name has exactly these values. */
 static bool has_values(struct session *session, const char *name, json_t *values)

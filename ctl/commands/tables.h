@@ -4,7 +4,7 @@
 
 #include <stdbool.h>
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 #include "proxy/fault/ruleset.h"
 #include "proxy/fault/table_text.h"
 

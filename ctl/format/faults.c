@@ -2,8 +2,8 @@
 #include <string.h>
 
 #include "ctl/format/format.h"
-#include "ctl/input/fault_words.h"
-#include "ctl/input/parameters.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/parameters.h"
 
 /* Returns false for a value that is 0, false, "" or absent. */
 static bool is_set(json_t *value)

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 #include "proxy/wire/lab_process.h"
 
 static void add_addresses(struct table *table, json_t *node)

@@ -8,8 +8,8 @@
 #include <string.h>
 
 #include "ctl/format/format.h"
-#include "ctl/format/table.h"
 #include "ctl/input/regions_text.h"
+#include "ctl/lib/table.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <time.h>
 
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 #include "proxy/base/clock_rule.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/units.h"

@@ -21,8 +21,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "ctl/clock/environment.h"
 #include "ctl/lab/loopback.h"
+#include "ctl/lib/clock_environment.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/text.h"
 #include "proxy/clock/clock_tracer.h"

@@ -17,7 +17,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "ctl/lab/relay.h"
+#include "ctl/lib/relay.h"
 #include "proxy/base/address.h"
 #include "proxy/base/units.h"
 #include "proxy/wire/lab_entry.h"

@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 
 enum { LAB_LOOPBACK_PORTS_MAX = 64 };
 

@@ -2,8 +2,8 @@
 #ifndef SEVER_CTL_LAB_RESTART_H
 #define SEVER_CTL_LAB_RESTART_H
 
-#include "ctl/arguments.h"
-#include "ctl/session.h"
+#include "ctl/lib/arguments.h"
+#include "ctl/lib/session.h"
 
 /* Waits until the process has been started. Returns an exit code. */
 int ctl_run_lab_restart(struct session *session, const struct arguments *arguments);

@@ -3,9 +3,9 @@
  * fault that severd can decode must have the requested type. */
 #include "tests/fuzz/fuzz.h"
 
-#include "ctl/input/fault_words.h"
-#include "ctl/input/target.h"
-#include "ctl/synonyms.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/synonyms.h"
+#include "ctl/lib/target.h"
 #include "proxy/wire/codec.h"
 
 enum { WORDS_MAX = 64 };

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "chaos/with/gateway/internal.h"
-#include "ctl/lab/relay.h"
+#include "ctl/lib/relay.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"
 #include "proxy/base/sock_diag.h"

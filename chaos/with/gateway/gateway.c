@@ -7,7 +7,7 @@
 
 #include "chaos/terminal/terminal.h"
 #include "chaos/with/gateway/internal.h"
-#include "ctl/lab/relay.h"
+#include "ctl/lib/relay.h"
 #include "proxy/base/array.h"
 #include "proxy/base/kernel.h"
 #include "proxy/base/monotonic.h"

@@ -1,6 +1,6 @@
 /* Theory of operation. /proc/net/tcp lists each socket's owner and inode, but not the mark on the
  * upstream sockets of severd's routes. This file therefore searches for the process that has the
- * inode open. It does not search the private descriptor tables of threads, and ctl/lab/relay.c
+ * inode open. It does not search the private descriptor tables of threads, and ctl/lib/relay.c
  * relies on that. */
 #include "proxy/api/access/peer_files.h"
 

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "ctl/format/format.h"
-#include "ctl/input/fault_words.h"
-#include "ctl/input/parameters.h"
+#include "ctl/lib/fault_words.h"
+#include "ctl/lib/parameters.h"
 #include "proxy/base/text.h"
 #include "proxy/wire/codec.h"
 #include "tests/unit/proxy/fault/random_fault.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "ctl/format/format.h"
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 
 typedef void (*table_format)(struct text *text, json_t *answer, bool colour);
 

@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "ctl/command.h"
-#include "ctl/input/fault_words.h"
+#include "ctl/lib/fault_words.h"
 
 static char *read_source(const char *path)
 {

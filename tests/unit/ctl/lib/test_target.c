@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ctl/input/target.h"
+#include "ctl/lib/target.h"
 
 static struct error error;
 

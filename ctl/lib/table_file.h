@@ -1,6 +1,6 @@
 /* Reads tables of numbers from files: netem's distributions and mahimahi's link traces. */
-#ifndef SEVER_CTL_INPUT_TABLE_FILE_H
-#define SEVER_CTL_INPUT_TABLE_FILE_H
+#ifndef SEVER_CTL_LIB_TABLE_FILE_H
+#define SEVER_CTL_LIB_TABLE_FILE_H
 
 #include <jansson.h>
 

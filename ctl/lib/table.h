@@ -1,6 +1,6 @@
 /* Aligns columns. A cell's width is counted in characters, not bytes, and colour has no width. */
-#ifndef SEVER_CTL_FORMAT_TABLE_H
-#define SEVER_CTL_FORMAT_TABLE_H
+#ifndef SEVER_CTL_LIB_TABLE_H
+#define SEVER_CTL_LIB_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 
 static void terminal_codes_in_names_are_escaped(void **state)
 {

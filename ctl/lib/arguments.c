@@ -1,13 +1,13 @@
 /* Reads the command line of severctl. An option may be given only once, and a unit may follow its
  * number as a word of its own. */
-#include "ctl/arguments.h"
+#include "ctl/lib/arguments.h"
 
 #include <errno.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "ctl/synonyms.h"
+#include "ctl/lib/synonyms.h"
 #include "proxy/base/units.h"
 #include "proxy/fault/ruleset_text.h"
 

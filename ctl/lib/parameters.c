@@ -1,5 +1,5 @@
 /* Converts the parameters of a fault between the command line and JSON. */
-#include "ctl/input/parameters.h"
+#include "ctl/lib/parameters.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -5,7 +5,7 @@
  * Go asks the kernel for the time however it is linked, and is recognized by a note or a section.
  * The two ELF classes share their first 20 bytes, so a foreign class is refused before more of the
  * file is read. */
-#include "ctl/program.h"
+#include "ctl/lib/program.h"
 
 #include <elf.h>
 #include <errno.h>

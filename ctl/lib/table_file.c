@@ -1,4 +1,4 @@
-#include "ctl/input/table_file.h"
+#include "ctl/lib/table_file.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "ctl/arguments.h"
+#include "ctl/lib/arguments.h"
 
 static struct arguments arguments;
 static struct error error;

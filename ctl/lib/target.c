@@ -1,4 +1,4 @@
-#include "ctl/input/target.h"
+#include "ctl/lib/target.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,15 +1,16 @@
-#include "ctl/clock/environment.h"
+#include "ctl/lib/clock_environment.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/format/format.h"
-#include "ctl/program.h"
+#include "ctl/lib/program.h"
+#include "proxy/base/json_text.h"
 #include "proxy/clock/clock_page.h"
 #include "proxy/clock/clock_program.h"
 #include "proxy/clock/clock_tracer.h"
+#include "proxy/wire/codec.h"
 
 enum { EXEC_NOT_EXECUTABLE = 126 }; /* Shells use the same exit code. */
 
@@ -147,7 +148,8 @@ int clock_environment_offer(struct session *session, const char *node, const cha
     int code = clock_environment_find(session, node, &clock);
     if (code)
         return code;
-    bool shifted = format_clock_is_shifted(clock);
+    struct clock_rule rule = wire_clock_rule(clock);
+    bool shifted = !clock_rule_is_true(&rule);
     code = clock_environment_prepare(session, clock, program, anyway || !shifted, true, launch);
     suggest_anyway(session, code);
     json_decref(clock);

@@ -12,7 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "ctl/program.h"
+#include "ctl/lib/program.h"
 #include "proxy/base/text.h"
 #include "tests/lib/files.h"
 

@@ -1,6 +1,6 @@
 /* Converts the parameters of faults between text and JSON. The module is pure. */
-#ifndef SEVER_CTL_INPUT_PARAMETERS_H
-#define SEVER_CTL_INPUT_PARAMETERS_H
+#ifndef SEVER_CTL_LIB_PARAMETERS_H
+#define SEVER_CTL_LIB_PARAMETERS_H
 
 #include <jansson.h>
 

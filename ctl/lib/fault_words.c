@@ -3,15 +3,15 @@
  * also works once the required values have been given. Only loss has a model, whose name replaces
  * the first value and decides which values follow. Every value becomes a key of the request body,
  * and severd validates the whole. */
-#include "ctl/input/fault_words.h"
+#include "ctl/lib/fault_words.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/input/parameters.h"
-#include "ctl/input/target.h"
+#include "ctl/lib/parameters.h"
+#include "ctl/lib/target.h"
 #include "proxy/base/text.h"
 #include "proxy/base/units.h"
 

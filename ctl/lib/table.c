@@ -1,4 +1,4 @@
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
 
 #include <assert.h>
 #include <stdarg.h>

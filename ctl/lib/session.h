@@ -1,6 +1,6 @@
 /* A session is one run of severctl. It holds the connection, the output options and any error. */
-#ifndef SEVER_CTL_SESSION_H
-#define SEVER_CTL_SESSION_H
+#ifndef SEVER_CTL_LIB_SESSION_H
+#define SEVER_CTL_LIB_SESSION_H
 
 #include <stdbool.h>
 #include <stdint.h>

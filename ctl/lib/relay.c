@@ -2,7 +2,7 @@
  * (proxy/api/access/peer.h). Relayed sockets are therefore marked with IP_FREEBIND. If the kernel
  * does not report the mark, severd trusts only sockets that it finds among a process's descriptors,
  * so the relay's threads have their own descriptor table. */
-#include "ctl/lab/relay.h"
+#include "ctl/lib/relay.h"
 
 #include <errno.h>
 #include <netinet/in.h>

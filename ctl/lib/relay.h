@@ -1,7 +1,7 @@
 /* Relays connections from a lab node to this process's network. A FIN is forwarded as a FIN, and an
  * RST as an RST. */
-#ifndef SEVER_CTL_LAB_RELAY_H
-#define SEVER_CTL_LAB_RELAY_H
+#ifndef SEVER_CTL_LIB_RELAY_H
+#define SEVER_CTL_LIB_RELAY_H
 
 #include <stdint.h>
 

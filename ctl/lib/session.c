@@ -1,5 +1,5 @@
 /* Sends the requests of a command, and collects and writes its output. */
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ctl/format/format.h"
-#include "ctl/format/table.h"
+#include "ctl/lib/table.h"
+#include "proxy/base/json_text.h"
 #include "proxy/base/monotonic.h"
 
 #define WAIT_PAUSE_NS (100 * NS_PER_MS)
@@ -94,7 +94,7 @@ bool session_get_version(struct session *session, int64_t *version)
     struct error ignored;
     if (wire_client_request(session->client, "GET", "/v1/status", NULL, &status, &ignored))
         return false;
-    *version = format_number(status, "ruleset_version");
+    *version = json_integer_value(json_object_get(status, "ruleset_version"));
     json_decref(status);
     return *version != 0 || !session->kubernetes; /* A deleted Ruleset has no version. */
 }
@@ -176,7 +176,8 @@ int session_wait_for_expiry(struct session *session)
         int result =
             wire_client_request(session->client, "GET", session->expiring, NULL, &item, &error);
         bool expires = json_object_get(item, "left_ns") != NULL;
-        uint64_t left_ns = (uint64_t)format_number(item, "left_ns") + NS_PER_MS;
+        uint64_t left_ns =
+            (uint64_t)json_integer_value(json_object_get(item, "left_ns")) + NS_PER_MS;
         json_decref(item);
         if (result && result != -ENOENT) {
             session->error = error;

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "ctl/input/table_file.h"
+#include "ctl/lib/table_file.h"
 #include "proxy/fault/ruleset.h"
 
 static char directory[] = "/tmp/sever-table-XXXXXX";

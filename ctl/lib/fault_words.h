@@ -1,13 +1,13 @@
 /* Parses a fault such as "n1 n2 5% correlation=25%". Its type (proxy/fault/type.h) defines the
  * words, and parameters.h defines their values, units and ranges. The module is pure. */
-#ifndef SEVER_CTL_INPUT_FAULT_WORDS_H
-#define SEVER_CTL_INPUT_FAULT_WORDS_H
+#ifndef SEVER_CTL_LIB_FAULT_WORDS_H
+#define SEVER_CTL_LIB_FAULT_WORDS_H
 
 #include <stddef.h>
 
 #include <jansson.h>
 
-#include "ctl/arguments.h"
+#include "ctl/lib/arguments.h"
 #include "proxy/base/error.h"
 #include "proxy/fault/type.h"
 

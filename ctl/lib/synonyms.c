@@ -1,8 +1,8 @@
-#include "ctl/synonyms.h"
+#include "ctl/lib/synonyms.h"
 
 #include <string.h>
 
-#include "ctl/input/fault_words.h"
+#include "ctl/lib/fault_words.h"
 
 struct synonym {
     const char *words; /* separated by spaces */

@@ -9,7 +9,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 
 struct fixture {
     char directory[64], url[128];

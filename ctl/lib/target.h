@@ -1,13 +1,13 @@
 /* Parses the links, routes and groups of nodes on which a command acts. The module is pure. */
-#ifndef SEVER_CTL_INPUT_TARGET_H
-#define SEVER_CTL_INPUT_TARGET_H
+#ifndef SEVER_CTL_LIB_TARGET_H
+#define SEVER_CTL_LIB_TARGET_H
 
 #include <stdbool.h>
 #include <stddef.h>
 
 #include <jansson.h>
 
-#include "ctl/arguments.h"
+#include "ctl/lib/arguments.h"
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 #include "proxy/fault/ruleset.h"

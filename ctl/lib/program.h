@@ -1,7 +1,7 @@
 /* Checks whether the clock library can be loaded into a program. Without this check, an unsupported
  * program would silently run with the real time. */
-#ifndef SEVER_CTL_PROGRAM_H
-#define SEVER_CTL_PROGRAM_H
+#ifndef SEVER_CTL_LIB_PROGRAM_H
+#define SEVER_CTL_LIB_PROGRAM_H
 
 #include <stdbool.h>
 

@@ -1,14 +1,14 @@
 /* Sets the environment of a program that runs under a node's clock: the clock library, the clock
  * page and the node's name. Functions return an exit code, and fill the session's error if it isn't
  * 0. */
-#ifndef SEVER_CTL_CLOCK_ENVIRONMENT_H
-#define SEVER_CTL_CLOCK_ENVIRONMENT_H
+#ifndef SEVER_CTL_LIB_CLOCK_ENVIRONMENT_H
+#define SEVER_CTL_LIB_CLOCK_ENVIRONMENT_H
 
 #include <stdbool.h>
 
 #include <jansson.h>
 
-#include "ctl/session.h"
+#include "ctl/lib/session.h"
 
 /* Fetches the node's clock from GET /v1/clocks as a new reference. */
 int clock_environment_find(struct session *session, const char *node, json_t **clock);
