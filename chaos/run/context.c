@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "chaos/check/capacity.h"
 #include "chaos/cluster/cluster.h"
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/type.h"
@@ -279,29 +280,20 @@ int run_context_make_directory(struct run_context *context, struct error *error)
     return context->directory_fd < 0 ? context->directory_fd : 0;
 }
 
-/* The history of a set grows linearly, but the servers still send the whole set for each read. */
-static void warn_of_large_reads(const struct run_context *context)
+void run_context_warn_of_size(const struct run_context *context)
 {
-    const struct experiment_workload *workload = &context->experiment.workload;
-    double adds = workload->weights[0], reads = workload->weights[1];
-    double removals = workload->weights[2];
-    if (workload_type_of(workload->kind)->data != WORKLOAD_DATA_SET || reads == 0)
-        return;
-    double seconds = (double)context->experiment.duration_ns / (double)NS_PER_S;
-    double per_weight = workload->rate_per_s * seconds / (adds + reads + removals);
-    double millions = reads * per_weight * (adds - removals) * per_weight / 2 / 1e6;
-    if (millions >= 100)
-        terminal_print_line(stderr,
-                            "sever: warning: each read returns the whole set, so the work of this "
-                            "run grows with the square of its duration (about %.0f million "
-                            "elements); use a shorter duration, a lower rate or fewer reads",
-                            millions);
+    struct text warnings = {0};
+    capacity_append_warnings(&context->experiment, &warnings);
+    for (char *rest = warnings.data; rest && *rest;)
+        terminal_print_line(stderr, "sever: warning: %s: %s", context->options.file,
+                            strsep(&rest, "\n"));
+    text_free(&warnings);
 }
 
 void run_context_begin(struct run_context *context)
 {
     if (!context->options.origin)
-        warn_of_large_reads(context);
+        run_context_warn_of_size(context);
     struct report *report = &context->report;
     report->experiment = &context->experiment;
     report->options.file = context->options.file;

@@ -55,6 +55,8 @@ int run_context_check(struct run_context *context, const struct real_cluster *la
 int run_context_make_directory(struct run_context *context, struct error *error);
 /* Fills in the parts of the report that are known before the run. */
 void run_context_begin(struct run_context *context);
+/* Warns on standard error if the history will be too long to check. run_context_begin calls it. */
+void run_context_warn_of_size(const struct run_context *context);
 /* Writes the history, checks it, and sets the result and the journal. A signal during the check
  * ends the program, unless the cluster is held. */
 void run_context_conclude(struct run_context *context);

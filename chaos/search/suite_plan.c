@@ -100,6 +100,7 @@ static enum suite_result check(const struct plan *plan, struct run_context *cont
                        cluster_type_of(experiment->cluster.network)->adopts_nodes
                    ? SUITE_SKIPPED
                    : SUITE_CANNOT_RUN;
+    run_context_warn_of_size(context);
     if (plan->options->only_validates)
         return validate(context, error) < 0 ? SUITE_CANNOT_RUN : SUITE_PASS;
     bool runs_in_process = cluster_mode_of(options->mode)->runs_in_process;

@@ -345,7 +345,7 @@ void txn_check(const struct txn_history *history, enum txn_model model,
     struct checker checker = {.work = &work, .explained = TXN_MODEL_COUNT};
     work.limits = limits ? *limits : (struct txn_limits){0};
     if (!work.limits.memory_bytes)
-        work.limits.memory_bytes = UINT64_C(4) << 30;
+        work.limits.memory_bytes = TXN_MEMORY_BYTES;
     if (!work.limits.steps)
         work.limits.steps = 50000000;
     if (!work.limits.effort)

@@ -82,8 +82,9 @@ bool txn_model_implies(enum txn_model strong, enum txn_model weak);
 int txn_model_parse(const char *name, enum txn_model *model, struct error *error);
 
 /* A zero selects the default. */
+#define TXN_MEMORY_BYTES (UINT64_C(4) << 30)
 struct txn_limits {
-    uint64_t memory_bytes;   /* Above it the verdict is unknown. The default is 4 GiB. */
+    uint64_t memory_bytes;   /* Above it the verdict is unknown. 0 means TXN_MEMORY_BYTES. */
     uint64_t steps;          /* for finding the shortest cycle; after them any cycle will do */
     const atomic_bool *stop; /* When it becomes true, the open verdicts are unknown. May be NULL. */
     /* The steps that each model may spend on inferring a version order. The default grows with the

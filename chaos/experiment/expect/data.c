@@ -16,6 +16,7 @@ const struct expectation_type expectation_type_linearizable = {
     .concerns_data = EXPECTATION_YES,
     .survives_abort = EXPECTATION_YES,
     .needs_window = EXPECTATION_NO,
+    .splits_by_key = true,
 };
 
 static int parse_transactions(struct sentence *sentence, struct experiment_expectation *expectation)
@@ -67,6 +68,7 @@ const struct expectation_type expectation_type_behind = {
     .concerns_data = EXPECTATION_YES,
     .survives_abort = EXPECTATION_YES,
     .needs_window = EXPECTATION_NO,
+    .splits_by_key = true,
 };
 
 static int parse_lost(struct sentence *sentence, struct experiment_expectation *expectation)

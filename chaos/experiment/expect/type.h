@@ -60,6 +60,7 @@ struct expectation_type {
     enum expectation_flag survives_abort;
     /* Under random faults, it is checked only in the windows of chaos/check/liveness/progress.h. */
     enum expectation_flag needs_window;
+    bool splits_by_key; /* Its checker sorts the history by key, within a limit on memory. */
 
     /* The rest is for the parser. Only the first beginning is required. */
     struct {

@@ -120,6 +120,22 @@ def test_a_coloured_line_in_a_flood_is_matched():
     assert 'no line matched' in output and Path('out/triggered').exists()
 
 
+def test_a_history_that_will_be_too_long_is_announced():
+    warning = "exceeds the checker's memory limit"
+    for kind, expectation, is_limited in [('list-append', 'transactions fit serializable', True),
+                                          ('register', 'no node crashes', False),
+                                          ('kv', 'linearizable', True),
+                                          ('register', 'linearizable', True)]:
+        for duration in '60s', '3600s':
+            write(cluster={'command': 'false'}, duration=duration, expect=[expectation],
+                  workload={'kind': kind, 'clients': 1, 'rate': 10000})
+            output = sever(PASS, 'validate', 'e.yaml')
+            assert (warning in output) == (is_limited and duration == '3600s')
+    for words in ['run'], ['run', '--search', '2'], ['test']:
+        output = sever(CANNOT_RUN, *words, 'e.yaml', '--out', 'out')
+        assert warning in output.splitlines()[0] and output.count(warning) == 1
+
+
 def test_a_namespace_limit_suggests_virtual_time():
     limit = 'ip link set lo up; echo 0 >/proc/sys/user/max_net_namespaces; exec "$@"'
     write(cluster={'network': 'lab'})
