@@ -6,6 +6,7 @@
  *
  * If operations are given as commands or HTTP requests, the program is sever itself, which reads
  * them from its environment (chaos/driver/external/answer.h). */
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -215,12 +216,14 @@ int cluster_clients_prepare(struct real_cluster *cluster, struct error *error)
 
 struct programs *cluster_probe_programs(const struct real_cluster *cluster, size_t probe)
 {
+    assert(probe < cluster->experiment->probe_count);
     return cluster->clients[1 + probe].programs;
 }
 
 int cluster_clients_move(struct real_cluster *cluster, size_t node, int network,
                          struct error *error)
 {
+    assert(cluster->type->adopts_nodes && node < cluster->node_count);
     for (size_t i = 0; cluster->clients && i < CLIENT_SETS; i++) {
         struct cluster_clients *clients = &cluster->clients[i];
         if (!clients->programs)

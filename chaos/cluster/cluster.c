@@ -5,6 +5,7 @@
  *
  * severd listens on a Unix socket in the run's directory. It needs no free port, and nobody else
  * controls it by mistake. */
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -150,6 +151,7 @@ int cluster_create(const struct cluster_setup *setup, struct real_cluster **out,
     cluster->backend = backend_of(setup->experiment->cluster.network);
     cluster->state = memory_allocate_zeroed(1, cluster->backend->state_size);
     cluster->node_count = setup->experiment->cluster.node_count;
+    assert(cluster->node_count <= EXPERIMENT_NODES_MAX);
     cluster->nodes = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->nodes));
     cluster->places = memory_allocate_zeroed(EXPERIMENT_NODES_MAX, sizeof(*cluster->places));
     for (size_t i = 0; i < EXPERIMENT_NODES_MAX; i++)

@@ -5,6 +5,7 @@
  * A command on the host runs as sever does, in the directory of the run. */
 #include "chaos/cluster/commands.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <limits.h>
 #include <regex.h>
@@ -54,6 +55,7 @@ static int expand(const struct real_cluster *cluster, const struct experiment_st
     struct template_place places[EXPERIMENT_NODES_MAX];
     struct experiment_words words = {.count = step->command.count};
     bool host = node == CLUSTER_HOST;
+    assert(host || node < cluster->node_count);
     memcpy(places, cluster->places, cluster->node_count * sizeof(places[0]));
     /* The host has the variables of the first node, but reaches that node as the others do. */
     if (host)
@@ -117,6 +119,7 @@ static int start_on_host(const struct real_cluster *cluster, char *const *argume
 static int start_attempt(struct real_cluster *cluster, struct cluster_command *command,
                          struct error *error)
 {
+    assert(!command->process.running);
     command->attempts++;
     command->next_attempt_ns = 0;
     command->deadline_ns = monotonic_now_ns() + command->step->within_ns;
@@ -153,8 +156,9 @@ static struct cluster_command *find_command(const struct real_cluster *cluster,
                                             const struct experiment_step *step, size_t node)
 {
     struct cluster_command *command = cluster->commands;
-    while (command->step != step || command->node != node)
+    while (command && (command->step != step || command->node != node))
         command = command->next;
+    assert(command);
     return command;
 }
 

@@ -1,5 +1,6 @@
 #include "chaos/cluster/log_reader.h"
 
+#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -78,6 +79,7 @@ struct log_reader *log_reader_create(const struct real_cluster *cluster, size_t 
     struct text skipped = {0};
     reader->cluster = cluster;
     reader->count = 1 + local_node_sidecar_count(subject);
+    assert(reader->count <= sizeof(reader->logs) / sizeof(reader->logs[0]));
     for (size_t i = 0; i < reader->count; i++) {
         struct followed_log *log = &reader->logs[i];
         const char *name = local_node_log_path(subject, i) + strlen(cluster->directory) + 1;

@@ -1,5 +1,6 @@
 #include "chaos/cluster/secrets.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -62,6 +63,7 @@ int cluster_mask_secrets(const struct experiment *experiment, struct error *erro
 {
     const char *values[SECRETS_MAX] = {0};
     size_t count = 0;
+    assert(experiment->secrets.count <= SECRETS_MAX);
     for (size_t i = 0; i < experiment->secrets.count; i++) {
         const char *value = cluster_find_secret(experiment->secrets.items[i]);
         if (value && can_mask(experiment, value))
