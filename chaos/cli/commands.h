@@ -8,6 +8,7 @@
 
 int cli_run(int argc, char **argv); /* is also `sever sim` */
 int cli_shrink(int argc, char **argv);
+int cli_debug(int argc, char **argv); /* returns the exit code of the command that it runs */
 int cli_test(int argc, char **argv);
 int cli_validate(int argc, char **argv);
 int cli_doctor(int argc, char **argv);

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/debug/agent.h"
 #include "chaos/driver/driver.h"
 #include "chaos/driver/external/answer.h"
 #include "chaos/report/report.h"
@@ -24,6 +25,7 @@ static const struct subcommand {
     {"run", cli_run, "run an experiment: start a cluster, inject faults, check the results"},
     {"sim", cli_run, "run an experiment in a fast, deterministic simulation"},
     {"shrink", cli_shrink, "reduce a failed run to a small experiment that reproduces it"},
+    {"debug", cli_debug, "examine a run in virtual time at any moment, with a shell or gdb"},
     {"test", cli_test, "run all experiments in files and directories, with one verdict"},
     {"validate", cli_validate, "check experiments and their programs without starting anything"},
     {"doctor", cli_doctor, "report which features this machine allows"},
@@ -91,6 +93,8 @@ int main(int argc, char **argv)
         return guest_init_main(argv[2]);
     if (strcmp(argv[1], GUEST_RUN_COMMAND) == 0)
         return run_guest_main();
+    if (strcmp(argv[1], AGENT_COMMAND) == 0)
+        return agent_main();
     driver_take_login();
     if (strcmp(argv[1], "--version") == 0) {
         printf("sever %s\n", version_with_commit);

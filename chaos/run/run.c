@@ -421,9 +421,17 @@ static void stop_observing(struct run *run)
     run->observer = NULL;
 }
 
+static void announce_shutdown(const struct run *run)
+{
+    const struct run_origin *origin = run->context->options.origin;
+    if (run->cluster && origin && origin->before_shutdown)
+        origin->before_shutdown(run->cluster);
+}
+
 /* Ends the nodes, and fails if one of them or severd had ended by itself. */
 static int end_nodes(struct run *run, struct error *error)
 {
+    announce_shutdown(run);
     int code = cluster_check_severd(run->cluster, error);
     if (code == 0) /* Otherwise the exit of severd may have killed the nodes. */
         nemesis_check_exits(run->nemesis, NULL);
@@ -555,6 +563,7 @@ static void perform(struct run *run)
         code = play(run, &error);
     if (code < 0)
         report_set_run_error(&run->context->report, &error);
+    announce_shutdown(run);
     if (run->context->holds)
         collect_log_tails(run);
     else

@@ -8,6 +8,7 @@
 
 struct run_context;
 struct experiment;
+struct real_cluster;
 
 /* A run in a pod or in a guest gets this from the sever that has started it (request.h). */
 struct run_origin {
@@ -19,6 +20,8 @@ struct run_origin {
     /* If these are set, they are called once the file is read, and once the cluster is down. */
     void (*prepare_run)(struct run_context *context);
     void (*prepare_report)(struct run_context *context);
+    /* If this is set, it is called at least once before the nodes are stopped. */
+    void (*before_shutdown)(const struct real_cluster *cluster);
     const char *namespace, *ruleset; /* These name a pod's Ruleset resource. */
 };
 

@@ -89,6 +89,10 @@ static int open_descriptors(const struct guest_setup *setup, struct boot *boot, 
         fds[GUEST_FD_PATH] = openat(setup->directory_fd, LINKS, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_PROJECT] = open(setup->view.project, O_PATH | O_CLOEXEC);
     fds[GUEST_FD_WORK] = open(setup->view.work, O_PATH | O_CLOEXEC);
+    int debug_fd = setup->debugger ? setup->debugger->fd : fds[STDIN_FILENO];
+    fds[GUEST_FD_DEBUG] = fcntl(debug_fd, F_DUPFD_CLOEXEC, 0);
+    if (setup->debugger)
+        kernel_close(&setup->debugger->fd);
     for (int i = 0; i < GUEST_FD_COUNT; i++)
         if (fds[i] < 0)
             return error_set(error, -EIO, "can't open the guest's files: %s", strerror(errno));
@@ -153,13 +157,14 @@ static void pin_to(int core)
 
 static _Noreturn void execute_kernel(const char *kernel, const struct boot *boot, uint64_t entropy)
 {
-    char memory[32], seed[48], status[48], init[48], date[48];
+    char memory[32], seed[48], status[48], init[48], date[48], debug[32];
     snprintf(date, sizeof(date), "time-travel-start=%" PRIu64 "000000000", boot->date_s);
+    snprintf(debug, sizeof(debug), "sever.debug=%d", GUEST_FD_DEBUG);
     snprintf(memory, sizeof(memory), "mem=%" PRIu64 "M", boot->memory_mib);
     snprintf(seed, sizeof(seed), "sever.seed=%" PRIu64, entropy);
     snprintf(status, sizeof(status), "sever.status=/proc/self/fd/%d", GUEST_FD_STATUS);
     snprintf(init, sizeof(init), "init=/proc/self/fd/%d", GUEST_FD_OWN);
-    execle(kernel, "sever-linux", memory, seed, status, init, "time-travel=inf-cpu", date,
+    execle(kernel, "sever-linux", memory, seed, status, debug, init, "time-travel=inf-cpu", date,
            "seccomp=on", "uml_dir=.", "umid=.kernel", "rootfstype=hostfs", "ro", "con=null",
            "con0=null,fd:1", "quiet", "--", GUEST_INIT_COMMAND, strchr(seed, '=') + 1, NULL,
            (const char *[]){"HOME=.", NULL});
@@ -199,6 +204,7 @@ static int spawn(const char *kernel, uint64_t entropy, struct boot *boot, struct
         _exit(127);
     }
     boot->pid = pid;
+    kernel_close(&boot->fds[GUEST_FD_DEBUG]); /* A debugger then notices the kernel's exit. */
     return 0;
 }
 

@@ -237,12 +237,26 @@ static void poll_guest(struct supervisor *self, struct guest_outcome *outcome)
     }
 }
 
+/* Returns false if a debugger has finished with the guest. */
+static bool wait_for_poll(struct supervisor *self)
+{
+    const struct guest_debugger *debugger = self->setup->debugger;
+    uint64_t deadline_ns = monotonic_now_ns() + POLL_MS * NS_PER_MS;
+    if (debugger && !debugger->listen(debugger->context, self->status.now_ns, deadline_ns)) {
+        error_set(first_failure(self), -ECANCELED, "the debugger has ended the guest");
+        return false;
+    }
+    monotonic_sleep_until(deadline_ns);
+    return true;
+}
+
 /* Timeouts are counted in polls, so they do not expire while sever is suspended. */
 static void supervise(struct supervisor *self, struct guest_outcome *outcome)
 {
     int status = 0;
     for (unsigned polls = 1, ending = 0; self->boot.pid && ending < ENDING_POLLS; polls++) {
-        monotonic_sleep_until(monotonic_now_ns() + POLL_MS * NS_PER_MS);
+        if (!wait_for_poll(self))
+            return;
         if (waitpid(self->boot.pid, &status, WNOHANG) != 0)
             self->boot.pid = 0;
         if (self->order != GUEST_ORDER_POWER_OFF)

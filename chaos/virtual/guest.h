@@ -20,6 +20,14 @@
 #include "proxy/base/error.h"
 #include "proxy/base/text.h"
 
+/* A debugger talks to the kernel, which the guest's programs cannot notice (kernel/debug.h). */
+struct guest_debugger {
+    int fd; /* The launcher takes over this end of the socket, and sets it to -1. */
+    /* This replaces the launcher's sleep. If it returns false, the guest is killed at once. */
+    bool (*listen)(void *context, uint64_t guest_ns, uint64_t deadline_ns);
+    void *context;
+};
+
 struct guest_setup {
     struct guest_view view;
     int directory_fd; /* This directory receives the contents of GUEST_OUT. */
@@ -37,6 +45,7 @@ struct guest_setup {
     void *context;
     /* The first interrupt sends SIGINT. The second one aborts, as does a slow response. */
     unsigned (*count_interrupts)(void);
+    struct guest_debugger *debugger; /* This may be NULL. */
 };
 
 struct guest_outcome {

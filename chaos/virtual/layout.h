@@ -54,7 +54,8 @@ enum guest_fd {
     GUEST_FD_WORK,
     GUEST_FD_BUNDLED, /* This is /dev/null if there are no bundled libraries. */
     GUEST_FD_OWN,
-    GUEST_FD_COUNT = GUEST_FD_OWN + GUEST_OWN_COUNT,
+    GUEST_FD_DEBUG = GUEST_FD_OWN + GUEST_OWN_COUNT, /* Only the kernel uses this one. */
+    GUEST_FD_COUNT,
 };
 
 enum guest_order {

@@ -5,10 +5,19 @@ set -euo pipefail
 export LC_ALL=C
 cd "$STATE"
 
+# A core file can hold secrets. It may have any name, so its ELF header identifies it.
+omit_cores() {
+    local file magic
+    while IFS= read -r file; do
+        IFS= read -r -d '' -n 4 magic <"$file" || :
+        [[ $magic == $'\177ELF' && $(od -An -j16 -N2 -tu2 "$file") -eq 4 ]] || printf '%s\n' "$file"
+    done
+}
+
 # The upload would follow symbolic links, and fail for a name with one of these characters.
 if [ -d results ]; then
     (cd results && find . -type f -readable ! -path $'*[":<>|*?\r\n]*' |
-        { grep -avxFf "$STATE/earlier-files" || :; } |
+        { grep -avxFf "$STATE/earlier-files" || :; } | omit_cores |
         xargs -r -d '\n' cp --parents -t "$STATE/artifact") ||
         echo '::warning::Some result files could not be read.'
 fi

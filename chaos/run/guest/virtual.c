@@ -37,6 +37,8 @@ struct launch {
     bool is_repository; /* Otherwise the view's project is the experiment's directory. */
     struct guest_outcome outcome;
     json_t *record; /* It is NULL unless the guest has given a verdict. */
+    struct guest_debugger *debugger;
+    char *project, *work; /* The view borrows these. */
 };
 
 int run_virtual_merge_options(const struct experiment *experiment, struct run_options *options,
@@ -86,7 +88,7 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
     if (run->hold)
         return error_set_at(error, -EINVAL, "--hold",
                             "a cluster in virtual time can't be reached from outside: inspect it "
-                            "with a 'run' step instead");
+                            "afterwards with sever debug");
     struct text variables = {0};
     int code =
         guest_append_environment(options->variables, options->variable_count, &variables, error);
@@ -288,6 +290,7 @@ static int execute(struct launch *launch, struct error *error)
         .on_error = print_error,
         .context = launch,
         .count_interrupts = signals_count,
+        .debugger = launch->debugger,
     };
     int code = request && late ? guest_run(&setup, &launch->outcome, error)
                                : error_set(error, -EILSEQ, REQUEST_ENCODING_MESSAGE);
@@ -403,7 +406,7 @@ static char *find_repository(const struct experiment *experiment, const char *fi
     return repository;
 }
 
-int run_in_guest(struct run_context *context, const char *file_directory, struct error *error)
+static struct launch prepare_launch(struct run_context *context, const char *file_directory)
 {
     char *repository = find_repository(&context->experiment, file_directory);
     char *project = repository ?: realpath(file_directory, NULL);
@@ -414,8 +417,39 @@ int run_in_guest(struct run_context *context, const char *file_directory, struct
                                      .out = context->directory,
                                      .experiment = context->options.file},
                             .directory_fd = context->directory_fd,
-                            .is_repository = repository != NULL};
+                            .is_repository = repository != NULL,
+                            .project = project,
+                            .work = work};
     launch.request = encode_request(&launch, file_directory);
+    return launch;
+}
+
+int run_virtual_replay(struct run_context *context, int directory_fd,
+                       struct guest_debugger *debugger, struct virtual_replay *result,
+                       struct error *error)
+{
+    struct launch launch = prepare_launch(context, context->experiment.file_directory ?: ".");
+    launch.directory_fd = directory_fd;
+    launch.debugger = debugger;
+    launch.is_silent = true;
+    int code = execute(&launch, error);
+    *result = (struct virtual_replay){launch.record, launch.project ?: memory_copy_text("/"),
+                                      launch.work ?: memory_copy_text("/")};
+    guest_outcome_free(&launch.outcome);
+    json_decref(launch.request);
+    return code < 0 ? code : 0;
+}
+
+void run_virtual_replay_free(struct virtual_replay *result)
+{
+    json_decref(result->record);
+    free(result->project);
+    free(result->work);
+}
+
+int run_in_guest(struct run_context *context, const char *file_directory, struct error *error)
+{
+    struct launch launch = prepare_launch(context, file_directory);
     int code = execute(&launch, error);
     if (code >= 0)
         code = run_context_receive(context, error);
@@ -424,7 +458,7 @@ int run_in_guest(struct run_context *context, const char *file_directory, struct
     guest_outcome_free(&launch.outcome);
     json_decref(launch.request);
     json_decref(launch.record);
-    free(project);
-    free(work);
+    free(launch.project);
+    free(launch.work);
     return code;
 }

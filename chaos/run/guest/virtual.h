@@ -10,6 +10,7 @@
 #define SEVER_CHAOS_RUN_GUEST_VIRTUAL_H
 
 #include "chaos/run/context.h"
+#include "chaos/virtual/guest.h"
 
 #define VIRTUAL_PLACE_FORMAT "%8u%8u" /* a line and a column */
 
@@ -21,6 +22,17 @@ int run_virtual_check(const struct experiment *experiment, const struct run_opti
                       struct error *error);
 /* Does the run in a guest, and sets the result of the started context, unless it fails. */
 int run_in_guest(struct run_context *context, const char *file_directory, struct error *error);
+
+struct virtual_replay {
+    json_t *record;       /* This is NULL unless the run has reached its verdict. */
+    char *project, *work; /* as in struct guest_view */
+};
+/* Runs a replay file once under a debugger, and prints nothing. Free the result in any case. */
+int run_virtual_replay(struct run_context *context, int directory_fd,
+                       struct guest_debugger *debugger, struct virtual_replay *result,
+                       struct error *error);
+void run_virtual_replay_free(struct virtual_replay *result);
+
 /* Implements `sever GUEST_RUN_COMMAND`. */
 int run_guest_main(void);
 

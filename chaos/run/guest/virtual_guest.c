@@ -1,10 +1,13 @@
 /* This is the guest's side of a run in virtual time. */
 #include <fcntl.h>
 #include <stdlib.h>
+#include <sys/prctl.h>
 #include <unistd.h>
 
+#include "chaos/cluster/layout.h"
 #include "chaos/run/guest/virtual.h"
 #include "chaos/run/request.h"
+#include "chaos/virtual/kernel/debug.h"
 #include "chaos/virtual/layout.h"
 #include "chaos/virtual/view.h"
 #include "proxy/base/array.h"
@@ -43,6 +46,15 @@ static void prepare_run(struct run_context *context)
         places = read_place(places, &experiment->steps[i].line, &experiment->steps[i].column);
     if (json_object_get(request, "marker"))
         experiment->paths[PATHS_MARKER] = memory_copy_text(json_text_at(request, "marker"));
+}
+
+/* Only `sever debug` listens to this, but a run must not know whether it is being debugged. */
+static void report_layout(const struct real_cluster *cluster)
+{
+    static struct cluster_layout layout;
+    _Static_assert(sizeof(layout) <= SEVER_DATA_MAX, "the layout must fit into one message");
+    cluster_get_layout(cluster, &layout);
+    prctl(SEVER_PRCTL, (long)SEVER_CALL_END, &layout, sizeof(layout), 0L);
 }
 
 static void read_words(const json_t *object, const char *key, struct experiment_words *words)
@@ -117,6 +129,7 @@ int run_guest_main(void)
         .program_directory = json_string_value(json_object_get(request, "programs")),
         .prepare_run = prepare_run,
         .prepare_report = prepare_report,
+        .before_shutdown = report_layout,
     };
     struct run_options options = {
         .origin = &origin, .file = VIEW_EXPERIMENT, .out = GUEST_OUT, .mode = CLUSTER_MODE_VIRTUAL};

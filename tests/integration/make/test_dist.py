@@ -138,6 +138,12 @@ def test_the_artifact_has_only_files_that_can_be_uploaded():
     assert run_action("run --out=out -- --out other", 0)[3] == ["n1/log", "output.txt"]
 
 
+def test_the_artifact_has_no_core_file():
+    Path("dump").write_bytes(b"\x7fELF\2\1\1".ljust(16, b"\0") + b"\4\0secret")
+    mock("sever", "mkdir out; cp dump /bin/true out; echo text >out/core")
+    assert run_action("run --out=out", 0)[3] == ["core", "output.txt", "true"]
+
+
 def test_only_a_disposable_runner_has_its_restriction_lifted():
     mock("sysctl", "echo $RESTRICTED")
     mock("sudo", 'echo sudo "$@"')

@@ -1,0 +1,327 @@
+#include "chaos/debug/debug.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/debug/command.h"
+#include "chaos/debug/moment.h"
+#include "chaos/debug/packets.h"
+#include "chaos/debug/recording.h"
+#include "chaos/process/process.h"
+#include "chaos/terminal/terminal.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/plain.h"
+
+#define LEAD_NS (10 * NS_PER_MS) /* The default moment precedes a violation by this much. */
+
+struct debugger {
+    const struct debug_options *options;
+    struct error *error;
+    int abort_fd;
+    struct recording recording;
+    struct moment_failure failure;
+    size_t node;
+    /* The survey finds these. A position whose `calls` is 0 was not reached. */
+    struct sever_position moment, end;
+    struct moment_crash crash;
+    uint32_t exit_count;
+    struct cluster_layout layout;
+    struct packets packets;
+    struct virtual_replay survey;
+
+    struct text reason; /* why the moment was chosen */
+    json_t *summary;
+    int status;
+};
+
+#define SAY(self, ...)                                                                             \
+    ((self)->recording.context.options.quiet ? (void)0 : terminal_print_line(stderr, __VA_ARGS__))
+
+static double seconds_at(const struct debugger *self, const struct sever_position *position)
+{
+    return ((double)position->now_ns - (double)self->failure.origin_ns) / (double)NS_PER_S;
+}
+
+static const char *node_name(const struct debugger *self)
+{
+    return self->recording.context.experiment.cluster.nodes[self->node];
+}
+
+static void summarize(struct debugger *self, const char *key, const char *text)
+{
+    char *plain = plain_copy(text, PLAIN_LINE);
+    json_object_set_new(self->summary, key, json_string(plain));
+    free(plain);
+}
+
+static int play(struct debugger *self, struct replay *replay)
+{
+    replay->context = &self->recording.context;
+    replay->argument = self;
+    replay->origin_ns = self->failure.origin_ns;
+    replay->error = self->error;
+    return replay_run(replay);
+}
+
+/* ---- the survey ------------------------------------------------------------------------------ */
+
+static int on_survey(struct replay *replay, const struct replay_message *message)
+{
+    struct debugger *self = replay->argument;
+    const struct sever_report *report = &message->report;
+    switch (report->kind) {
+    case SEVER_REPORT_MOMENT:
+        if (!self->end.calls)
+            self->moment = report->position;
+        break;
+    case SEVER_REPORT_END:
+        if (!self->end.calls)
+            self->end = report->position;
+        cluster_copy_layout(&self->layout, message->data);
+        break;
+    case SEVER_REPORT_EXIT:
+        moment_consider_exit(
+            &self->failure, report->host_name,
+            &(struct moment_crash){++self->exit_count, report->position, message->exit},
+            &self->crash);
+        break;
+    default:
+        if (!self->options->node || strcmp(self->options->node, report->host_name) == 0)
+            packets_add(&self->packets, message);
+    }
+    return 0;
+}
+
+static int survey(struct debugger *self)
+{
+    const struct moment_failure *failure = &self->failure;
+    struct replay replay = {.request.wants_packets = self->options->capture != NULL,
+                            .on_message = on_survey,
+                            .purpose = "checking that the run repeats"};
+    if (self->options->has_at)
+        replay.request.moment_ns = failure->origin_ns + self->options->at_ns;
+    else if (failure->expectation)
+        replay.request.moment_ns = failure->violation_ns - LEAD_NS;
+    int code = play(self, &replay);
+    self->survey = replay.result;
+    if (code == 0)
+        code = recording_compare(&self->recording, self->survey.record, self->error);
+    if (code == 0 && !self->end.calls)
+        code = error_set(self->error, -ENOTSUP,
+                         "the guest's kernel is too old for this command: run 'make virtual'");
+    if (code == 0)
+        SAY(self, "The replay has the recorded history.");
+    return code;
+}
+
+static int choose_moment(struct debugger *self)
+{
+    const struct moment_failure *failure = &self->failure;
+    if (self->options->has_at && !self->moment.calls)
+        return error_set_at(self->error, -ERANGE, "--at",
+                            "the run stops its nodes at %.3f s: choose an earlier time",
+                            seconds_at(self, &self->end));
+    if (self->options->has_at)
+        return 0;
+    if (self->crash.number && self->crash.position.calls <= self->end.calls &&
+        (!failure->expectation || self->crash.position.now_ns <= failure->violation_ns)) {
+        self->moment = self->crash.position;
+        text_append(&self->reason, ", just before %s crashes", failure->crashed_node);
+    } else if (self->moment.calls) {
+        text_append(&self->reason, ", just before '%s' fails", failure->expectation);
+    } else {
+        self->moment = self->end;
+        text_append(&self->reason, ", the end of the run");
+    }
+    return 0;
+}
+
+static int save_capture(struct debugger *self)
+{
+    int code = packets_save(&self->packets, self->options->capture, self->error);
+    if (code < 0)
+        return code;
+    SAY(self, "capture: %s (%zu packets)", self->options->capture, self->packets.count);
+    summarize(self, "capture", self->options->capture);
+    json_object_set_new(self->summary, "packets", json_integer((json_int_t)self->packets.count));
+    return 0;
+}
+
+/* ---- the partial replays --------------------------------------------------------------------- */
+
+static int refuse_divergence(const struct debugger *self)
+{
+    return error_set(self->error, -ESTALE,
+                     "two replays of this run have differed, so its state would not be the "
+                     "recorded one: make sure that nothing changes the files that it reads");
+}
+
+static int play_part(struct debugger *self, struct replay *replay)
+{
+    int code = play(self, replay);
+    run_virtual_replay_free(&replay->result);
+    return code == REPLAY_DONE ? 0 : code < 0 ? code : refuse_divergence(self);
+}
+
+static int on_core(struct replay *replay, const struct replay_message *message)
+{
+    struct debugger *self = replay->argument;
+    if (message->report.kind == SEVER_REPORT_EXIT && ++self->exit_count == self->crash.number &&
+        message->report.position.fingerprint != self->crash.position.fingerprint)
+        return refuse_divergence(self);
+    return message->report.kind == SEVER_REPORT_CORE ? REPLAY_DONE : 0;
+}
+
+static void describe_core(struct debugger *self)
+{
+    const struct guest_view view = {self->survey.project, self->survey.work,
+                                    self->options->directory, ""};
+    char *name = view_to_host(&view, self->crash.exit.program), ending[64];
+    char *program = process_find_program(name, NULL);
+    struct text core = {0}, gdb = {0};
+    text_append(&core, "%s/core", self->recording.context.directory);
+    text_append(&gdb, "gdb ");
+    report_append_shell_word(&gdb, program ?: name);
+    text_append(&gdb, " ");
+    report_append_shell_word(&gdb, text_get(&core));
+    SAY(self,
+        "%s crashes at %.3f s: %s, %s. To examine its core file, run:", self->failure.crashed_node,
+        seconds_at(self, &self->crash.position), basename(name),
+        process_describe_status((int)self->crash.exit.status, ending, sizeof(ending)));
+    SAY(self, "  %s", text_get(&gdb));
+    summarize(self, "core", text_get(&core));
+    summarize(self, "gdb", text_get(&gdb));
+    text_free(&core);
+    text_free(&gdb);
+    free(program);
+    free(name);
+}
+
+static int write_core(struct debugger *self)
+{
+    if (!self->crash.number) {
+        SAY(self, "There is no core file, because no process of %s was found to end with an error.",
+            self->failure.crashed_node);
+        return 0;
+    }
+    self->exit_count = 0;
+    int code = play_part(self, &(struct replay){.request.core_exit = self->crash.number,
+                                                .on_message = on_core,
+                                                .purpose = "replaying up to the crash"});
+    if (code == 0)
+        describe_core(self);
+    else
+        unlinkat(self->recording.context.directory_fd, "core", 0);
+    return code;
+}
+
+static void describe_session(const struct debugger *self)
+{
+    run_context_show_progress(&self->recording.context, NULL, 0);
+    SAY(self, "This is %s at %.3f s%s. %s", node_name(self), seconds_at(self, &self->moment),
+        text_get(&self->reason),
+        self->options->keeps_running ? "The run continues, and may now differ from the recording."
+                                     : "Nodes, clients and faults are frozen.");
+    if (!self->options->command.count && session_has_terminal())
+        SAY(self, "Files in $SEVER_OUT are kept in %s. Leave with exit, or with Ctrl-].",
+            self->recording.context.directory);
+}
+
+static int on_session(struct replay *replay, const struct replay_message *message)
+{
+    struct debugger *self = replay->argument;
+    struct session_command command = {0};
+    if (message->report.kind != SEVER_REPORT_STOP)
+        return 0;
+    if (message->report.position.fingerprint != self->moment.fingerprint)
+        return refuse_divergence(self);
+    describe_session(self);
+    int code = debug_command_make(replay->context, &self->layout, self->node,
+                                  &self->options->command, &command, self->error);
+    if (code == 0)
+        code = self->status = session_run(replay, &command, self->abort_fd);
+    debug_command_free(&command);
+    if (code == -EPIPE)
+        return 0; /* The launcher reports why the kernel has ended. */
+    return code < 0 ? code : REPLAY_DONE;
+}
+
+static int examine(struct debugger *self)
+{
+    const struct debug_options *options = self->options;
+    int code = choose_moment(self);
+    if (code == 0 && self->failure.crashed_node && !options->has_at)
+        code = write_core(self);
+    summarize(self, "node", node_name(self));
+    json_object_set_new(self->summary, "time_ns",
+                        json_integer((json_int_t)(self->moment.now_ns - self->failure.origin_ns)));
+    if (code < 0 || options->json)
+        return code;
+    return play_part(self, &(struct replay){.request.stop_calls = self->moment.calls,
+                                            .request.keeps_running = options->keeps_running,
+                                            .on_message = on_session,
+                                            .purpose = "replaying up to the moment"});
+}
+
+/* ---- the command ----------------------------------------------------------------------------- */
+
+static int choose_node(struct debugger *self)
+{
+    const struct experiment_cluster *cluster = &self->recording.context.experiment.cluster;
+    const char *name = self->options->node ?: self->failure.crashed_node ?: cluster->nodes[0];
+    if (self->options->node && self->options->capture &&
+        !cluster_type_of(cluster->network)->creates_namespaces)
+        return error_set_at(self->error, -EINVAL, "--node",
+                            "the nodes of this run share one network device: capture all packets, "
+                            "and filter them by address");
+    for (self->node = 0; self->node < cluster->node_count; self->node++)
+        if (strcmp(node_name(self), name) == 0)
+            return 0;
+    error_set_at(self->error, -ENOENT, "--node", "there is no node %s; the nodes are", name);
+    for (size_t i = 0; i < cluster->node_count; i++)
+        error_append_details(self->error, "%s %s", i ? "," : "", cluster->nodes[i]);
+    return -ENOENT;
+}
+
+/* The command is expanded here too, so that a mistake in it does not cost a replay. */
+static int prepare(struct debugger *self)
+{
+    const struct debug_options *options = self->options;
+    struct session_command command = {0};
+    int code = recording_open(&self->recording, options, self->error);
+    self->failure =
+        moment_find_failure(&self->recording.context.result, self->recording.context.journal);
+    if (code == 0)
+        code = choose_node(self);
+    if (code == 0)
+        code = debug_command_make(&self->recording.context, &self->layout, self->node,
+                                  &options->command, &command, self->error);
+    debug_command_free(&command);
+    if (code == 0 && options->capture)
+        code = packets_open(&self->packets, self->recording.context.directory_fd, options->capture,
+                            self->error);
+    return code;
+}
+
+int debug_run(const struct debug_options *options, int abort_fd, struct error *error)
+{
+    struct debugger self = {.options = options,
+                            .error = error,
+                            .abort_fd = abort_fd,
+                            .summary = json_pack("{s:b}", "as_recorded", true)};
+    int code = prepare(&self);
+    if (code == 0)
+        code = survey(&self);
+    if (code == 0)
+        code = options->capture ? save_capture(&self) : examine(&self);
+    if (code == 0 && options->json && json_dumpf(self.summary, stdout, JSON_INDENT(2)) == 0)
+        printf("\n");
+    packets_free(&self.packets);
+    recording_close(&self.recording);
+    run_virtual_replay_free(&self.survey);
+    json_decref(self.summary);
+    text_free(&self.reason);
+    return code < 0 ? code : self.status;
+}
