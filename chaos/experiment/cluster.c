@@ -434,3 +434,10 @@ int experiment_read_cluster(const struct reader *reader, const struct document_n
         cluster->leader_line = memory_copy_text(usual);
     return result ? result : check_start(reader, node);
 }
+
+/* A node whose leader line is not a role gets the role "leader" from the observer. */
+bool experiment_is_leader_role(const struct experiment_cluster *cluster, const char *role)
+{
+    const char *line = cluster->leader_line;
+    return strcmp(role, line && strncmp(line, "role:", 5) == 0 ? line + 5 : "leader") == 0;
+}

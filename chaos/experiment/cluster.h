@@ -121,4 +121,7 @@ int experiment_parse_network(const char *text, enum experiment_network *network,
                              struct error *error);
 const char *experiment_network_name(enum experiment_network network);
 
+/* Returns whether a node that reports this role is the leader. */
+bool experiment_is_leader_role(const struct experiment_cluster *cluster, const char *role);
+
 #endif

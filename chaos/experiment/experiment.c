@@ -78,6 +78,8 @@ static int read_head(const struct reader *reader, const struct document_node *ro
         result = read_arguments(reader, node);
     if (!result && (node = document_get(root, "virtual")))
         result = experiment_read_virtual(reader, node);
+    if (!result && (node = document_get(root, "failure")))
+        result = failure_read(reader, node);
     if (result)
         return result;
     experiment->name = memory_copy_text(name);
@@ -162,6 +164,8 @@ static int read_sections(const struct reader *reader, const struct document_node
     if (!result)
         result = experiment_read_expectations(
             reader, node ? node : experiment_nemesis_default_expectations(experiment, &defaults));
+    if (!result && (node = document_get(root, "virtual")) && (node = document_get(node, "steps")))
+        result = experiment_read_recording(reader, node);
     document_free(&defaults);
     return result;
 }
@@ -204,10 +208,10 @@ static int read_suite_keys(const struct reader *reader, const struct document_no
 
 static int read_root(const struct reader *reader, const struct document *document)
 {
-    static const char *const keys[] = {"name",  "duration", "cluster",   "workload", "expect",
-                                       "seed",  "timeline", "nemesis",   "replay",   "paths",
-                                       "vars",  "matrix",   "expected",  "requires", "probes",
-                                       "audit", "startup",  "arguments", "virtual",  "format"};
+    static const char *const keys[] = {
+        "name",    "duration", "cluster", "workload",  "expect",  "seed",     "timeline",
+        "nemesis", "replay",   "paths",   "vars",      "matrix",  "expected", "requires",
+        "probes",  "audit",    "startup", "arguments", "virtual", "format",   "failure"};
     enum { KEYS = sizeof(keys) / sizeof(keys[0]) };
     const struct document_node nothing = {.line = 1, .column = 1};
     const struct document_node *root = document->root;
@@ -412,6 +416,10 @@ void experiment_free(struct experiment *experiment)
     experiment_free_words(&experiment->arguments);
     experiment_free_words(&experiment->virtual.variables);
     experiment_free_words(&experiment->virtual.record);
+    for (size_t i = 0; i < experiment->virtual.recording.step_count; i++)
+        experiment_free_step(&experiment->virtual.recording.steps[i]);
+    free(experiment->virtual.recording.steps);
+    free(experiment->failure.expectation);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(experiment->paths[i]);
     free(experiment->project_directory);

@@ -16,6 +16,7 @@
 #include "chaos/experiment/cluster.h"
 #include "chaos/experiment/expect/expectation.h"
 #include "chaos/experiment/expected.h"
+#include "chaos/experiment/failure.h"
 #include "chaos/experiment/format.h"
 #include "chaos/experiment/nemesis.h"
 #include "chaos/experiment/overrides.h"
@@ -24,12 +25,20 @@
 #include "chaos/experiment/workload.h"
 #include "proxy/base/error.h"
 
+/* The steps of a run as they happened. The duration is 0 if the file does not store them. */
+struct experiment_recording {
+    uint64_t duration_ns, startup_ns;
+    struct experiment_step *steps;
+    size_t step_count;
+};
+
 struct experiment_virtual {
     bool enabled;
     bool is_original; /* An older release has marked the file as a copy of the user's own. */
     uint64_t memory_bytes, date_s;
     struct experiment_words variables;
     struct experiment_words record; /* Names and values alternate. */
+    struct experiment_recording recording;
 };
 
 struct experiment {
@@ -46,6 +55,7 @@ struct experiment {
     struct experiment_nemesis nemesis;
     struct experiment_audit audit;
     struct experiment_virtual virtual;
+    struct experiment_failure failure;
     char *paths[PATHS_COUNT]; /* A key that the file omits is NULL. */
     /* A real run resolves `paths` to these absolute directories. Otherwise they are NULL. */
     char *project_directory, *file_directory, *program_directory;
@@ -69,6 +79,10 @@ struct experiment {
 /* Returns the patterns of all expectations and triggers that search the nodes' logs. The caller
  * frees them. */
 struct experiment_words experiment_list_log_patterns(const struct experiment *experiment);
+/* Returns a recording that borrows the experiment's own timeline. */
+struct experiment_recording experiment_record(const struct experiment *experiment);
+/* Returns a shallow copy whose timeline is the recording, if the experiment has one. */
+struct experiment experiment_use_recording(const struct experiment *experiment);
 bool experiment_expects(const struct experiment *experiment, enum experiment_expectation_kind kind);
 
 /* Parses `length` bytes, which need no terminating NUL. `file` is the name shown in errors. On

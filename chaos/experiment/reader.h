@@ -105,6 +105,8 @@ int experiment_read_workload(const struct reader *reader, const struct document_
 /* Reads the workload of a file that lacks clients. The file need not have the section. */
 int experiment_read_other_load(const struct reader *reader, const struct document_node *root);
 int experiment_read_virtual(const struct reader *reader, const struct document_node *map);
+/* Reads the key `steps` of `virtual`, after the rest of the file. */
+int experiment_read_recording(const struct reader *reader, const struct document_node *map);
 int experiment_read_probes(const struct reader *reader, const struct document_node *node);
 
 int experiment_read_retry(const struct reader *reader, const struct document_node *node,

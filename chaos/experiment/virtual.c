@@ -45,7 +45,7 @@ static int read_memory(const struct reader *reader, const struct document_node *
 
 int experiment_read_virtual(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"memory", "date", "env", "original", "record"};
+    static const char *const keys[] = {"memory", "date", "env", "original", "record", "steps"};
     struct experiment_virtual *virtual = &reader->experiment->virtual;
     const struct document_node *node;
     struct error cause = {0};
@@ -66,5 +66,67 @@ int experiment_read_virtual(const struct reader *reader, const struct document_n
     result = reader_check_list(reader, node, "record", 0, DOCUMENT_VALUES_MAX);
     for (size_t i = 0; !result && i < node->count; i++)
         result = read_words(reader, node->items[i], "a record's entry", 2, 2, &virtual->record);
+    return result;
+}
+
+/* ---- the recorded steps ---------------------------------------------------------------------- */
+
+struct experiment_recording experiment_record(const struct experiment *experiment)
+{
+    return (struct experiment_recording){experiment->duration_ns, experiment->startup_ns,
+                                         experiment->steps, experiment->step_count};
+}
+
+struct experiment experiment_use_recording(const struct experiment *experiment)
+{
+    const struct experiment_recording *recording = &experiment->virtual.recording;
+    struct experiment copy = *experiment;
+    if (!recording->duration_ns)
+        return copy;
+    copy.duration_ns = recording->duration_ns;
+    copy.startup_ns = recording->startup_ns;
+    copy.steps = recording->steps;
+    copy.step_count = recording->step_count;
+    copy.nemesis.is_random = false;
+    return copy;
+}
+
+static int read_omissions(const struct reader *reader, const struct document_node *list)
+{
+    const struct experiment *experiment = reader->experiment;
+    int result = reader_check_list(reader, list, "omit", 0, experiment->step_count);
+    for (size_t i = 0; !result && i < list->count; i++) {
+        int64_t number = 0;
+        result = reader_integer(reader, list->items[i], "the number of a step", 1,
+                                (int64_t)experiment->step_count, &number);
+        if (!result)
+            experiment->steps[number - 1].is_omitted = true;
+    }
+    return result;
+}
+
+int experiment_read_recording(const struct reader *reader, const struct document_node *map)
+{
+    static const char *const keys[] = {"duration", "timeline", "startup", "omit"};
+    const struct document_node *node;
+    struct experiment recorded = *reader->experiment;
+    struct reader inner = *reader;
+    if (reader_adopts(reader))
+        return reader_refuse(reader, map, "adopted nodes run in real time: remove 'virtual'");
+    inner.experiment = &recorded;
+    recorded.steps = NULL;
+    recorded.step_count = 0;
+    recorded.nemesis.is_random = false;
+    int result = reader_check_map(reader, map, "steps", keys, sizeof(keys) / sizeof(keys[0]), 2);
+    if (!result)
+        result = reader_duration(reader, document_get(map, "duration"), "duration", 1, INT64_MAX,
+                                 &recorded.duration_ns);
+    if (!result && (node = document_get(map, "startup")))
+        result = reader_duration(reader, node, "startup", 1, INT64_MAX, &recorded.startup_ns);
+    if (!result)
+        result = experiment_read_timeline(&inner, document_get(map, "timeline"));
+    if (!result && (node = document_get(map, "omit")))
+        result = read_omissions(&inner, node);
+    reader->experiment->virtual.recording = experiment_record(&recorded);
     return result;
 }

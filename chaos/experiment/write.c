@@ -89,6 +89,7 @@ static void append_head(struct text *out, const struct experiment *experiment)
 
 void experiment_write_invocation(const struct experiment *experiment, struct text *out)
 {
+    failure_format(&experiment->failure, out);
     append_words(out, "arguments", &experiment->arguments);
     append_words(out, "requires", &experiment->requirements);
     if (!experiment->paths[PATHS_FILES])
@@ -141,6 +142,28 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
     return 0;
 }
 
+void experiment_write_recording(const struct experiment_recording *recording, struct text *out)
+{
+    char duration[UNITS_TEXT_MAX];
+    size_t omitted = 0;
+    if (!recording->duration_ns)
+        return;
+    text_append(out, "  steps:\n    duration: %s\n",
+                units_format_duration(recording->duration_ns, duration));
+    if (recording->startup_ns)
+        text_append(out, "    startup: %s\n",
+                    units_format_duration(recording->startup_ns, duration));
+    for (size_t i = 0; i < recording->step_count; i++)
+        if (recording->steps[i].is_omitted)
+            text_append(out, "%s%zu", omitted++ ? ", " : "    omit: [", i + 1);
+    text_append(out, "%s    timeline:\n", omitted ? "]\n" : "");
+    for (size_t i = 0; i < recording->step_count; i++) {
+        text_append(out, "      - ");
+        step_format(&recording->steps[i], out);
+        text_append(out, recording->steps[i].is_omitted ? " # omitted\n" : "\n");
+    }
+}
+
 /* ---- the canonical form ---------------------------------------------------------------------- */
 
 static int compare_keys(const void *a, const void *b)
@@ -151,8 +174,8 @@ static int compare_keys(const void *a, const void *b)
 
 static bool is_left_out(const char *key)
 {
-    static const char *const keys[] = {"seed",     "arguments", "requires", "paths",
-                                       "expected", "virtual",   "duration", "format"};
+    static const char *const keys[] = {"seed",    "arguments", "requires", "paths",  "expected",
+                                       "virtual", "duration",  "format",   "failure"};
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
         if (strcmp(key, keys[i]) == 0)
             return true;

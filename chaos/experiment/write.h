@@ -6,6 +6,7 @@
 #include "proxy/base/text.h"
 
 struct experiment;
+struct experiment_recording;
 
 /* Sets one key of the section `cluster` or `workload`, as in {"workload", "rate", "50"}. */
 struct experiment_edit {
@@ -26,7 +27,9 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
  * the result, and it is its own canonical form. It lacks the seed and the keys below. */
 int experiment_write_canonical(const char *text, size_t length, const struct experiment *experiment,
                                struct text *out, struct error *error);
-/* Appends the keys `arguments`, `requires` and `paths`. */
+/* Appends the key `steps` of the section `virtual`, unless the recording is empty. */
+void experiment_write_recording(const struct experiment_recording *recording, struct text *out);
+/* Appends the keys `failure`, `arguments`, `requires` and `paths`. */
 void experiment_write_invocation(const struct experiment *experiment, struct text *out);
 
 #endif

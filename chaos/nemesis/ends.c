@@ -176,7 +176,7 @@ static bool overtakes(struct search *search, size_t *index)
     if (record->is_automatic)
         return is_overdue(search, record->fault, step->at_ns) &&
                nemesis_update_end(nemesis, record);
-    if (step_has_trigger(step))
+    if (step_has_trigger(step) || step->is_omitted)
         return false;
     if (!step_ends_by_name(step->action))
         return ends_overdue_nodes(search, *index);

@@ -74,12 +74,13 @@ struct nemesis {
     size_t step_count;           /* the number of steps, excluding automatic ones */
     uint64_t origin_ns;          /* Time 0 of the timeline, which moves when a step is late. */
     struct select_memory memory; /* what the experiment's own steps selected */
-    struct generator *generator; /* the random nemesis, or NULL */
-    struct triggers *triggers;   /* NULL unless the experiment has any */
-    struct nemesis_membership *membership; /* NULL unless the experiment describes it */
-    size_t command_count;                  /* the number of commands that are still running */
-    size_t replacement_count;              /* the number of steps that wait for new pods */
-    node_set replacing;                    /* the nodes whose pods are being replaced */
+    char (*recorded_names)[RULESET_NAME_MAX]; /* whom each node stands in for (roles.h) */
+    struct generator *generator;              /* the random nemesis, or NULL */
+    struct triggers *triggers;                /* NULL unless the experiment has any */
+    struct nemesis_membership *membership;    /* NULL unless the experiment describes it */
+    size_t command_count;                     /* the number of commands that are still running */
+    size_t replacement_count;                 /* the number of steps that wait for new pods */
+    node_set replacing;                       /* the nodes whose pods are being replaced */
     struct nemesis_takeover takeover;
 
     struct nemesis_rule *rules;

@@ -12,8 +12,10 @@
  * Real runs are slow. If one fault fails reliably, the work therefore ends after QUICK_RUNS, unless
  * the repetitions of the result show that it is not reliable after all.
  *
- * Real programs in virtual time are deterministic, so one failure is enough to accept a candidate.
- * But any change disturbs their whole run, so even the original's steps may need another seed.
+ * Real programs in virtual time are deterministic, but any edit disturbs their whole run. Faults
+ * are therefore first removed by branches, which keep the history up to the removed fault. A
+ * regression test has to survive a rebuild, so the rest is as with real processes: N is measured
+ * on variations, and a candidate must fail in variations too.
  *
  * A control run is a candidate without its faults. If the failure needs a fault, no candidate is
  * accepted before its control has run without failing, so an interrupted result is valid too. A
@@ -23,13 +25,13 @@
 
 #include <stdlib.h>
 
+#include "chaos/nemesis/variation.h"
 #include "proxy/base/array.h"
 
 enum {
     SIMULATED_TURNS = 30,
     SIMULATED_REPETITIONS = 50,
     SLOW_TURNS = 4,
-    SLOW_REPETITIONS = 5,
     REAL_TURNS = 3,
     REAL_REPETITIONS = 10,
     MEASURED_FAILURES = 4,
@@ -54,6 +56,8 @@ struct experiment minimizer_experiment(const struct minimizer *minimizer, size_t
     struct experiment experiment =
         shrinker_apply(shrinker, index == MINIMIZER_BEST ? &nothing : &shrinker->changes[index]);
     experiment.seed = minimizer->attempts[number].seed;
+    if (minimizer->attempts[number].is_varied)
+        variation_apply(&experiment, experiment.seed);
     if (minimizer->attempts[number].is_control)
         shrinker_remove_faults(shrinker, &experiment);
     return experiment;
@@ -62,15 +66,18 @@ struct experiment minimizer_experiment(const struct minimizer *minimizer, size_t
 bool minimizer_take(struct minimizer *minimizer, size_t number, bool failed)
 {
     struct minimizer_tally *tally = &minimizer->tally;
-    if (number == tally->runs && tally->failures < minimizer->enough)
+    if (number == tally->runs && tally->failures < minimizer->enough) {
         *tally = (struct minimizer_tally){tally->runs + 1, tally->failures + failed};
+        if (failed)
+            minimizer->failing_seed = minimizer->attempts[number].seed;
+    }
     return tally->failures < minimizer->enough;
 }
 
 static void add_attempt(struct minimizer *minimizer, size_t candidate, uint64_t seed)
 {
     ARRAY_APPEND(minimizer->attempts, minimizer->count,
-                 ((struct minimizer_attempt){candidate, seed & INT64_MAX, false}));
+                 ((struct minimizer_attempt){.candidate = candidate, .seed = seed & INT64_MAX}));
 }
 
 /* Runs and empties the batch. If it has had enough failures, the last run was one of them. */
@@ -93,13 +100,28 @@ static struct minimizer_tally repeat(struct minimizer *minimizer, size_t candida
     return run_batch(minimizer, enough);
 }
 
+/* Each variation has a new seed, so that a rate does not count the runs that chose a candidate. */
+static struct minimizer_tally vary(struct minimizer *minimizer, size_t candidate, size_t count,
+                                   size_t enough)
+{
+    for (size_t i = 0; i < count; i++) {
+        add_attempt(minimizer, candidate,
+                    minimizer->shrinker.versions->seed + ++minimizer->variations);
+        minimizer->attempts[i].is_varied = true;
+    }
+    return run_batch(minimizer, enough);
+}
+
 /* Adds further runs of the best experiment to a tally, until it has this many runs or failures. */
 static void extend(struct minimizer *minimizer, struct minimizer_tally *tally, size_t runs,
                    size_t failures)
 {
+    size_t count = runs - tally->runs,
+           enough = failures == SIZE_MAX ? SIZE_MAX : failures - tally->failures;
     struct minimizer_tally more =
-        repeat(minimizer, MINIMIZER_BEST, minimizer->shrinker.best.seed, runs - tally->runs,
-               failures == SIZE_MAX ? SIZE_MAX : failures - tally->failures);
+        minimizer->is_deterministic
+            ? repeat(minimizer, MINIMIZER_BEST, minimizer->shrinker.best.seed, count, enough)
+            : vary(minimizer, MINIMIZER_BEST, count, enough);
     *tally = (struct minimizer_tally){tally->runs + more.runs, tally->failures + more.failures};
     minimizer->reproduced |= more.failures > 0;
 }
@@ -161,6 +183,53 @@ static bool try_without_faults(struct minimizer *minimizer)
     return tally.failures &&
            shrinker_propose(shrinker, (struct shrinker_change){.kind = SHRINKER_CONTROL}) &&
            accept_candidate(minimizer, 0, seed);
+}
+
+/* ---- branches -------------------------------------------------------------------------------- */
+
+static bool fails_as_branch(struct minimizer *minimizer, size_t candidate)
+{
+    add_attempt(minimizer, candidate, minimizer->shrinker.best.seed);
+    minimizer->attempts->is_branch = true;
+    return run_batch(minimizer, 1).failures;
+}
+
+static bool try_omitting(struct minimizer *minimizer, size_t from, size_t count)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    if (!shrinker_propose(shrinker, (struct shrinker_change){SHRINKER_OMIT, count, from, true}) ||
+        !fails_as_branch(minimizer, 0) || !accept_candidate(minimizer, 0, shrinker->best.seed))
+        return false;
+    minimizer->branch = shrinker->best.steps;
+    return true;
+}
+
+/* The faults after the cause cannot matter, so a bisection finds the last one that does. Ever
+ * smaller groups of those before it are then left out, beginning with the latest. */
+bool minimizer_omit(struct minimizer *minimizer)
+{
+    const struct experiment *best = &minimizer->shrinker.best;
+    size_t last = 0, end = best->step_count;
+    if (!fails_as_branch(minimizer, MINIMIZER_BEST))
+        return false;
+    minimizer->reproduced = true;
+    minimizer->branch = best->steps;
+    while (end && !suspects_is_fault(&best->steps[end - 1]))
+        end--;
+    while (last + 1 < end) {
+        size_t middle = (last + end) / 2;
+        if (try_omitting(minimizer, middle, EXPERIMENT_STEPS_MAX))
+            end = middle;
+        else
+            last = middle;
+    }
+    for (size_t size = last; size > 0; size = size > 1 ? (size + 1) / 2 : 0)
+        for (size_t until = last, from; until > 0; until = from) {
+            from = until > size ? until - size : 0;
+            if (try_omitting(minimizer, from, until - from))
+                last -= until - from;
+        }
+    return true;
 }
 
 /* ---- the starting point, and how often it fails ---------------------------------------------- */
@@ -269,10 +338,43 @@ bool minimizer_isolate(struct minimizer *minimizer, const struct suspect_clues *
     return false;
 }
 
+/* Makes a variation that has failed the best experiment, which is then an ordinary timeline. */
+static bool accept_variation(struct minimizer *minimizer, uint64_t seed)
+{
+    return shrinker_propose(&minimizer->shrinker,
+                            (struct shrinker_change){.kind = SHRINKER_VARY, .from = seed}) &&
+           accept_candidate(minimizer, 0, seed);
+}
+
+/* One lucky history may have done without faults that usually help. If the smaller experiment
+ * rarely fails, and the original clearly fails more often, the work starts over from that. */
+static void measure_in_virtual_time(struct minimizer *minimizer)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    struct minimizer_tally tally = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
+    if (tally.failures && (!minimizer->reproduced || minimizer->branch))
+        accept_variation(minimizer, minimizer->failing_seed);
+    if (2 * tally.failures < tally.runs &&
+        shrinker->best.step_count < shrinker->versions->step_count) {
+        shrinker->best = *shrinker->versions;
+        minimizer->original = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
+        if (minimizer->original.failures >= 2 * tally.failures + 2 &&
+            accept_variation(minimizer, minimizer->failing_seed))
+            tally = minimizer->original;
+        shrinker->best = shrinker->versions[shrinker->version_count - 1];
+    }
+    minimizer->baseline = tally;
+    minimizer->baseline_version = shrinker->version_count - 1;
+}
+
 /* These are the longest runs of all, so two failures in a row are taken for a reliable failure. */
 void minimizer_measure(struct minimizer *minimizer)
 {
     struct minimizer_tally *tally = &minimizer->baseline;
+    if (minimizer->is_slow) {
+        measure_in_virtual_time(minimizer);
+        return;
+    }
     if (!tally->runs)
         extend(minimizer, tally, 2, SIZE_MAX);
     if (tally->failures < tally->runs && tally->failures < MEASURED_FAILURES)
@@ -307,6 +409,11 @@ static void plan(struct minimizer *minimizer, size_t first, bool is_retry)
         if (is_retry && !change->changes_faults &&
             !(minimizer->is_slow && change->kind == SHRINKER_CUT_END))
             continue;
+        /* Several faults follow their roles better by the key `leader` than by words. */
+        if (minimizer->is_slow && shrinker->best.step_count > 1 &&
+            shrinker->best.steps->leader[0] &&
+            (change->kind == SHRINKER_ALL_ROLES || change->kind == SHRINKER_ROLES))
+            continue;
         if (is_deterministic &&
             minimizer->count >= minimizer->budget_ns / shrinker->best.duration_ns)
             break;
@@ -317,7 +424,8 @@ static void plan(struct minimizer *minimizer, size_t first, bool is_retry)
         /* The sectors that were torn may suit only the file offsets of the original run. */
         bool reseeds = change->kind == SHRINKER_SEEDS;
         for (size_t n = rarity > 1 ? 2 * rarity : insists || reseeds ? REAL_TURNS : 1; n > 0; n--)
-            add_attempt(minimizer, i % count, reseeds ? seed + n : seed);
+            add_attempt(minimizer, i % count,
+                        reseeds || (is_deterministic && rarity > 1) ? seed + n : seed);
     }
     /* A candidate that fails needs two more runs: its repetition and its control. */
     while (minimizer->run_limit && minimizer->count &&
@@ -340,13 +448,15 @@ static bool advance(struct minimizer *minimizer, bool is_retry)
         if (!tally.failures)
             return false;
         struct minimizer_attempt found = minimizer->attempts[tally.runs - 1];
-        if (!is_deterministic)
-            tally =
-                repeat(minimizer, found.candidate, found.seed, rarity > 1 ? 3 * rarity : 1, needed);
+        size_t repetitions = rarity > 1 ? 3 * rarity : 1;
+        if (minimizer->is_slow)
+            tally = vary(minimizer, found.candidate, repetitions, needed);
+        else if (!is_deterministic)
+            tally = repeat(minimizer, found.candidate, found.seed, repetitions, needed);
         if (tally.failures == needed && accept_candidate(minimizer, found.candidate, found.seed))
             return true;
         first = found.candidate + 1;
-        if (is_retry && tally.failures == needed)
+        if (is_retry && (is_deterministic || tally.failures == needed))
             return false; /* Further rounds would find the rejected candidate again and again. */
     }
 }
@@ -390,15 +500,34 @@ void minimizer_reduce(struct minimizer *minimizer)
 static struct minimizer_tally confirm_with_other_seeds(struct minimizer *minimizer)
 {
     struct minimizer_tally tally = {0};
-    if (!minimizer->reproduced && minimizer->is_slow)
-        try_seeds(minimizer, (struct shrinker_change){.kind = SHRINKER_REMOVE},
-                  minimizer->shrinker.best.seed, SIMULATED_TURNS);
-    else if (!minimizer->reproduced)
+    if (!minimizer->reproduced)
         extend(minimizer, &tally, 1, SIZE_MAX);
     if (!minimizer->reproduced)
         return tally;
     return repeat(minimizer, MINIMIZER_BEST, minimizer->shrinker.best.seed + 1,
-                  minimizer->is_slow ? SLOW_REPETITIONS : SIMULATED_REPETITIONS, SIZE_MAX);
+                  SIMULATED_REPETITIONS, SIZE_MAX);
+}
+
+/* Goes back towards the measured version until one fails at least two thirds as often as that. */
+static struct minimizer_tally confirm_with_variations(struct minimizer *minimizer)
+{
+    struct shrinker *shrinker = &minimizer->shrinker;
+    struct minimizer_tally baseline = minimizer->baseline;
+    size_t measured = minimizer->baseline_version;
+    if (!minimizer->reproduced && vary(minimizer, MINIMIZER_BEST, SIMULATED_TURNS, 1).failures)
+        accept_variation(minimizer, minimizer->failing_seed);
+    for (size_t version = shrinker->version_count - 1; version > measured;
+         version = (version + measured) / 2) {
+        shrinker->best = shrinker->versions[version];
+        struct minimizer_tally tally = vary(minimizer, MINIMIZER_BEST, REAL_REPETITIONS, SIZE_MAX);
+        if (!baseline.failures || !measured ||
+            (2 * tally.runs >= baseline.runs &&
+             3 * tally.failures * baseline.runs >= 2 * baseline.failures * tally.runs))
+            return tally;
+        minimizer->is_controlled &= shrinker->needs_fault;
+    }
+    shrinker->best = shrinker->versions[measured];
+    return baseline;
 }
 
 /* A candidate can be accepted by luck, so earlier results are tried until one fails at least two
@@ -430,8 +559,9 @@ struct minimizer_tally minimizer_confirm(struct minimizer *minimizer)
 {
     struct minimizer_tally tally = minimizer->repetitions;
     if (try_without_faults(minimizer) || !tally.runs)
-        tally = (minimizer->is_deterministic ? confirm_with_other_seeds
-                                             : confirm_by_repetition)(minimizer);
+        tally = (minimizer->is_slow            ? confirm_with_variations
+                 : minimizer->is_deterministic ? confirm_with_other_seeds
+                                               : confirm_by_repetition)(minimizer);
     minimizer->runs -= tally.runs;
     return tally;
 }

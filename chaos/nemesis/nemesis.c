@@ -45,6 +45,8 @@ struct nemesis *nemesis_create(const struct nemesis_setup *setup)
         if (!experiment->steps[i].is_final)
             nemesis_enqueue(nemesis, (struct nemesis_record){.step = &experiment->steps[i]});
     nemesis->state.count = experiment->cluster.node_count;
+    nemesis->recorded_names =
+        memory_copy(experiment->cluster.nodes, nemesis->state.count, RULESET_NAME_MAX);
     nemesis->state.alive = node_set_all(nemesis->state.count);
     declare_votes(&experiment->cluster, nemesis->state.membership);
     nemesis_begin_membership(nemesis);
@@ -78,6 +80,7 @@ void nemesis_destroy(struct nemesis *nemesis)
     free(nemesis->generator);
     triggers_destroy(nemesis->triggers);
     free(nemesis->membership);
+    free(nemesis->recorded_names);
     free(nemesis->records);
     free(nemesis->rules);
     free(nemesis->exits);

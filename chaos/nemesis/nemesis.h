@@ -3,6 +3,7 @@
 #ifndef SEVER_CHAOS_NEMESIS_NEMESIS_H
 #define SEVER_CHAOS_NEMESIS_NEMESIS_H
 
+#include "chaos/nemesis/branch.h"
 #include "chaos/nemesis/cluster.h"
 #include "chaos/nemesis/periods.h"
 #include "chaos/nemesis/record.h"
@@ -33,6 +34,7 @@ struct nemesis_setup {
     uint64_t seed;
     uint64_t start_ns; /* time 0 of the timeline */
     struct nemesis_events events;
+    struct nemesis_branch branch;
     const bool *stop; /* If this is set and becomes true, nemesis_play plays no further step. */
 };
 

@@ -38,6 +38,7 @@ struct nemesis_record {
     size_t fault;                  /* the record of that fault */
     size_t number;                 /* It selects the step's random choices, and counts from 0. */
     node_set nodes;                /* the selected nodes, if the step has one group */
+    node_set leader;               /* the node that led, if the step had to know */
     node_set commands;   /* the set of nodes on which the command of a run has not ended */
     node_set held;       /* the nodes on which its `process` is still killed or paused */
     node_set subjects;   /* the nodes for which a request of the step is pending */

@@ -139,23 +139,6 @@ static uint64_t find_planned_length(const struct nemesis_record *records, size_t
     return 0;
 }
 
-/* Another node may lead in a real replay, and only a fault of that node provokes a failover. A node
- * that is stopped keeps its name if other steps come before its return, because they have names. */
-static void follow_leader(const struct experiment *experiment, const struct nemesis_record *records,
-                          size_t count, size_t index, struct experiment_step *step)
-{
-    static struct experiment_selector word = {.kind = EXPERIMENT_NODE_LEADER};
-    static struct experiment_group leader = {&word, 1};
-    const struct nemesis_record *record = &records[index];
-    bool ends_next = index + 1 < count && record[1].is_automatic && record[1].fault == index;
-    if (is_signal(step->action) && !ends_next)
-        return;
-    if (step_uses(record->step, EXPERIMENT_NODE_LEADER))
-        step->groups = record->step->groups;
-    else if (record->owned_step && !experiment->nemesis.spared)
-        step->groups = &leader;
-}
-
 /* A step with `until` always has an end, which must be within its limit. */
 static void keep_planned_end(const struct nemesis_record *record, struct experiment_step *step)
 {
@@ -186,8 +169,6 @@ void replay_timeline(const struct nemesis_record *records, size_t record_count, 
                                                                                   : *record->named;
         if (step_has_trigger(record->step))
             keep_trigger(record, experiment, has_simulated_time, &steps[played].when);
-        if (record->step->limit_ns && !has_simulated_time)
-            follow_leader(experiment, records, record_count, played, &steps[played]);
         steps[played].at_ns = last_ns = at_ns > last_ns ? at_ns : last_ns;
         steps[played].for_ns = record->is_skipped ? record->step->for_ns : 0;
         is_merged[played] = merge(&replay, played);

@@ -16,6 +16,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/experiment/step/step.h"
 #include "chaos/nemesis/random/generator.h"
+#include "chaos/nemesis/roles.h"
 #include "chaos/nemesis/triggers.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
@@ -63,7 +64,7 @@ uint64_t nemesis_timeline_ns(const struct nemesis *nemesis)
 
 static void discard(struct nemesis *nemesis, size_t index)
 {
-    assert(index >= nemesis->played && nemesis->records[index].is_automatic);
+    assert(index >= nemesis->played);
     nemesis_free_record(&nemesis->records[index]);
     memmove(&nemesis->records[index], &nemesis->records[index + 1],
             (--nemesis->record_count - index) * sizeof(*nemesis->records));
@@ -269,6 +270,12 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
     enum trigger_state state = check_first(nemesis, next_ns);
     if (state == TRIGGER_WAITING)
         return -EAGAIN;
+    if (branch_take(nemesis))
+        return 0;
+    if (nemesis->records[index].step->is_omitted) {
+        discard(nemesis, index);
+        return 0;
+    }
     if (state == TRIGGER_MISSED) {
         triggers_skip_step(nemesis);
         return 0;
@@ -287,6 +294,8 @@ static int begin_first(struct nemesis *nemesis, uint64_t *next_ns, struct error 
     uint64_t now_ns = nemesis_now(nemesis);
     uint64_t within_ns = nemesis->setup.experiment->cluster.ready_within_ns;
     record->began_ns = record->began_ns ? record->began_ns : now_ns;
+    if (!roles_follow(nemesis, record))
+        return -EAGAIN;
     bool needs_leader = select_needs_leader(record->step, &nemesis->memory);
     int leader = needs_leader ? nemesis_find_leader(nemesis) : SELECT_NO_LEADER;
     if (needs_leader && leader == SELECT_NO_LEADER) {

@@ -165,6 +165,7 @@ struct experiment_step *selection_name_step(const struct experiment_step *step,
 {
     struct experiment_step *named = memory_copy(step, 1, sizeof(*step));
     named->text = NULL;
+    named->leader[0] = '\0';
     named->groups = memory_copy(step->groups, step->group_count, sizeof(*step->groups));
     named->command.items = memory_copy(step->command.items, step->command.count, sizeof(char *));
     for (size_t g = 0; g < step->group_count; g++) {

@@ -11,6 +11,7 @@
 
 #include "chaos/experiment/expect/type.h"
 #include "chaos/experiment/step/step.h"
+#include "chaos/nemesis/variation.h"
 #include "proxy/base/array.h"
 #include "proxy/base/monotonic.h"
 
@@ -187,8 +188,10 @@ static void use_roles(const struct shrinker *shrinker, struct experiment_step *s
     for (size_t i = 0; i < shrinker->versions->step_count; i++)
         if (shrinker->by_role[i] && !is_pinned(shrinker, step) &&
             shrinker->versions->steps[i].groups == step->groups &&
-            !has_separate_end(shrinker->versions, i))
+            !has_separate_end(shrinker->versions, i)) {
             step->groups = shrinker->by_role[i];
+            step->leader[0] = '\0';
+        }
 }
 
 /* Returns where a moment lies after the change. */
@@ -278,10 +281,13 @@ void shrinker_remove_faults(const struct shrinker *shrinker, struct experiment *
 /* Any system would stay unavailable if a fault lost the step that ends it. */
 static bool removes(const struct shrinker *shrinker, const struct shrinker_change *change, size_t i)
 {
-    if (change->kind != SHRINKER_REMOVE || is_pinned(shrinker, &shrinker->best.steps[i]))
+    bool omits = change->kind == SHRINKER_OMIT;
+    if ((!omits && change->kind != SHRINKER_REMOVE) ||
+        is_pinned(shrinker, &shrinker->best.steps[i]))
         return false;
-    i = shrinker->needs_fault ? suspects_find_owner(&shrinker->best, i) : i;
-    return i >= change->from && i - change->from < change->size;
+    i = omits || shrinker->needs_fault ? suspects_find_owner(&shrinker->best, i) : i;
+    return i >= change->from && i - change->from < change->size &&
+           (!omits || suspects_is_fault(&shrinker->best.steps[i]));
 }
 
 struct experiment shrinker_apply(const struct shrinker *shrinker,
@@ -325,6 +331,8 @@ struct experiment shrinker_apply(const struct shrinker *shrinker,
     }
     if (change->kind == SHRINKER_CONTROL)
         shrinker_remove_faults(shrinker, &after);
+    if (change->kind == SHRINKER_VARY)
+        variation_apply(&after, change->from);
     return after;
 }
 
@@ -475,6 +483,7 @@ bool shrinker_propose(struct shrinker *shrinker, struct shrinker_change change)
     struct experiment after = shrinker_apply(shrinker, &change);
     bool is_valid = !lacks_trigger(&after) && (change.kind != SHRINKER_SINGLE ||
                                                (after.step_count == 1 && !shrinker->keeps_load));
+    is_valid &= change.kind != SHRINKER_OMIT || after.step_count < shrinker->best.step_count;
     free(after.steps);
     shrinker->count = 0;
     ARRAY_APPEND(shrinker->changes, shrinker->count, change);

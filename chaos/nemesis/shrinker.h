@@ -18,6 +18,8 @@ struct shrinker_change {
         SHRINKER_SINGLE,         /* keeps one suspect in a short run */
         SHRINKER_SUSPECTS,       /* keeps a range of them at their own times */
         SHRINKER_NAMED_SUSPECTS, /* does the same without replacing names with roles */
+        SHRINKER_OMIT,           /* removes faults and their ends, as a branch can (branch.h) */
+        SHRINKER_VARY,           /* makes the variation whose seed is `from` */
         SHRINKER_ALL_ROLES,      /* replaces all names of nodes with roles */
         SHRINKER_CUT_END,
         SHRINKER_REMOVE,

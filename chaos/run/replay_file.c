@@ -4,6 +4,7 @@
 
 #include "chaos/experiment/write.h"
 #include "chaos/nemesis/replay.h"
+#include "chaos/nemesis/roles.h"
 #include "chaos/run/project.h"
 #include "proxy/base/monotonic.h"
 
@@ -26,6 +27,8 @@ int replay_file_write(const struct run_context *context, struct error *error)
     replay_timeline(report->observed.records, report->observed.record_count,
                     report->observed.start_ns,
                     cluster_mode_of(report->options.mode)->has_simulated_time, &replay);
+    if (!cluster_mode_of(report->options.mode)->is_model)
+        roles_record(&report->observed, &replay);
     text_append(&text, FORMAT_REPLAY_HEADER "\n");
     bool edits =
         report->options.network_given && !cluster_type_of(replay.cluster.network)->adopts_nodes;

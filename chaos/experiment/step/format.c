@@ -135,6 +135,10 @@ void step_format(const struct experiment_step *step, struct text *out)
         text_append(out, ", for: ");
         step_format_number(out, RULESET_PARAMETER_NS, step->for_ns);
     }
+    if (step->leader[0]) {
+        text_append(out, ", leader: ");
+        step_append_quoted(out, step->leader);
+    }
     if (!ends && step->name[0]) {
         text_append(out, ", name: ");
         step_append_quoted(out, step->name);

@@ -66,6 +66,8 @@ struct experiment_trigger {
 #define STEP_UNTIL_LIMIT_NS UINT64_C(50000000000)
 #define STEP_UNTIL_FOR_NS UINT64_C(2000000000)
 
+#define STEP_NO_LEADER "unknown"
+
 struct experiment_step {
     uint64_t at_ns;  /* from the start of the workload */
     uint64_t for_ns; /* The fault ends by itself after this time, unless it is 0. */
@@ -96,7 +98,11 @@ struct experiment_step {
     struct clock_rule clock;
     struct disk_fault disk;
     struct experiment_programs except; /* the programs that a clock step may leave unaffected */
-    unsigned line, column;             /* in the file */
+    /* This node led when the step was recorded, or it is STEP_NO_LEADER. Unless it is empty, the
+     * step's names stand for roles (chaos/nemesis/roles.h). */
+    char leader[RULESET_NAME_MAX];
+    bool is_omitted;       /* Shrinking has removed this recorded step (chaos/nemesis/branch.h). */
+    unsigned line, column; /* in the file */
 };
 
 void experiment_free_step(struct experiment_step *step); /* frees what the step owns */

@@ -123,7 +123,7 @@ static int find_action(const struct timeline *timeline, const struct document_no
     const struct reader *reader = timeline->reader;
     const struct action *actions = timeline->actions;
     size_t count = timeline->action_count;
-    const char *keys[ACTIONS_MAX + 6] = {"at"};
+    const char *keys[ACTIONS_MAX + 7] = {"at"};
     for (size_t i = 0; i < count; i++)
         keys[i + 1] = actions[i].word;
     keys[count + 1] = "name";
@@ -131,8 +131,9 @@ static int find_action(const struct timeline *timeline, const struct document_no
     keys[count + 3] = "when";
     keys[count + 4] = "until";
     keys[count + 5] = "limit";
+    keys[count + 6] = "leader";
     int result =
-        reader_check_map(reader, node, "a step", keys, count + 6, !document_get(node, "when"));
+        reader_check_map(reader, node, "a step", keys, count + 7, !document_get(node, "when"));
     if (result)
         return result;
     *action = NULL;
@@ -299,6 +300,17 @@ static int read_time(const struct reader *reader, const struct document_node *no
                                "only a 'check' can have 'at: end': write a time such as 5s");
 }
 
+static int read_leader(const struct reader *reader, const struct document_node *node,
+                       struct experiment_step *step)
+{
+    if (!reader->experiment->cluster.leader_line)
+        return reader_refuse(reader, node, "the nodes report no roles: remove 'leader'");
+    if (!node->text || strcmp(node->text, STEP_NO_LEADER) != 0)
+        return reader_node_name(reader, node, "leader", step->leader);
+    snprintf(step->leader, sizeof(step->leader), STEP_NO_LEADER);
+    return 0;
+}
+
 static int read_step(struct timeline *timeline, const struct document_node *node,
                      uint64_t previous_ns)
 {
@@ -341,6 +353,8 @@ static int read_step(struct timeline *timeline, const struct document_node *node
         result = read_length(reader, document_get(node, "for"), action->word, step);
     if (!result)
         result = read_until(reader, node, step);
+    if (!result && document_get(node, "leader"))
+        result = read_leader(reader, document_get(node, "leader"), step);
     if (!result)
         result = read_name(timeline, node, action, step);
     if (!result)

@@ -75,7 +75,10 @@ static int select_now(const struct nemesis *nemesis, const struct nemesis_record
     if (step_has_trigger(record->step))
         memory->meant[EXPERIMENT_NODE_WRITER] =
             record->match.seen_ns ? node_set_of(record->match.writer) : 0;
-    return select_step(record->step, &play->view, memory, &stream, &play->selection, error);
+    struct select_view view = play->view;
+    if (record->step->leader[0])
+        view.nodes = (const char(*)[RULESET_NAME_MAX])nemesis->recorded_names;
+    return select_step(record->step, &view, memory, &stream, &play->selection, error);
 }
 
 node_set nemesis_preview(const struct nemesis *nemesis, const struct nemesis_record *record,
@@ -128,6 +131,8 @@ int nemesis_act(struct nemesis *nemesis, size_t record, int leader, struct error
     play.record->played_ns = nemesis_now(nemesis);
     play.record->halted_ns = nemesis->periods.halted_ns;
     play.record->is_in_startup = nemesis->is_starting;
+    if (leader != SELECT_NO_LEADER)
+        play.record->leader = node_set_of((size_t)leader);
     name_step(&play);
     triggers_keep_writer(nemesis, play.record, &play.selection,
                          memory.meant[EXPERIMENT_NODE_WRITER]);

@@ -161,6 +161,7 @@ static void a_rare_failure_in_virtual_time_keeps_a_seed_that_fails(void **state)
         struct minimizer *minimizer = &world.minimizer;
         minimizer->shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
         minimizer_isolate(minimizer, &(struct suspect_clues){.failure_ns = 12 * NS_PER_S});
+        minimizer_measure(minimizer);
         minimizer_reduce(minimizer);
         minimizer_confirm(minimizer);
         assert_true(minimizer->reproduced &&
@@ -170,6 +171,49 @@ static void a_rare_failure_in_virtual_time_keeps_a_seed_that_fails(void **state)
     }
     experiment_free(&original);
     assert_compare(reduced, >=, 80);
+}
+
+/* The original history is lucky: it fails whenever it has the kill. */
+static bool run_with_branches(void *context)
+{
+    struct world *world = context;
+    if (!world->minimizer.count || !world->minimizer.attempts->is_branch)
+        return run_in_virtual_time(context);
+    struct experiment tried = minimizer_experiment(&world->minimizer, 0);
+    minimizer_take(&world->minimizer, 0, percent_of(world, &tried) > 0);
+    free(tried.steps);
+    return true;
+}
+
+static void a_result_that_fails_often_is_preferred_to_a_smaller_one(void **state)
+{
+    (void)state;
+    struct experiment original;
+    unsigned reliable = 0;
+    parse_original(&original);
+    for (uint64_t seed = 0; seed < TRIALS; seed++) {
+        struct world world = {{.context = &world,
+                               .run = run_with_branches,
+                               .is_deterministic = true,
+                               .is_slow = true,
+                               .budget_ns = UINT64_MAX},
+                              {.key = random_key_fold(seed, 1)},
+                              .percent = 70};
+        struct minimizer *minimizer = &world.minimizer;
+        const struct experiment *best = &minimizer->shrinker.best;
+        minimizer->shrinker = shrinker_create(&original, NULL, 0, 10 * NS_PER_S);
+        assert_true(minimizer_omit(minimizer));
+        assert_int_equal(best->step_count, 1);
+        assert_compare(minimizer->runs, <=, 6);
+        minimizer_measure(minimizer);
+        minimizer_reduce(minimizer);
+        assert_int_equal(minimizer_confirm(minimizer).runs, 10);
+        assert_true(best->steps == minimizer->branch || fails_in_virtual_time(&world, best));
+        reliable += percent_of(&world, best) == 70 && best->step_count <= 3;
+        minimizer_free(minimizer);
+    }
+    experiment_free(&original);
+    assert_compare(reliable, >=, 75);
 }
 
 /* In this run, one kill among twenty faults always causes the failure. */
@@ -317,7 +361,9 @@ static void a_torn_write_is_reseeded_to_fail_more_often(void **state)
     minimizer_reduce(&world.minimizer);
     struct minimizer_tally tally = minimizer_confirm(&world.minimizer);
     assert_compare(tally.runs, >=, 10);
-    assert_int_equal(tally.failures, tally.runs);
+    assert_int_equal(tally.failures, tally.runs / 2); /* The variations have other seeds. */
+    assert_int_equal(world.minimizer.shrinker.best.steps->disk.seed, 0);
+    assert_int_equal(world.minimizer.shrinker.best.seed % 2, 0);
     minimizer_free(&world.minimizer);
     experiment_free(&original);
 }
@@ -351,6 +397,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_rare_failure_shrinks_to_its_cause),
+        cmocka_unit_test(a_result_that_fails_often_is_preferred_to_a_smaller_one),
         cmocka_unit_test(a_rare_failure_in_virtual_time_keeps_a_seed_that_fails),
         cmocka_unit_test(a_reliable_failure_needs_few_runs),
         cmocka_unit_test(an_unreliable_single_fault_is_found),

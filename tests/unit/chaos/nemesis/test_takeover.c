@@ -7,6 +7,7 @@
 #include "chaos/experiment/experiment.h"
 #include "chaos/nemesis/nemesis.h"
 #include "chaos/nemesis/replay.h"
+#include "chaos/nemesis/roles.h"
 #include "proxy/base/monotonic.h"
 
 #define ROLES ", leader: 'role:leader'"
@@ -185,6 +186,7 @@ static void expect_replay(struct fake fake, const char *faults, const char *step
     struct experiment replay = fake.experiment;
     const struct nemesis_record *records = nemesis_records(fake.nemesis, &count);
     replay_timeline(records, count, NS_PER_S, false, &replay);
+    roles_record(&(struct observations){.records = records, .record_count = count}, &replay);
     assert_int_equal(replay.duration_ns, 20 * NS_PER_S);
     for (size_t i = 0; i < replay.step_count; i++) {
         found += replay.steps[i].limit_ns > 0;
@@ -212,8 +214,8 @@ static void a_real_replay_deposes_whichever_node_leads(void **state)
 static void a_nemesis_without_an_interval_forces_one_failover(void **state)
 {
     static const char *const cases[][2] = {
-        {"nemesis: {faults: [partition, kill, delay]}", "isolate: \"leader\", until: new leader"},
-        {"nemesis: {faults: [kill, pause], spare: majority}", "pause: \"leader\", until"},
+        {"nemesis: {faults: [partition, kill, delay]}", "leader: \"n1\", name:"},
+        {"nemesis: {faults: [kill, pause], spare: majority}", "pause: \"n1\", until"},
         {"nemesis: {faults: [kill], spare: n3}", "kill: \"n1\", until"},
         {"nemesis: {faults: [partition]}\ntimeline: [" ISOLATE "}]", "{at: 1s, isolate"},
         {"nemesis: {faults: [partition], spare: n1}", NULL},
