@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/experiment/failure.h"
 #include "chaos/run/run.h"
 #include "chaos/search/children.h"
 #include "chaos/search/search.h"
@@ -54,6 +55,9 @@ static const struct option_row run_options[] = {
      read_network, AT(network), GIVEN(has_network)},
     {"--hold", NULL, "after a failure, keep the cluster running until you press Enter or Ctrl-C",
      option_read_flag, AT(hold)},
+    {"--variations", "N",
+     "if a replay of a failure passes, try N variations of it [40, or as its rate requires]",
+     option_read_integer, AT(variations), GIVEN(has_variations), .maximum = FAILURE_VARIATIONS_MAX},
     VIRTUAL_OPTION_ROWS(offsetof(struct run_options, virtual)),
     {0}};
 static const struct option_row sim_options[] = {{"--no-shrink", NULL,
@@ -102,7 +106,12 @@ int cli_run_parse_options(int argc, char **argv, struct run_options *options, st
     if (words.operand_count == 0)
         return error_set(error, -EINVAL, "the experiment file is missing: write sever %s FILE",
                          argv[0]);
-    if ((options->jobs || options->keep_going || options->timeout_ns) && !run_is_search(options))
+    if (options->variations && (options->has_seed || options->hold || run_is_search(options)))
+        return error_set_at(
+            error, -EINVAL, "--variations",
+            "there are no variations with --seed, --hold or a search: omit one of these options");
+    if (((options->jobs && !options->variations) || options->keep_going || options->timeout_ns) &&
+        !run_is_search(options))
         return error_set_at(error, -EINVAL,
                             options->jobs         ? "--jobs"
                             : options->keep_going ? "--keep-going"

@@ -2,6 +2,7 @@
 #include <errno.h>
 
 #include "chaos/cli/commands.h"
+#include "chaos/experiment/failure.h"
 #include "chaos/search/children.h"
 #include "chaos/search/suite.h"
 #include "proxy/base/monotonic.h"
@@ -22,6 +23,11 @@ static const struct option_row test_options[] = {
      option_read_integer, AT(suite.seeds), .minimum = 1, .maximum = SUITE_SEEDS_MAX},
     {"--seed", "N", "begin with this seed instead of each file's", option_read_integer,
      AT(suite.run.seed), .given = offsetof(struct test_arguments, suite.run.has_seed)},
+    {"--variations", "N",
+     "if a replay of a failure passes, try N variations of it [40, or as its rate requires]",
+     option_read_integer, AT(suite.run.variations),
+     .given = offsetof(struct test_arguments, suite.run.has_variations),
+     .maximum = FAILURE_VARIATIONS_MAX},
     {"--jobs", "N",
      "do N runs at a time; the default is one for every two cores, or with --sim or --virtual "
      "one for each core",

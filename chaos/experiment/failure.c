@@ -21,7 +21,8 @@ static int read_count(const struct reader *reader, const struct document_node *m
 
 int failure_read(const struct reader *reader, const struct document_node *map)
 {
-    static const char *const keys[] = {"expectation", "kind", "failures", "runs", "variations"};
+    static const char *const keys[] = {"expectation", "kind", "status",
+                                       "failures",    "runs", "variations"};
     struct experiment_failure *failure = &reader->experiment->failure;
     const char *expectation = "", *kind = "";
     int result =
@@ -32,6 +33,9 @@ int failure_read(const struct reader *reader, const struct document_node *map)
     if (!result && document_get(map, "kind"))
         result =
             reader_line(reader, document_get(map, "kind"), "kind", FAILURE_KIND_MAX - 1, &kind);
+    if (!result && document_get(map, "status"))
+        result = reader_integer(reader, document_get(map, "status"), "status", INT32_MIN, INT32_MAX,
+                                &failure->status);
     if (!result)
         result = read_count(reader, map, "runs", FAILURE_VARIATIONS_MAX, &failure->runs);
     if (!result)
@@ -57,6 +61,8 @@ void failure_format(const struct experiment_failure *failure, struct text *out)
         text_append(out, ", kind: ");
         step_append_quoted(out, failure->kind);
     }
+    if (failure->status)
+        text_append(out, ", status: %d", (int)failure->status);
     if (failure->runs)
         text_append(out, ", failures: %u, runs: %u", failure->failures, failure->runs);
     if (failure->has_variations)

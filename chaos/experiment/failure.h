@@ -4,6 +4,7 @@
 #define SEVER_CHAOS_EXPERIMENT_FAILURE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "proxy/base/text.h"
 
@@ -11,8 +12,9 @@ enum { FAILURE_VARIATIONS_MAX = 10000, FAILURE_KIND_MAX = 64 };
 
 struct experiment_failure {
     char *expectation;           /* It is NULL if the file records no failure. */
-    char kind[FAILURE_KIND_MAX]; /* The kind of its violation is empty if it is unknown. */
-    unsigned failures, runs;     /* This many variations failed when the run was shrunk. */
+    char kind[FAILURE_KIND_MAX]; /* These two are as in struct check_violation. */
+    int64_t status;
+    unsigned failures, runs; /* This many variations failed when the run was shrunk. */
     bool has_variations;
     unsigned variations;
 };

@@ -74,20 +74,7 @@ static void append_words(struct text *out, const char *key, const struct experim
     }
 }
 
-static void append_head(struct text *out, const struct experiment *experiment)
-{
-    char duration[UNITS_TEXT_MAX];
-    text_append(out, "format: %u\nname: ", experiment->format);
-    append_string(out, experiment->name);
-    text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
-                units_format_duration(experiment->duration_ns, duration),
-                experiment->random_faults ? "replay: true\n" : "");
-    if (experiment->startup_ns)
-        text_append(out, "startup: %s\n", units_format_duration(experiment->startup_ns, duration));
-    experiment_write_invocation(experiment, out);
-}
-
-void experiment_write_invocation(const struct experiment *experiment, struct text *out)
+static void append_invocation(const struct experiment *experiment, struct text *out)
 {
     failure_format(&experiment->failure, out);
     append_words(out, "arguments", &experiment->arguments);
@@ -101,6 +88,19 @@ void experiment_write_invocation(const struct experiment *experiment, struct tex
         append_string(out, experiment->paths[i]);
     }
     text_append(out, "}\n");
+}
+
+static void append_head(struct text *out, const struct experiment *experiment)
+{
+    char duration[UNITS_TEXT_MAX];
+    text_append(out, "format: %u\nname: ", experiment->format);
+    append_string(out, experiment->name);
+    text_append(out, "\nseed: %" PRIu64 "\nduration: %s\n%s", experiment->seed,
+                units_format_duration(experiment->duration_ns, duration),
+                experiment->random_faults ? "replay: true\n" : "");
+    if (experiment->startup_ns)
+        text_append(out, "startup: %s\n", units_format_duration(experiment->startup_ns, duration));
+    append_invocation(experiment, out);
 }
 
 int experiment_write(const char *text, size_t length, const struct experiment *experiment,
@@ -222,4 +222,12 @@ int experiment_write_canonical(const char *text, size_t length, const struct exp
     }
     document_free(&document);
     return code;
+}
+
+int experiment_write_exact(const struct text *source, const struct experiment *experiment,
+                           struct text *out, struct error *error)
+{
+    text_append(out, "seed: %" PRIu64 "\n", experiment->seed);
+    append_invocation(experiment, out);
+    return experiment_write_canonical(text_get(source), source->length, experiment, out, error);
 }

@@ -24,12 +24,13 @@ int experiment_write(const char *text, size_t length, const struct experiment *e
 
 /* Appends the part of `text` that decides what a run does, with the variables, the duration and
  * the network of `experiment`. Comments, layout and the order of the top-level keys do not affect
- * the result, and it is its own canonical form. It lacks the seed and the keys below. */
+ * the result, and it is its own canonical form. It lacks the seed, the paths and the like. */
 int experiment_write_canonical(const char *text, size_t length, const struct experiment *experiment,
                                struct text *out, struct error *error);
 /* Appends the key `steps` of the section `virtual`, unless the recording is empty. */
 void experiment_write_recording(const struct experiment_recording *recording, struct text *out);
-/* Appends the keys `failure`, `arguments`, `requires` and `paths`. */
-void experiment_write_invocation(const struct experiment *experiment, struct text *out);
+/* Appends the canonical form with those keys, except for `virtual` and `expected`. */
+int experiment_write_exact(const struct text *source, const struct experiment *experiment,
+                           struct text *out, struct error *error);
 
 #endif

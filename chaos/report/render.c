@@ -24,6 +24,8 @@ static void append_plain(const struct text *lines, struct text *out)
 static void append_remarks(const struct run_result *result, struct text *out)
 {
     append_plain(&result->notes, out);
+    if (result->variations.planned)
+        plain_append_line(out, "varied:  %s", text_get(&result->variations.summary));
     if (!result->searched)
         render_lines(&result->warnings, "warning: ", out);
     text_append(out, "%s", result->is_virtual ? REPORT_VIRTUAL_LINE : "");

@@ -102,6 +102,9 @@ static void append_run(const struct run_result *run, const char *indent, struct 
 static void append_warnings(const struct suite_test *test, const char *indent, struct text *out)
 {
     json_t *warnings = json_array();
+    if (test->run_count && test->runs->result.variations.planned)
+        plain_append_line(out, "%svaried: %s", indent,
+                          text_get(&test->runs->result.variations.summary));
     for (size_t i = 0; i < test->run_count; i++)
         warnings_collect(&test->runs[i].result, warnings);
     warnings_append(warnings, indent, out);

@@ -381,6 +381,10 @@ void run_context_conclude(struct run_context *context)
     if (report->observed.history)
         verdicts_check_report(report, print_checking, context);
     context->result = report_result(report);
+    if (report->observed.history && context->directory &&
+        run_result_find_failure(&context->result, NULL) &&
+        replay_file_write(context, &error) < 0) /* It now records the failure. */
+        terminal_print_error(&error);
     context->journal = context->directory ? report_journal_json(report) : json_object();
 }
 

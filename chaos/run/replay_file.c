@@ -6,6 +6,7 @@
 #include "chaos/nemesis/replay.h"
 #include "chaos/nemesis/roles.h"
 #include "chaos/run/project.h"
+#include "chaos/verdict/regression.h"
 #include "proxy/base/monotonic.h"
 
 int replay_file_write(const struct run_context *context, struct error *error)
@@ -15,6 +16,7 @@ int replay_file_write(const struct run_context *context, struct error *error)
     struct experiment_edit network = {"cluster", "network",
                                       experiment_network_name(replay.cluster.network)};
     struct text text = {0};
+    replay.failure = regression_record(&context->result, &context->experiment.failure);
     replay.seed = report->options.seed;
     replay.arguments =
         (struct experiment_words){context->options.extra, context->options.extra_count};

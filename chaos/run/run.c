@@ -293,6 +293,8 @@ static void begin_timeline(struct run *run, uint64_t start_ns)
                    .on_tick = on_tick},
         .stop = &run->load.command_ended,
     };
+    if (run->context->options.origin)
+        setup.branch = run->context->options.origin->branch;
     run->nemesis = nemesis_create(&setup);
 }
 

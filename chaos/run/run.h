@@ -4,6 +4,7 @@
 
 #include "chaos/experiment/overrides.h"
 #include "chaos/experiment/paths.h"
+#include "chaos/nemesis/branch.h"
 #include "chaos/report/report.h"
 
 struct run_context;
@@ -22,6 +23,7 @@ struct run_origin {
     void (*prepare_report)(struct run_context *context);
     /* If this is set, it is called at least once before the nodes are stopped. */
     void (*before_shutdown)(const struct real_cluster *cluster);
+    struct nemesis_branch branch;
     const char *namespace, *ruleset; /* These name a pod's Ruleset resource. */
 };
 
@@ -40,6 +42,8 @@ struct run_options { /* The strings are borrowed. */
     bool shrinks;        /* A simulated search shrinks the run that it finds. */
     bool runs_once;      /* No further run follows, such as a control run or a repetition. */
     bool hold;           /* The cluster of a failed run stays up until the user ends it. */
+    bool has_variations;
+    unsigned variations; /* This many may follow a replay of a failure. */
     struct experiment_overrides overrides;
     bool has_network;
     enum experiment_network network;

@@ -71,6 +71,17 @@ static int read_replay(const char *path, const char *failed, struct failed_run *
                                    "it does not expect '%s', which failed in the run", failed);
 }
 
+static int read_exact_replay(const char *path, struct failed_run *run, struct error *error)
+{
+    struct run_options options = run->options;
+    char file[PATH_MAX];
+    snprintf(file, sizeof(file), "%s/replay.yaml", path);
+    options.file = file;
+    return text_file_read_beneath(run->directory_fd, path, "replay.yaml", EXPERIMENT_TEXT_MAX,
+                                  &run->exact_text, error)
+               ?: project_parse(&options, &run->exact_text, &run->exact, error);
+}
+
 static void read_roles(const json_t *changes, struct failed_run *run)
 {
     const struct experiment_cluster *cluster = &run->experiment.cluster;
@@ -163,7 +174,11 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
     run->options.mode = result.is_model     ? CLUSTER_MODE_SIMULATED
                         : result.is_virtual ? CLUSTER_MODE_VIRTUAL
                                             : CLUSTER_MODE_REAL;
-    if (failed)
+    if (result.variations.failures)
+        code = error_set_at(error, -EINVAL, directory,
+                            "only a variation of this run has failed: shrink %s instead",
+                            text_get(&result.variations.directory));
+    else if (failed)
         code = read_replay(directory, text_get(&failed->text), run, error);
     else if (expectation)
         code = error_set_at(error, -EINVAL, "--expect",
@@ -173,6 +188,8 @@ int failed_run_read(const char *directory, const char *expectation, struct faile
         code = error_set_at(error, -EINVAL, directory,
                             "the verdict of this run is '%s': only a failed run can be shrunk",
                             string_of(verdict, "verdict"));
+    if (code == 0 && result.is_virtual)
+        code = read_exact_replay(directory, run, error);
     keep_failed_check(json_object_get(journal, "timeline"), &run->experiment);
     read_roles(json_object_get(journal, "roles"), run);
     read_facts(json_object_get(journal, "timeline"), &run->clues);
@@ -196,5 +213,7 @@ void failed_run_free(struct failed_run *run)
     free(run->clues.facts);
     text_free(&run->violation.kind);
     experiment_free(&run->experiment);
+    experiment_free(&run->exact);
+    text_free(&run->exact_text);
     text_free(&run->replay);
 }

@@ -14,7 +14,9 @@ struct failed_run {
     struct text replay;           /* its text */
     struct experiment experiment; /* The expectation that was asked for is its first one. */
     struct run_options options;   /* Only `file`, `mode` and `virtual` are set. */
-    struct check_role *roles;     /* Their times count from the start of the workload. */
+    struct text exact_text;       /* In virtual time, this is replay.yaml. */
+    struct experiment exact;
+    struct check_role *roles; /* Their times count from the start of the workload. */
     size_t role_count;
     bool has_violation; /* This is false if an older release made the run. */
     struct result_violation violation;

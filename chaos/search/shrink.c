@@ -15,13 +15,13 @@
 #include <unistd.h>
 
 #include "chaos/experiment/step/step.h"
-#include "chaos/experiment/write.h"
 #include "chaos/nemesis/minimizer.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/directory.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/sim/heap.h"
 #include "chaos/run/sim/report.h"
+#include "chaos/search/candidate.h"
 #include "chaos/search/children.h"
 #include "chaos/search/failed_run.h"
 #include "chaos/search/shrunk_file.h"
@@ -46,6 +46,7 @@ struct shrink {
     struct minimizer minimizer;
     const struct experiment *best;       /* It belongs to the shrinker. */
     const struct experiment_step *saved; /* the steps of the version that is in shrunk.yaml */
+    struct minimizer_tally rate;         /* how often the result fails, once that is known */
     uint64_t began_ns, cancel_ns, kill_ns, printed_ns;
     bool has_progress;
     char run_error[ERROR_MESSAGE_MAX]; /* the error of the last candidate that could not run */
@@ -63,52 +64,48 @@ struct shrink {
 
 /* ---- writing experiments --------------------------------------------------------------------- */
 
-static int write_candidate(struct shrink *shrink, const struct experiment *candidate,
-                           struct text *out)
-{
-    const struct experiment_workload *a = &shrink->run.experiment.workload,
-                                     *b = &candidate->workload;
-    const char *const keys[] = {"rate", "clients", "keys"};
-    const unsigned before[] = {a->rate_per_s, a->clients - a->readers, a->keys};
-    const unsigned after[] = {b->rate_per_s, b->clients - b->readers, b->keys};
-    char numbers[3][TEXT_DECIMAL_MAX];
-    struct experiment_edit edits[3];
-    size_t count = 0;
-    for (size_t i = 0; i < 3; i++) {
-        text_format_decimal(after[i], numbers[i]);
-        if (after[i] != before[i])
-            edits[count++] = (struct experiment_edit){"workload", keys[i], numbers[i]};
-    }
-    return experiment_write(text_get(&shrink->run.replay), shrink->run.replay.length, candidate,
-                            edits, count, out, &shrink->error);
-}
-
 static int write_attempt(struct shrink *shrink, uint64_t number, struct text *out)
 {
-    struct experiment candidate = minimizer_experiment(&shrink->minimizer, number);
-    int code = write_candidate(shrink, &candidate, out);
-    free(candidate.steps);
+    const struct minimizer *minimizer = &shrink->minimizer;
+    struct experiment experiment = minimizer_experiment(minimizer, number);
+    struct candidate candidate = {&experiment, .whole = minimizer->attempts[number].is_branch
+                                                            ? minimizer->shrinker.versions
+                                                            : NULL};
+    int code = candidate_write(&shrink->run, &candidate, out, &shrink->error);
+    free(experiment.steps);
     return code;
 }
 
+/* A rate from the simulator would say nothing about real variations. */
 static int write_best(struct shrink *shrink, struct text *out)
 {
-    size_t start = out->length;
-    int code = write_candidate(shrink, shrink->best, out);
-    const json_t *verdict = json_object_get(shrink->verdicts, text_get(out) + start);
-    if (shrink->verdicts)
-        virtual_record_append(&shrink->run.options.virtual, json_object_get(verdict, "record"),
-                              out);
-    return code;
+    const struct minimizer *minimizer = &shrink->minimizer;
+    struct candidate best = {shrink->best, .whole = shrink->best->steps == minimizer->branch
+                                                        ? minimizer->shrinker.versions
+                                                        : NULL};
+    struct text attempt = {0};
+    int code = candidate_write(&shrink->run, &best, &attempt, &shrink->error);
+    best.record = json_object_get(json_object_get(shrink->verdicts, text_get(&attempt)), "record");
+    text_free(&attempt);
+    best.failure.expectation = shrink->best->expectations->text;
+    best.failure.status = shrink->run.violation.status;
+    snprintf(best.failure.kind, sizeof(best.failure.kind), "%s",
+             text_get(&shrink->run.violation.kind));
+    if (!cluster_mode_of(shrink->run.options.mode)->is_model) {
+        best.failure.runs = (unsigned)shrink->rate.runs;
+        best.failure.failures = (unsigned)shrink->rate.failures;
+    }
+    return code ?: candidate_write(&shrink->run, &best, out, &shrink->error);
 }
 
+/* For real programs, --seed would turn off the variations. */
 static void append_command(const struct shrink *shrink, const char *file, struct text *out)
 {
-    report_append_command(&(struct report){.experiment = shrink->best,
-                                           .options.file = file,
-                                           .options.seed = shrink->best->seed,
-                                           .options.mode = shrink->run.options.mode},
-                          out);
+    const struct cluster_mode_type *mode = cluster_mode_of(shrink->run.options.mode);
+    text_append(out, "sever %s ", mode->subcommand);
+    report_append_shell_word(out, file);
+    if (mode->is_model)
+        text_append(out, " --seed %" PRIu64, shrink->best->seed);
 }
 
 /* Brings shrunk.yaml up to date. Returns false after an error. */
@@ -304,6 +301,9 @@ static bool take_attempt(void *context, struct child_result *result)
                                             (attempt->candidate == MINIMIZER_BEST ||
                                              shrink->minimizer.is_bisecting ||
                                              failed_run_is_as_thorough(&shrink->run, entry));
+    /* Branches are valid only while the programs still give the recorded history. */
+    if (attempt->is_branch && attempt->candidate == MINIMIZER_BEST)
+        failed &= virtual_record_has_history(&shrink->run.exact, result->run.record);
     if (!failed && *run_error)
         snprintf(shrink->run_error, sizeof(shrink->run_error), "%s", run_error);
     return minimizer_take(&shrink->minimizer, result->number, failed);
@@ -422,7 +422,7 @@ static void summarize(const struct shrink *shrink, const struct minimizer_tally 
         step_format(&shrink->best->steps[i], &step);
         json_array_append_new(timeline, json_string(text_get(&step)));
     }
-    if (!shrink->minimizer.is_deterministic)
+    if (!shrink->minimizer.is_deterministic || original->runs)
         json_object_update_new(json_object_get(summary, "before"),
                                json_pack("{s:I, s:I}", "repetitions", (json_int_t)original->runs,
                                          "failures", (json_int_t)original->failures));
@@ -467,7 +467,7 @@ static void allow_time(struct shrink *shrink, uint64_t share_ns)
 
 /* Real processes get up to half of the time limit for finding one fault, and then up to a
  * quarter for measuring how often the original fails. The last quarter is left for measuring how
- * often the result fails. */
+ * often the result fails. In virtual time, the first measurement takes as long as it needs. */
 static json_t *perform(struct shrink *shrink)
 {
     struct minimizer *minimizer = &shrink->minimizer;
@@ -482,17 +482,23 @@ static json_t *perform(struct shrink *shrink)
     }
     if (!shrink->run.has_violation) /* An older journal lacks it, so a new run has to show it. */
         minimizer_reproduce(minimizer);
-    if (!minimizer_isolate(minimizer, &shrink->run.clues) && !minimizer->is_deterministic) {
+    if (minimizer->is_slow) {
+        if (!minimizer_omit(minimizer))
+            minimizer_isolate(minimizer, &shrink->run.clues);
+        allow_time(shrink, time_ns / 6 * 5);
+        minimizer_measure(minimizer);
+    } else if (!minimizer_isolate(minimizer, &shrink->run.clues) && !minimizer->is_deterministic) {
         allow_time(shrink, monotonic_now_ns() - shrink->began_ns + time_ns / 4);
         minimizer_measure(minimizer);
     }
-    allow_time(shrink, time_ns / 4 * 3);
+    allow_time(shrink, minimizer->is_slow ? time_ns / 3 * 2 : time_ns / 4 * 3);
     minimizer_reduce(minimizer);
     json_object_set_new(summary, "complete", json_boolean(!minimizer->cut_short));
-    allow_time(shrink, shrink->verdicts ? time_ns / 5 * 4 : time_ns);
-    struct minimizer_tally tally = minimizer_confirm(minimizer);
+    allow_time(shrink, shrink->verdicts ? time_ns / 6 * 5 : time_ns);
+    shrink->rate = minimizer_confirm(minimizer);
+    shrink->saved = NULL;
     save(shrink);
-    summarize(shrink, &tally, summary);
+    summarize(shrink, &shrink->rate, summary);
     allow_time(shrink, time_ns);
     if (shrink->verdicts)
         repeat_result(shrink, summary);

@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "chaos/run/publish.h"
+#include "chaos/search/variations.h"
 #include "chaos/terminal/signals.h"
+#include "chaos/verdict/regression.h"
 #include "proxy/base/wait.h"
 
 struct standby {
@@ -21,14 +23,14 @@ struct standby {
 
 static bool needs_further_runs(const struct run_context *context)
 {
-    (void)context;
-    return false;
+    return variations_are_needed(context);
 }
 
 /* Amends context->result. The context's report may be that of before the run. */
 static void do_further_runs(struct run_context *context)
 {
-    (void)context;
+    if (variations_are_needed(context))
+        variations_run(context);
 }
 
 static void send_result(int socket, const struct run_result *result)
@@ -121,5 +123,6 @@ enum verdict_outcome single_run(const struct run_options *options)
             run_result_set_error(&context.result, "the process for further runs has failed");
     }
     stop_standby(&standby);
+    regression_compare(&context.result, &context.experiment.failure);
     return run_context_end(&context, run_publish(&context));
 }

@@ -61,7 +61,9 @@ static struct run_result do_run(void *context, uint64_t number)
     options.file = planned->test->file;
     options.out = text_get(&out);
     options.overrides = planned->test->overrides;
-    options.has_seed = true;
+    /* Only the file's own seed gets variations, which share the jobs with the other runs. */
+    options.has_seed |= planned->seed != planned->test->first_seed;
+    options.jobs = runner->count > 1 ? 1 : options.jobs;
     options.seed = planned->seed;
     children_become_run(&options);
 }

@@ -17,6 +17,7 @@
 #include "chaos/run/project.h"
 #include "chaos/search/children.h"
 #include "chaos/search/suite.h"
+#include "chaos/search/variations.h"
 #include "chaos/sim/sim.h"
 #include "chaos/terminal/signals.h"
 #include "proxy/base/array.h"
@@ -134,12 +135,17 @@ static void add_test(struct plan *plan, struct run_context *context, size_t firs
             return;
         }
     }
+    unsigned variations = variations_count(experiment, &context->options);
+    uint64_t timeout_ns = 0;
+    if (__builtin_mul_overflow(run_timeout_ns(experiment, &context->options), 1 + variations,
+                               &timeout_ns))
+        timeout_ns = UINT64_MAX;
     struct suite_test test = {.file = memory_copy_text(context->options.file),
                               .label = label.data,
                               .overrides = context->options.overrides,
                               .first_seed = experiment->seed,
-                              .timeout_ns = run_timeout_ns(experiment, &context->options),
-                              .draws_faults = experiment->random_faults,
+                              .timeout_ns = timeout_ns,
+                              .draws_faults = experiment->random_faults && !variations,
                               .exclusive =
                                   cluster_type_of(experiment->cluster.network)->adopts_nodes};
     enum suite_result result = check(plan, context, &error);

@@ -40,8 +40,21 @@ static const struct field run_fields[] = {
     {"repeatable", AT(repeatable), TYPE_JSON, EMPTY_OMITTED},
     {"changed_inputs", AT(changed_inputs), TYPE_JSON, EMPTY_OMITTED},
     {"record", AT(record), TYPE_JSON, EMPTY_OMITTED},
+    {"different_failure", AT(is_different_failure), TYPE_FLAG, EMPTY_OMITTED},
     {"searched", AT(searched), TYPE_JSON, EMPTY_OMITTED},
     {"shrunk", AT(shrunk), TYPE_JSON, EMPTY_OMITTED},
+    {0}};
+
+static const struct field variation_fields[] = {
+    {"planned", AT(variations.planned), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"runs", AT(variations.runs), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"passes", AT(variations.passes), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"failures", AT(variations.failures), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"recorded_runs", AT(variations.recorded_runs), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"recorded_failures", AT(variations.recorded_failures), TYPE_NUMBER, EMPTY_WRITTEN},
+    {"doubtful", AT(variations.has_doubt), TYPE_FLAG, EMPTY_OMITTED},
+    {"directory", AT(variations.directory), TYPE_TEXT, EMPTY_NULL},
+    {"summary", AT(variations.summary), TYPE_TEXT, EMPTY_WRITTEN},
     {0}};
 
 /* These are under "details", which is for Sever itself and may change. */
@@ -156,6 +169,9 @@ json_t *run_result_encode(const struct run_result *result)
     json_t *object = json_pack("{s:n, s:n, s:s, s:o}", "name", "seed", "verdict",
                                verdict_outcome_name(verdict_of_run(result)), "expectations", list);
     encode_fields(run_fields, result, object);
+    if (result->variations.planned)
+        json_object_set_new(object, "variations",
+                            encode_fields(variation_fields, result, json_object()));
     json_object_set_new(object, "details", encode_fields(detail_fields, result, json_object()));
     return object;
 }
@@ -200,6 +216,7 @@ struct run_result run_result_decode(const json_t *object)
     result.expectations =
         memory_allocate_zeroed(result.expectation_count + 1, sizeof(*result.expectations));
     decode_fields(run_fields, object, &result);
+    decode_fields(variation_fields, json_object_get(object, "variations"), &result);
     decode_fields(detail_fields, json_object_get(object, "details"), &result);
     for (size_t i = 0; i < result.expectation_count; i++) {
         struct result_expectation *expectation = &result.expectations[i];
@@ -238,6 +255,7 @@ void run_result_free(struct run_result *result)
     }
     free(result->expectations);
     free_fields(run_fields, result);
+    free_fields(variation_fields, result);
     free_fields(detail_fields, result);
     *result = (struct run_result){0};
 }

@@ -30,6 +30,14 @@ struct result_expectation {
     bool is_explained;
 };
 
+struct result_variations { /* See regression.h. Without variations, this is all zero. */
+    uint64_t planned, runs, passes, failures;
+    uint64_t recorded_runs, recorded_failures;
+    bool has_doubt;        /* A variation could not run, or the system did not serve in it. */
+    struct text directory; /* This variation has decided the verdict. */
+    struct text summary;
+};
+
 struct run_result {
     struct text name, directory;
     uint64_t seed;
@@ -45,6 +53,9 @@ struct run_result {
     uint64_t operations, operations_never_begun, faults_without_effect, leader_changes;
     uint64_t duration_ns;
     json_t *faults; /* the number of faults of each kind */
+
+    struct result_variations variations;
+    bool is_different_failure; /* The run has failed, but not as its file records. */
 
     /* These lines are only printed. */
     struct text overview;      /* They come before the expectations. */

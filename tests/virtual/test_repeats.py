@@ -108,7 +108,7 @@ class Repeats(GuestTest):
         self.assertNotIn("warning", self.command("test", "tests", status=0))
         write(self.project / "server", SERVER.replace("$BUG", ""), 0o755)
         self.out, warning = self.top / "suite", "these inputs changed: ./server"
-        self.assertIn(warning, self.command("test", "tests", "--out", self.out))
+        self.assertIn(warning, self.command("test", "tests", "--variations=1", "--out", self.out))
         self.check_reports(warning, ["index.html", "junit.xml"])
 
     def test_a_replay_that_differs_names_the_input(self):
@@ -119,11 +119,12 @@ class Repeats(GuestTest):
         self.assertEqual(longer["changed_inputs"], ["experiment"])
         write(self.project / "settings", "PAUSE=0\n")
         self.env["DELAY"] = "0.2"
-        fixed = self.run_file(replay, status=0)
+        fixed = self.run_file(replay, "--variations", "0", status=0)
         self.assertEqual(fixed["changed_inputs"], ["$DELAY", "./settings"])
         self.check_reports("these inputs changed: $DELAY, ./settings")
         self.env["XDG_STATE_HOME"] = self.top / "another user"
-        self.assertIn("can't be compared: $DELAY", self.command("run", replay, status=0))
+        self.assertIn("can't be compared: $DELAY",
+                      self.command("run", replay, "--seed", "1", status=0))
 
     def test_a_failure_that_does_not_repeat_is_still_a_failure(self):
         out = self.top / "out"

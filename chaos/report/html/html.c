@@ -111,6 +111,10 @@ static void append_remarks(const struct html_report *html)
 {
     const json_t *warnings = json_object_get(html->verdict, "warnings");
     const char *history = describe_history(html->verdict);
+    const char *varied = json_text_at(json_object_get(html->verdict, "variations"), "summary");
+    if (*varied)
+        html_append_between(html->out, "<p>This page shows the first run. Among its variations, ",
+                            varied, ".</p>\n");
     if (history)
         html_append_between(html->out, "<p>The history is ", history, ".</p>\n");
     for (size_t i = 0; i < json_array_size(warnings); i++)

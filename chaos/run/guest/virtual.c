@@ -13,6 +13,7 @@
 #include "chaos/experiment/write.h"
 #include "chaos/process/process.h"
 #include "chaos/run/directory.h"
+#include "chaos/run/guest/virtual_branch.h"
 #include "chaos/run/guest/virtual_record.h"
 #include "chaos/run/project.h"
 #include "chaos/run/request.h"
@@ -142,6 +143,7 @@ static json_t *encode_request(const struct launch *launch, const char *file_dire
                   "places", encode_places(experiment), "marker",
                   has_programs ? NULL : experiment->paths[PATHS_MARKER], "files", files, "work",
                   work, "programs", has_programs ? work : experiment->program_directory);
+    json_object_set_new(request, "branch", virtual_branch_encode_place(experiment));
     free(files);
     free(work);
     return request;
@@ -168,8 +170,15 @@ static char *encode_late_request(const struct launch *launch)
     json_t *request = json_pack("{s:o, s:o, s:s, s:s}", "output", output, "source", source,
                                 "project", launch->view.project, "work", launch->view.work);
     char *text = json_dumps(request, JSON_COMPACT);
+    struct text whole = {0};
+    if (text) {
+        virtual_branch_append_steps(
+            experiment, json_text_at(json_object_get(launch->request, "run"), "text"), &whole);
+        text_append(&whole, "%s", text);
+    }
+    free(text);
     json_decref(request);
-    return text;
+    return whole.data;
 }
 
 /* ---- live output ----------------------------------------------------------------------------- */

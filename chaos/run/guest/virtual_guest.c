@@ -6,6 +6,7 @@
 
 #include "chaos/cluster/layout.h"
 #include "chaos/run/guest/virtual.h"
+#include "chaos/run/guest/virtual_branch.h"
 #include "chaos/run/request.h"
 #include "chaos/virtual/kernel/debug.h"
 #include "chaos/virtual/layout.h"
@@ -44,6 +45,7 @@ static void prepare_run(struct run_context *context)
     places = read_place(places, &experiment->nemesis.line, &experiment->nemesis.column);
     for (size_t i = 0; i < experiment->step_count; i++)
         places = read_place(places, &experiment->steps[i].line, &experiment->steps[i].column);
+    origin.branch = virtual_branch_open(json_text_at(request, "branch"), experiment);
     if (json_object_get(request, "marker"))
         experiment->paths[PATHS_MARKER] = memory_copy_text(json_text_at(request, "marker"));
 }
@@ -99,6 +101,7 @@ static void prepare_report(struct run_context *context)
     struct report *report = &context->report;
     struct verdict_findings *verdicts = &report->verdicts;
     dprintf(GUEST_FD_COMPUTING, "\n");
+    virtual_branch_skip();
     late_request = read_request(GUEST_FD_LATE_REQUEST);
     request_decode_output(json_object_get(late_request, "output"), &context->options, &origin);
     restore_source(json_object_get(late_request, "source"), context);

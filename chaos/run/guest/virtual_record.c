@@ -8,6 +8,7 @@
 #include "chaos/experiment/write.h"
 #include "chaos/report/json_fields.h"
 #include "chaos/run/project.h"
+#include "chaos/verdict/regression.h"
 #include "chaos/virtual/record.h"
 #include "proxy/base/date.h"
 #include "proxy/base/json_text.h"
@@ -55,7 +56,18 @@ json_t *virtual_record_read(const struct experiment *experiment)
     return record;
 }
 
-void virtual_record_append(const struct virtual_options *options, json_t *record, struct text *out)
+bool virtual_record_has_history(const struct experiment *experiment, const json_t *record)
+{
+    json_t *own = virtual_record_read(experiment);
+    bool is_same =
+        json_equal(json_object_get(own, RECORD_HISTORY), json_object_get(record, RECORD_HISTORY));
+    json_decref(own);
+    return is_same;
+}
+
+void virtual_record_append(const struct virtual_options *options,
+                           const struct experiment_recording *steps, json_t *record,
+                           struct text *out)
 {
     const char *name;
     const json_t *value;
@@ -72,6 +84,8 @@ void virtual_record_append(const struct virtual_options *options, json_t *record
     }
     if (options->memory_bytes)
         text_append(out, "  memory: %" PRIu64 "MiB\n", options->memory_bytes >> 20);
+    if (steps)
+        experiment_write_recording(steps, out);
     /* A huge list of files is cut short, so that the experiment can still be read. */
     size_t start = out->length;
     json_object_foreach(record, name, value)
@@ -93,23 +107,36 @@ static int read_result(const struct run_context *context, const char *name, stru
                                   text, error);
 }
 
-static int write_exact_replay(const struct run_context *context, json_t *record,
-                              struct error *error)
+/* A file keeps its own recording if its history depends on it, or if that is still of the failure.
+ * Without a random nemesis, the experiment's timeline already has the steps. */
+static bool needs_new_recording(const struct run_context *context)
+{
+    const struct experiment *experiment = &context->experiment;
+    return experiment->nemesis.is_random && !branch_find(&experiment->virtual.recording) &&
+           (!experiment->failure.expectation || run_result_find_failure(&context->result, NULL));
+}
+
+static int write_exact_replay(const struct run_context *context, const struct text *steps,
+                              json_t *record, struct error *error)
 {
     const struct run_options *options = &context->options;
-    struct experiment replay = context->experiment;
+    struct experiment replay = context->experiment, timeline = {0};
     struct text text = {0};
     replay.arguments = (struct experiment_words){options->extra, options->extra_count};
     project_describe(context, replay.paths);
-    text_append(&text, FORMAT_VIRTUAL_HEADER "\nseed: %" PRIu64 "\n", replay.seed);
-    experiment_write_invocation(&replay, &text);
-    int code = experiment_write_canonical(text_get(&context->text), context->text.length, &replay,
-                                          &text, error);
-    virtual_record_append(&options->virtual, record, &text);
+    replay.failure = regression_record(&context->result, &context->experiment.failure);
+    if (needs_new_recording(context) &&
+        experiment_parse(text_get(steps), steps->length, VIRTUAL_TIMELINE_FILE, &timeline,
+                         &(struct error){0}) == 0)
+        replay.virtual.recording = experiment_record(&timeline);
+    text_append(&text, FORMAT_VIRTUAL_HEADER "\n");
+    int code = experiment_write_exact(&context->text, &replay, &text, error);
+    virtual_record_append(&options->virtual, &replay.virtual.recording, record, &text);
     if (code == 0)
         code = report_write_file(&context->report, "replay.yaml", &text, error);
     for (size_t i = 0; i < PATHS_COUNT; i++)
         free(replay.paths[i]);
+    experiment_free(&timeline);
     text_free(&text);
     return code;
 }
@@ -121,8 +148,9 @@ int virtual_record_write_replay(const struct run_context *context, json_t *recor
     int code = read_result(context, "replay.yaml", &steps, error);
     if (code < 0)
         return code == -ENOENT ? 0 : code;
-    virtual_record_append(&context->options.virtual, NULL, &steps);
+    virtual_record_append(&context->options.virtual, NULL, NULL, &steps);
     code = report_write_file(&context->report, VIRTUAL_TIMELINE_FILE, &steps, error);
+    code = code ?: write_exact_replay(context, &steps, record, error);
     text_free(&steps);
-    return code < 0 ? code : write_exact_replay(context, record, error);
+    return code;
 }

@@ -12,8 +12,12 @@
 json_t *virtual_record_hash_history(int directory_fd);
 /* Returns a new record from the experiment's key `virtual`, which may be empty. */
 json_t *virtual_record_read(const struct experiment *experiment);
-/* Appends that key to an experiment. The record may be NULL. */
-void virtual_record_append(const struct virtual_options *options, json_t *record, struct text *out);
+/* Returns whether that key has the history of this record, which may be NULL. */
+bool virtual_record_has_history(const struct experiment *experiment, const json_t *record);
+/* Appends that key to an experiment. The steps and the record may be NULL. */
+void virtual_record_append(const struct virtual_options *options,
+                           const struct experiment_recording *steps, json_t *record,
+                           struct text *out);
 
 /* Renames the replay that the guest has written, if there is one, and writes the exact one. */
 int virtual_record_write_replay(const struct run_context *context, json_t *record,

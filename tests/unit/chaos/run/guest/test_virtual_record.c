@@ -29,7 +29,7 @@ static void check_replay(const struct text *text, const struct experiment *origi
     struct text first = make_canonical(text, original), replay = {0};
     text_append(&replay, "# A comment\nexpected: fail\npaths: {files: /a, programs: /b}\n%s",
                 text_get(&first));
-    virtual_record_append(&(struct virtual_options){0}, NULL, &replay);
+    virtual_record_append(&(struct virtual_options){0}, NULL, NULL, &replay);
     assert_int_equal(parse(&replay, &copy), 0);
     struct text second = make_canonical(&replay, &copy);
     assert_string_equal(text_get(&first), text_get(&second));
@@ -79,7 +79,7 @@ static void a_file_keeps_its_options_and_its_record(void **state)
     struct experiment experiment;
     struct text text = {0};
     text_append(&text, EXPERIMENT);
-    virtual_record_append(&written, record, &text);
+    virtual_record_append(&written, NULL, record, &text);
     assert_int_equal(parse(&text, &experiment), 0);
     json_t *copy = virtual_record_read(&experiment);
     assert_true(json_equal(record, copy));

@@ -1,0 +1,57 @@
+#include "chaos/search/candidate.h"
+
+#include <stdlib.h>
+
+#include "chaos/experiment/write.h"
+#include "chaos/run/guest/virtual_record.h"
+
+static int write_timeline(const struct failed_run *run, const struct candidate *candidate,
+                          struct text *out, struct error *error)
+{
+    struct experiment timeline = *candidate->experiment;
+    const struct experiment_workload *a = &run->experiment.workload, *b = &timeline.workload;
+    const char *const keys[] = {"rate", "clients", "keys"};
+    const unsigned before[] = {a->rate_per_s, a->clients - a->readers, a->keys};
+    const unsigned after[] = {b->rate_per_s, b->clients - b->readers, b->keys};
+    char numbers[3][TEXT_DECIMAL_MAX];
+    struct experiment_edit edits[3];
+    size_t count = 0;
+    for (size_t i = 0; i < 3; i++) {
+        text_format_decimal(after[i], numbers[i]);
+        if (after[i] != before[i])
+            edits[count++] = (struct experiment_edit){"workload", keys[i], numbers[i]};
+    }
+    timeline.failure = candidate->failure;
+    return experiment_write(text_get(&run->replay), run->replay.length, &timeline, edits, count,
+                            out, error);
+}
+
+/* The kept steps are a subsequence of all steps. The caller frees the array of the result. */
+static struct experiment_recording mark_omissions(const struct experiment *whole,
+                                                  const struct experiment *kept)
+{
+    struct experiment_recording recording = experiment_record(whole);
+    recording.steps = memory_copy(whole->steps, whole->step_count, sizeof(*whole->steps));
+    for (size_t i = 0, next = 0; i < whole->step_count; i++) {
+        recording.steps[i].is_omitted =
+            next == kept->step_count || !step_equal(&whole->steps[i], &kept->steps[next]);
+        next += !recording.steps[i].is_omitted;
+    }
+    return recording;
+}
+
+int candidate_write(const struct failed_run *run, const struct candidate *candidate,
+                    struct text *out, struct error *error)
+{
+    struct experiment_recording steps = {0};
+    struct experiment exact = run->exact;
+    exact.failure = candidate->failure;
+    int code = candidate->whole ? experiment_write_exact(&run->exact_text, &exact, out, error)
+                                : write_timeline(run, candidate, out, error);
+    if (candidate->whole)
+        steps = mark_omissions(candidate->whole, candidate->experiment);
+    if (cluster_mode_of(run->options.mode)->runs_in_guest)
+        virtual_record_append(&run->options.virtual, &steps, candidate->record, out);
+    free(steps.steps);
+    return code;
+}

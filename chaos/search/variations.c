@@ -1,0 +1,230 @@
+/* Each variation is an ordinary experiment, RUN-DIR/variation-N.yaml, with its results in the
+ * directory of the same name. Both are kept only if the variation decides the verdict. Results are
+ * taken in order, so in virtual time the verdict does not depend on the number of jobs. */
+#include "chaos/search/variations.h"
+
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "chaos/experiment/write.h"
+#include "chaos/nemesis/variation.h"
+#include "chaos/run/directory.h"
+#include "chaos/run/guest/virtual_record.h"
+#include "chaos/run/project.h"
+#include "chaos/search/children.h"
+#include "chaos/verdict/regression.h"
+#include "proxy/base/monotonic.h"
+#include "proxy/base/text_file.h"
+
+#define NAME_FORMAT "variation-%" PRIu64
+enum { NAME_BYTES = 48 };
+
+struct variations {
+    struct run_context *context;
+    struct experiment recorded; /* This shallow copy of the experiment has the steps to vary. */
+    uint64_t began_ns, progress_ns;
+};
+
+unsigned variations_count(const struct experiment *experiment, const struct run_options *options)
+{
+    if ((!experiment->failure.expectation && !experiment->legacy) || options->has_seed ||
+        options->hold || cluster_mode_of(options->mode)->is_model ||
+        cluster_type_of(experiment->cluster.network)->adopts_nodes)
+        return 0;
+    return options->has_variations ? options->variations
+                                   : failure_count_variations(&experiment->failure);
+}
+
+/* ---- the files of older releases ------------------------------------------------------------- */
+
+static bool read_beside(const char *file, const char *name, size_t limit, struct text *content)
+{
+    const char *slash = strrchr(file, '/');
+    struct text path = {0};
+    text_append(&path, "%.*s%s", slash ? (int)(slash + 1 - file) : 0, file, name);
+    int code = text_file_read(text_get(&path), limit, content, &(struct error){0});
+    text_free(&path);
+    return code == 0;
+}
+
+/* Such a replay does not state its verdict, but it may still lie in the directory of its run. */
+static bool is_older_replay_of_success(const struct run_context *context)
+{
+    const char *file = context->options.file, *slash = strrchr(file, '/');
+    struct text text = {0};
+    if (context->experiment.failure.expectation)
+        return false;
+    if (json_is_true(context->result.as_recorded))
+        return true;
+    if (strcmp(slash ? slash + 1 : file, "replay.yaml") == 0)
+        read_beside(file, "journal.json", REPORT_FILE_MAX, &text);
+    json_t *journal = json_loads(text_get(&text), JSON_ALLOW_NUL, NULL);
+    struct run_result run = run_result_decode(json_object_get(journal, "verdict"));
+    bool succeeded = run.expectation_count && run.seed == context->experiment.seed &&
+                     !run_result_find_failure(&run, NULL);
+    run_result_free(&run);
+    json_decref(journal);
+    text_free(&text);
+    return succeeded;
+}
+
+/* Only the steps are taken, because the user may have changed the rest of the replay. */
+static void read_older_timeline(const char *file, struct experiment *replay,
+                                struct experiment *timeline)
+{
+    struct text text = {0};
+    if (read_beside(file, VIRTUAL_TIMELINE_FILE, EXPERIMENT_TEXT_MAX, &text) &&
+        experiment_parse(text_get(&text), text.length, VIRTUAL_TIMELINE_FILE, timeline,
+                         &(struct error){0}) == 0 &&
+        timeline->legacy && timeline->seed == replay->seed &&
+        strcmp(timeline->name, replay->name) == 0) {
+        replay->virtual.recording = experiment_record(timeline);
+        *replay = experiment_use_recording(replay);
+    }
+    text_free(&text);
+}
+
+bool variations_are_needed(const struct run_context *context)
+{
+    return variations_count(&context->experiment, &context->options) &&
+           regression_is_open(&context->result) && !is_older_replay_of_success(context);
+}
+
+/* ---- the runs -------------------------------------------------------------------------------- */
+
+/* Without recorded steps, a variation is just another seed of the random nemesis. */
+static int write_variation(const struct variations *variations, uint64_t seed, struct text *out,
+                           struct error *error)
+{
+    const struct run_context *context = variations->context;
+    const struct experiment *recorded = &variations->recorded;
+    struct experiment varied = *recorded;
+    if (varied.nemesis.is_random) {
+        varied.seed = seed;
+        return experiment_write_exact(&context->text, &varied, out, error);
+    }
+    varied.steps = memory_allocate_zeroed(recorded->step_count + 1, sizeof(*varied.steps));
+    varied.step_count = 0;
+    for (size_t i = 0; i < recorded->step_count; i++)
+        if (!recorded->steps[i].is_omitted)
+            varied.steps[varied.step_count++] = recorded->steps[i];
+    variation_apply(&varied, seed);
+    int code = experiment_write(text_get(&context->text), context->text.length, &varied, NULL, 0,
+                                out, error);
+    free(varied.steps);
+    return code;
+}
+
+static uint64_t next_variation(void *argument, uint64_t number, size_t running)
+{
+    const struct variations *variations = argument;
+    (void)running;
+    return number < variations->context->result.variations.planned
+               ? run_timeout_ns(&variations->recorded, &variations->context->options)
+               : 0;
+}
+
+static struct run_result run_variation(void *argument, uint64_t number)
+{
+    const struct variations *variations = argument;
+    const struct run_context *context = variations->context;
+    const struct report place = {.directory = context->directory,
+                                 .directory_fd = context->directory_fd};
+    struct run_options options = context->options;
+    struct text text = {0}, out = {0}, file = {0};
+    struct run_result refusal = {0};
+    struct error error = {0};
+    text_append(&out, "%s/" NAME_FORMAT, context->directory, number + 1);
+    text_append(&file, "%s.yaml", text_get(&out));
+    options.out = text_get(&out);
+    options.file = text_get(&file);
+    options.text = NULL;
+    options.overrides = (struct experiment_overrides){0};
+    options.has_seed = true;
+    options.seed = (variations->recorded.seed + number + 1) & INT64_MAX;
+    int code = write_variation(variations, options.seed, &text, &error);
+    if (cluster_mode_of(options.mode)->runs_in_guest)
+        virtual_record_append(&options.virtual, NULL, NULL, &text);
+    code = code ?: report_write_file(&place, strrchr(options.file, '/') + 1, &text, &error);
+    text_free(&text);
+    if (code == 0)
+        children_become_run(&options);
+    run_result_set_error(&refusal, error.message);
+    return refusal;
+}
+
+static void discard(const struct run_context *context, uint64_t number)
+{
+    struct text path = {0};
+    char name[NAME_BYTES];
+    snprintf(name, sizeof(name), NAME_FORMAT, number + 1);
+    text_append(&path, "%s/%s", context->absolute, name);
+    int fd = openat(context->directory_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0) {
+        directory_discard(fd, text_get(&path), false);
+        close(fd);
+    }
+    snprintf(name, sizeof(name), NAME_FORMAT ".yaml", number + 1);
+    unlinkat(context->directory_fd, name, 0);
+    text_free(&path);
+}
+
+static bool take_variation(void *argument, struct child_result *result)
+{
+    struct run_context *context = ((struct variations *)argument)->context;
+    const struct result_variations *counts = &context->result.variations;
+    if (result->cancelled || counts->failures || result->number != counts->runs ||
+        !regression_add(&context->result, &result->run))
+        discard(context, result->number);
+    return !counts->failures;
+}
+
+static void show_progress(void *argument)
+{
+    struct variations *variations = argument;
+    const struct result_variations *counts = &variations->context->result.variations;
+    uint64_t now_ns = monotonic_now_ns();
+    char line[80];
+    if (now_ns < variations->progress_ns || counts->failures)
+        return;
+    snprintf(line, sizeof(line), "%" PRIu64 " of %" PRIu64 " variations have run without a failure",
+             counts->runs, counts->planned);
+    variations->progress_ns = now_ns + run_context_show_progress(variations->context, line,
+                                                                 now_ns - variations->began_ns);
+}
+
+void variations_run(struct run_context *context)
+{
+    const struct run_options *options = &context->options;
+    struct variations variations = {context, experiment_use_recording(&context->experiment),
+                                    monotonic_now_ns(), monotonic_now_ns() + RUN_PROGRESS_NS};
+    struct experiment *recorded = &variations.recorded, timeline = {0};
+    unsigned count = variations_count(recorded, options);
+    if (recorded->nemesis.is_random)
+        read_older_timeline(options->file, recorded, &timeline);
+    recorded->arguments = (struct experiment_words){options->extra, options->extra_count};
+    project_describe(context, recorded->paths);
+    context->result.variations =
+        (struct result_variations){.planned = count,
+                                   .recorded_runs = recorded->failure.runs,
+                                   .recorded_failures = recorded->failure.failures};
+    event_log_print(&context->event_log, 0, EVENT_LOG_PLAIN,
+                    "the failure has not recurred, which may be luck; trying %s (--variations %u)",
+                    recorded->nemesis.is_random ? "other seeds"
+                                                : "its faults with other seeds and times",
+                    count);
+    children_run(&(struct planner){.context = &variations,
+                                   .next = next_variation,
+                                   .work = run_variation,
+                                   .take = take_variation,
+                                   .show_progress = show_progress,
+                                   .jobs = children_choose_jobs(recorded, options)});
+    run_context_show_progress(context, NULL, 0);
+    regression_conclude(&context->result);
+    for (size_t i = 0; i < PATHS_COUNT; i++)
+        free(recorded->paths[i]);
+    experiment_free(&timeline);
+}
